@@ -12,7 +12,7 @@ use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::gateway::system::Registry;
 use crate::harness::checks::SessionVerdict;
-use crate::harness::faults::{Chaos, Generator, Profile};
+use crate::harness::faults::{Chaos, Generator, Omitted, Profile};
 use crate::harness::history::ClusterHistory;
 use crate::harness::plan::{ServicePlan, Setup, date_of, with_service};
 use crate::harness::serve::Serving;
@@ -96,9 +96,9 @@ pub struct ServeArguments {
     /// chooses the faults [default: a random seed].
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
-    /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
-    pub without: Vec<&'static str>,
+    /// Leave out these random faults. Takes a list of their steps and error codes, as in add_instance,CORRUPT_MESSAGE.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Omitted::read)]
+    pub(crate) without: Vec<Omitted>,
     /// Run this many copies of the command as a service, which is restarted and which faults can kill or pause.
     #[arg(long, value_name = "N", requires = "command", allow_negative_numbers = true, value_parser = instances)]
     pub instances: Option<u16>,
@@ -174,6 +174,7 @@ pub fn serve(arguments: &ServeArguments, out: &mut Out) -> Result<CommandOutcome
     let profile = arguments.chaos.unwrap_or(Profile::None);
     let chaos =
         Chaos { profile, with: BTreeSet::new(), without: arguments.without.iter().copied().collect() };
+    chaos.check(&[])?;
     out.warnings(&chaos.warnings(false));
     let faults = Generator::new(&chaos, &setup, &ready, Clock::Real)?;
     let repeat = faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
@@ -332,7 +333,8 @@ impl ServeArguments {
         words.extend(self.security.as_arguments());
         words.push(format!("--chaos {} --seed {}", profile.name(), setup.seed));
         if !self.without.is_empty() {
-            words.push(format!("--without {}", self.without.join(",")));
+            let names: Vec<String> = self.without.iter().map(Omitted::to_string).collect();
+            words.push(format!("--without {}", names.join(",")));
         }
         words.extend(self.instances.map(|count| format!("--instances {count}")));
         words.extend((!self.command.is_empty()).then(|| "--".to_owned()));

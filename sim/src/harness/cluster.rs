@@ -1,8 +1,9 @@
 //! What the harness needs of a cluster: it takes inputs, lets time pass on request, gives outputs, and can be examined.
 
 use super::history::baseline::Baseline;
-use super::history::system::{CommandFailure, Item};
-use super::history::{Ending, Observations, Positions, ServiceHistory};
+use super::history::controls::{PartitionStall, WithoutServices};
+use super::history::system::{CommandFailure, Item, Reading};
+use super::history::{ClusterHistory, Ending, Observations, Positions, ServiceHistory};
 use super::plan::ServicePlan;
 use crate::gateway::control::{Caller, Query};
 use crate::gateway::security::Login;
@@ -21,7 +22,7 @@ use simulator::base::part_name::PartName;
 use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::{Change, Exit, InstanceId};
-use simulator::base::programs::system::{ExchangeFault, Stage, SystemOrder, Transfer};
+use simulator::base::programs::system::{ExchangeFault, Round, Stage, SystemOrder, Transfer};
 use simulator::scenarios::run::step_effects::StepPlace;
 use std::sync::Arc;
 
@@ -73,6 +74,9 @@ pub(crate) trait Cluster: Stepped {
 
     fn activity(&self) -> Activity<'_>;
 
+    /// Returns [`Activity::timeouts`] alone.
+    fn timeouts(&self) -> ClientTimeouts;
+
     fn health(&self) -> Health;
 
     /// Returns a number that changes when the service writes output, commits a new offset or moves a start offset.
@@ -85,6 +89,9 @@ pub(crate) trait Cluster: Stepped {
     /// Returns the history that the service would have if the run ended now.
     fn service_history(&self) -> ServiceHistory;
 
+    /// Returns the history that the cluster would have if the run ended now. This copies the whole cluster.
+    fn history(&self) -> ClusterHistory;
+
     /// Returns whether the service has reported some records as processed, and has not reported others.
     fn has_unreported_records(&self) -> bool;
 
@@ -96,9 +103,6 @@ pub(crate) trait Cluster: Stepped {
     fn replication(&self, topic: Topic) -> Option<Replication>;
 
     fn has_authorizer(&self) -> bool;
-
-    /// Returns whether a coordinator lets a member join with epoch 0 that it still knows.
-    fn accepts_known_joiner(&self) -> bool;
 
     /// Returns whether the cluster could still serve every request if any one of its brokers stayed away.
     fn can_lose_broker(&self) -> bool;
@@ -120,7 +124,8 @@ pub(crate) trait Cluster: Stepped {
 pub(crate) struct Activity<'a> {
     /// When the last step of the scenario file has ended, unless steps are left.
     pub file_steps_ended: Option<Time>,
-    /// When the last record of the feed is sent. `None` before the feed begins.
+    /// The current round of the feed, and when its last record is sent. `None` before the feed begins.
+    pub round: Option<Round>,
     pub feed_ends: Option<Time>,
     /// Whether the feed's producers have finished.
     pub is_feed_written: bool,
@@ -134,6 +139,10 @@ pub(crate) struct Activity<'a> {
     pub timeouts: ClientTimeouts,
     /// The number of requests and responses that a fault or an ACL has refused, held, delayed or dropped.
     pub disturbed_messages: u64,
+    /// The sum of the times by which faults have delayed those messages.
+    pub delay_of_messages: Micros,
+    /// When the injected errors that have begun and have a duration will have ended.
+    pub lasting_errors_end: Time,
     /// Whether a fault still waits for its first request or response.
     pub has_waiting_fault: bool,
     /// The time by which all outages and delays of a system's servers so far will have ended.
@@ -374,7 +383,19 @@ pub(crate) enum ServiceEvent {
         expectation: String,
         part: Baseline,
     },
+    /// What has passed in the search's run without the services.
+    WithoutServices(WithoutServices),
     System(SystemEvent),
+    /// A further round of the feed begins.
+    Feeds(Round),
+    /// Whether a fault, or its consequences for the cluster, may keep the service from working from now on.
+    Hindered(bool),
+    /// The time without progress after which the service counts as stuck, from now on.
+    LongestStall {
+        millis: u64,
+    },
+    /// A partition has advanced, after a longer stall than any before.
+    Advanced(PartitionStall),
     /// The output suggests a failure, so the feed ends before its time.
     FeedEnds,
     /// The server waits for the service no longer, so that what is missing now counts.
@@ -403,6 +424,11 @@ pub(crate) enum SystemEvent {
     Stored {
         store: PartName,
         lines: Vec<Item>,
+        #[serde(default)]
+        reading: Reading,
+        /// When the command that has last printed the earlier lines was started.
+        #[serde(default)]
+        unchanged_at_ms: u64,
     },
     Stubbed {
         stub: PartName,
@@ -410,5 +436,13 @@ pub(crate) enum SystemEvent {
     },
     Checked {
         failure: Option<CommandFailure>,
+        /// The last line that a check which has passed has written to standard error.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        error: Option<String>,
+    },
+    /// The last error that a server has printed since the feed began.
+    Logged {
+        server: PartName,
+        line: String,
     },
 }

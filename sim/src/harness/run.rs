@@ -1,7 +1,9 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
+use super::cluster::ServiceEvent;
 use super::faults::{Feed, Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
+use super::history::controls::WithoutServices;
 use super::history::{Ending, RunHistory};
 use super::plan::{TestPlan, brokers_of};
 use super::processes::{Output, Program, Template};
@@ -50,6 +52,23 @@ impl<'a> Control<'a> {
 pub(crate) struct Groundwork {
     pub template: Option<Template>,
     pub baselines: Baselines,
+    pub without_services: WithoutServices,
+}
+
+impl Groundwork {
+    /// Returns the events that tell a cluster all of this, so that the replay of its session has the same verdict.
+    fn events(&self) -> Vec<ServiceEvent> {
+        let mut events = Vec::new();
+        for (expectation, baseline) in &self.baselines {
+            for part in baseline.parts() {
+                events.push(ServiceEvent::Baseline { expectation: expectation.clone(), part });
+            }
+        }
+        if self.without_services != WithoutServices::default() {
+            events.push(ServiceEvent::WithoutServices(self.without_services.clone()));
+        }
+        events
+    }
 }
 
 /// Runs the entries of `with` that run once for all seeds, if there are any. Returns `None` if one fails, because each
@@ -100,7 +119,8 @@ pub(crate) fn run(
     Ok(run)
 }
 
-fn run_scope(
+/// Like [`run`], for a part of a system. The directory of its programs is kept.
+pub(crate) fn run_scope(
     plan: &TestPlan,
     schedule: &Schedule,
     seed: u64,
@@ -113,6 +133,7 @@ fn run_scope(
     let span = match scope {
         Scope::Whole => debug_span!("run", seed),
         Scope::Once => debug_span!("once"),
+        Scope::WithoutServices => debug_span!("without_services"),
     };
     let _entered = span.enter();
     let setup = schedule.setup(plan, seed)?;
@@ -125,7 +146,7 @@ fn run_scope(
         record_limit: LARGEST_SESSION,
         program: Some(&program),
         scope,
-        baselines: &groundwork.baselines,
+        groundwork: &|| groundwork.events(),
         faults: Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?,
         may_end_early: schedule.may_end_early(),
         on_turn: control.on_turn,

@@ -1,7 +1,6 @@
 //! The one run of `trial serve`: in real time, on the user's ports, and until its command ends or a signal arrives.
 
 use super::faults::Generator;
-use super::history::baseline::Baselines;
 use super::plan::system::System;
 use super::plan::{ServicePlan, Setup, brokers_of};
 use super::processes::{Output, Program, command_for};
@@ -67,7 +66,7 @@ impl Serving<'_> {
             record_limit: self.record_limit,
             program: program.as_ref(),
             scope: Scope::Whole,
-            baselines: &Baselines::new(),
+            groundwork: &Vec::new,
             faults: self.faults,
             may_end_early: false,
             on_turn: &|_| (),

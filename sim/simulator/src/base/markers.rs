@@ -49,6 +49,12 @@ pub fn feed_of(id: &str) -> Option<usize> {
     rest.get(..FEED_DIGITS)?.parse().ok()
 }
 
+/// Returns the number of the record that has got an id, if that is a marker.
+pub fn number_of(id: &str) -> Option<u64> {
+    let rest = id.strip_prefix(UUID_PREFIX).or_else(|| id.strip_prefix(OTHER_PREFIX))?;
+    rest.get(FEED_DIGITS..)?.trim_matches(['-', char::from(OTHER_END)]).parse().ok()
+}
+
 /// Returns the UUID whose prefix these characters follow, if they are enough digits.
 fn uuid_with(digits: impl Iterator<Item = u8>) -> Option<String> {
     let digits: String = digits.take(UUID_DIGITS).take_while(u8::is_ascii_digit).map(char::from).collect();
@@ -79,21 +85,30 @@ fn of_other_length(rest: &[u8]) -> Option<String> {
 /// Reads a marker from the bytes that follow its prefix.
 type Reader = fn(&[u8]) -> Option<String>;
 
+/// The prefix of each form of a marker, and the function that reads the rest.
+const FORMS: [(&[u8], Reader); 4] = [
+    (UUID_PREFIX.as_bytes(), uuid_in_text),
+    (PREFIX_WITHOUT_DASHES.as_bytes(), uuid_without_dashes),
+    (&PREFIX_IN_BYTES, uuid_in_bytes),
+    (OTHER_PREFIX.as_bytes(), of_other_length),
+];
+
+/// Returns each occurrence of a marker with the position of its first byte, in no particular order.
+pub fn occurrences(bytes: &[u8]) -> Vec<(usize, String)> {
+    let mut found = Vec::new();
+    for (prefix, read) in FORMS {
+        for start in memmem::find_iter(bytes, prefix) {
+            found.extend(read(&bytes[start + prefix.len()..]).map(|marker| (start, marker)));
+        }
+    }
+    found
+}
+
 /// Returns the different markers in some pieces of bytes, in the order of their feeds and numbers.
 pub fn markers_in(pieces: &[&[u8]]) -> Vec<Box<str>> {
-    let forms: [(&[u8], Reader); 4] = [
-        (UUID_PREFIX.as_bytes(), uuid_in_text),
-        (PREFIX_WITHOUT_DASHES.as_bytes(), uuid_without_dashes),
-        (&PREFIX_IN_BYTES, uuid_in_bytes),
-        (OTHER_PREFIX.as_bytes(), of_other_length),
-    ];
     let mut found = SortedSet::new();
     for bytes in pieces {
-        for (prefix, read) in forms {
-            found.extend(
-                memmem::find_iter(bytes, prefix).filter_map(|start| read(&bytes[start + prefix.len()..])),
-            );
-        }
+        found.extend(occurrences(bytes).into_iter().map(|(_, marker)| marker));
     }
     found.into_iter().map(Box::from).collect()
 }

@@ -18,6 +18,7 @@ mod log_dirs;
 mod metrics;
 pub mod metrics_report;
 mod phases;
+pub mod possible_errors;
 pub(crate) mod request_faults;
 pub mod resets;
 mod step;

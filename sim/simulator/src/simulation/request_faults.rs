@@ -7,13 +7,14 @@
 
 use super::World;
 use super::faults::Code;
+use super::possible_errors::could_get;
 use crate::base::facts::{EventId, MessageRuleId, Side};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::base::programs::incident::{Moment, What};
 use crate::base::programs::instance::{InstanceFault, InstanceId};
 use crate::engine::net::rules::{Effects, Verdict};
-use kafka::collections::SortedMap;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::NodeCommand;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};
@@ -166,6 +167,8 @@ pub struct RequestFaults {
     taken: SortedMap<MessageRuleId, u32>,
     /// When each fault with a duration ends, once it has applied.
     ends: SortedMap<MessageRuleId, Time>,
+    /// The faults that give their error only to a request to which Kafka could give it.
+    selective: SortedSet<MessageRuleId>,
     /// The number of faults so far.
     added: usize,
     /// The plan for the response that is due next on each connection.
@@ -194,7 +197,19 @@ impl RequestFaults {
             applied: self.taken.len(),
             waiting: self.waiting.iter().filter(|(id, _)| !self.has_applied(*id)).count(),
             messages: self.taken.values().map(|count| u64::from(*count)).sum(),
+            delay: Micros::ZERO,
         }
+    }
+
+    /// Returns when the last error that has begun and has a duration ends.
+    pub fn lasting_errors_end(&self) -> Time {
+        let ends = self.waiting.iter().filter_map(|(id, _)| self.ends.get(id));
+        ends.copied().max().unwrap_or(Time::ZERO)
+    }
+
+    /// Makes a fault leave out the requests to which Kafka could not give its error.
+    pub(crate) fn make_selective(&mut self, id: MessageRuleId) {
+        self.selective.insert(id);
     }
 
     pub(super) fn remove(&mut self, id: MessageRuleId) {
@@ -238,6 +253,7 @@ impl World {
             sum.applied += effects.applied;
             sum.waiting += effects.waiting;
             sum.messages += effects.messages;
+            sum.delay = sum.delay + effects.delay;
         }
         sum
     }
@@ -393,7 +409,13 @@ impl World {
     /// Returns what the fault at `index` does to a request, if it gives it an error.
     fn refusal(&mut self, index: usize, request: &Request, version: i16) -> Option<Refusal> {
         let listed = request.listed_partitions();
-        let RequestFault { action, topic, .. } = self.request_faults.waiting[index].1.clone();
+        let (id, RequestFault { action, topic, .. }) = self.request_faults.waiting[index].clone();
+        if let Action::Respond { error, is_executed, .. } = action
+            && self.request_faults.selective.contains(&id)
+            && !could_get(request, version, error, is_executed)
+        {
+            return None;
+        }
         let (error, is_executed, refused) = match action {
             Action::Respond { error, partition, .. } if request.api() == ApiKey::Metadata => {
                 let plan = Planned::WithoutTopics(error, partition);

@@ -92,6 +92,11 @@ pub struct System {
 }
 
 impl System {
+    /// Returns whether the harness runs the other parts without the services.
+    pub(crate) fn lacks_services(&self) -> bool {
+        self.stage == Stage::WithoutServices
+    }
+
     pub(crate) fn order(&mut self, order: SystemOrder) {
         self.orders.push_back(order);
     }
@@ -111,7 +116,8 @@ impl System {
 
     pub(super) fn effects(&self) -> Effects {
         let applied = self.applied.len();
-        Effects { added: self.added, applied, waiting: self.waiting.len(), messages: applied as u64 }
+        let waiting = self.waiting.len();
+        Effects { added: self.added, applied, waiting, messages: applied as u64, delay: Micros::ZERO }
     }
 }
 

@@ -5,7 +5,7 @@ use crate::cli::security::SecurityOptions;
 use crate::cli::serve::{brokers, instances, memory};
 use crate::formats::numbers;
 use crate::formats::samples;
-use crate::harness::faults::{Chaos, Optional, Profile};
+use crate::harness::faults::{Omitted, Optional, Profile};
 use crate::harness::plan::{RemarkKind, Strictness};
 use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date};
@@ -90,8 +90,8 @@ pub struct TestArguments {
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
     /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm,
-    /// no-commit, idle-instance, refused, delay=TIME [default: 30s], no-fault, no-expectation; or if a reported record
-    /// is repeated or pending. Takes a list, as in duplicated,exit.
+    /// no-commit, idle-instance, refused, stall, delay=TIME [default: 30s], no-fault, no-expectation, weak-check; or
+    /// if a reported record is repeated or pending. Takes a list, as in duplicated,exit.
     #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
     pub fail_on: Vec<String>,
     /// The number of copies of the service [default: 1].
@@ -105,12 +105,13 @@ pub struct TestArguments {
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
     /// Add faults that a correct service with usual settings may not survive: reject_record, offset_out_of_range,
-    /// add_partitions, fatal_errors, power_off_instance. Takes a list.
+    /// add_partitions, fatal_errors, power_off_instance, first_start. Takes a list.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Optional::read)]
     pub(crate) with: Vec<Optional>,
-    /// Leave out these kinds of random faults. Takes a list of their steps, as in add_instance,power_off.
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Chaos::read_kind)]
-    pub without: Vec<&'static str>,
+    /// Leave out these random faults. Takes a list of their steps, error codes and servers, as in
+    /// add_instance,CORRUPT_MESSAGE,db.
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Omitted::read)]
+    pub(crate) without: Vec<Omitted>,
     /// The clock that the command sees [default: virtual where that works, which is Linux on x86-64 and arm64].
     #[arg(long, value_enum)]
     pub(crate) clock: Option<Clock>,
@@ -239,6 +240,7 @@ impl TestArguments {
             // The outline of a system has the rate of each feed.
             rate: self.rate.filter(|_| system.is_none()).or(file.rate),
             span: self.span.or(file.span),
+            warm_up: file.warm_up,
             values: or_file(self.values()?, &file.values),
             aborted: self.aborted.or(file.aborted),
             record_id: self.record_id.as_ref().map(RecordId::to_string).or(file.record_id.clone()),

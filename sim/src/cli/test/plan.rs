@@ -7,15 +7,19 @@ use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Optional, Profile};
 use crate::harness::plan::system::System;
-use crate::harness::plan::{ServicePlan, TestPlan, date_of, with_service};
+use crate::harness::plan::{RemarkKind, ServicePlan, TestPlan, date_of, with_service};
 use crate::harness::search::{SeedSearch, Seeds, Status};
 use crate::harness::system_file as system;
 use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date, Warn, supervised};
+use kafka::time::Micros;
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::Step;
+use simulator::scenarios::step::{Service, Step};
+use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::words::Span;
 use simulator::search::explore::part::Part;
 use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
@@ -26,6 +30,9 @@ const IN_REAL_TIME: &str = "note: in real time, the system has the ports of this
     refuse_connections";
 
 const SYNCS_IN_REAL_TIME: &str = "in real time, Trial does not see which writes a program has synced";
+
+/// The warm-up of a service that is compared with its runs without faults. It always lasts for this whole time.
+const FIXED_WARM_UP: Micros = Micros(5_000_000);
 
 /// Returns the search for the program `name`, and prints the warnings about its options.
 pub(super) fn search<'a>(
@@ -57,9 +64,14 @@ pub(super) fn search<'a>(
         return Err(problem.help("give the system file with `--system`, in place of the command"));
     }
     let mut step = arguments.service(file.scenario.service().cloned(), system.as_ref())?;
+    step.warm_up = step.warm_up.or_else(|| warm_up(&step, &file, arguments));
     let (mut setup, ready) = cluster.setup(with_service(&file, step.clone()), out)?;
-    let security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
+    let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
+    for secret in system.iter().flat_map(|read| system::secrets_of(&read.system)) {
+        security.users.hide_too(secret);
+    }
+    check_fail_on(&service)?;
     let fed = step.feed.0.join(", ");
     for expectation in service.without_input() {
         let input = expectation.input;
@@ -96,6 +108,7 @@ pub(super) fn search<'a>(
         with: arguments.with.iter().copied().collect(),
         without: arguments.without.iter().copied().collect(),
     };
+    chaos.check(&Vec::from_iter(service.system.iter().flat_map(|outline| outline.with_ports())))?;
     out.warnings(&chaos.warnings(service.is_fed()));
     // A profile that does not fit the cluster is refused before any seed runs.
     Generator::new(&chaos, &setup, &ready, clock)?;
@@ -133,12 +146,55 @@ pub(super) fn search<'a>(
     })
 }
 
+/// Returns the longest warm-up of a search with random faults. Steps that the user has written keep their timing, so
+/// they get none.
+fn warm_up(step: &Service, file: &Parsed, arguments: &TestArguments) -> Option<Span> {
+    let has_faults = step.chaos.as_deref().map(Profile::read) != Some(Ok(Profile::None));
+    let steps = with_service(file, step.clone()).scenario.steps.clone();
+    let is_last = steps.last().is_some_and(|last| matches!(last.bare(), Step::Service(_)));
+    if !step.is_fed() || !has_faults || !is_last || arguments.with.contains(&Optional::FirstStart) {
+        return None;
+    }
+    let mut longest = step.span();
+    if step.expectations().any(|expectation| expectation.guarantee.needs_baseline()) {
+        longest = longest.min(FIXED_WARM_UP);
+    }
+    // Half of the feed is always within the limits, if the whole feed is.
+    let fits = |span: &Span| Service { warm_up: Some(*span), ..step.clone() }.check().is_ok();
+    [longest, Micros(longest.0 / 2)].map(Span).into_iter().find(fits)
+}
+
+/// Refuses a value of `--fail-on` that cannot work for some expectation.
+fn check_fail_on(service: &ServicePlan) -> Result<(), Problem> {
+    if !service.strictness.remarks.contains(&RemarkKind::Delay) {
+        return Ok(());
+    }
+    let mut timed = service.expectations.iter().filter(|one| one.guarantee != Guarantee::Never).peekable();
+    if timed.peek().is_none() {
+        let problem = Problem::new("`--fail-on delay` has nothing to measure");
+        return Err(
+            problem.help("it needs an expectation whose ids arrive, such as orders:invoices:at-least-once")
+        );
+    }
+    for expectation in timed {
+        if let Some(store) = expectation.datasets().find(|dataset| service.is_printed(*dataset)) {
+            let what = format!(
+                "`--fail-on delay` cannot judge `{expectation}`: Trial does not see when {store} gets a line"
+            );
+            let help =
+                "select the expectations without a store with `--expect`, or compare timestamps in `check`";
+            return Err(Problem::new(what).help(help));
+        }
+    }
+    Ok(())
+}
+
 /// Reads the file of `--system`, and says what of it the clock does not allow.
 fn read_system(arguments: &TestArguments, clock: Clock, out: &Out) -> Result<Option<ReadSystem>, Problem> {
     let Some(path) = &arguments.system else { return Ok(None) };
     let mut read = system::read(path, arguments.rate)?;
     if !arguments.expect.is_empty() {
-        read.expect.clone_from(&arguments.expect);
+        read.replace_expectations(&arguments.expect)?;
     }
     if read.expect.is_empty() && read.system.check.is_none() {
         let problem = Problem::new(format!(

@@ -7,13 +7,14 @@ use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::security::command_words;
 use crate::formats::shell::quoted;
+use crate::harness::checks::remarks::in_seconds;
 use crate::harness::checks::{Judged, SeedOutcome};
 use crate::harness::explain::coverage;
 use crate::harness::faults::Optional;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Fault, RunHistory};
 use crate::harness::plan::RemarkKind;
-use crate::harness::search::{Progress, Repeat, Results, SeedResult, SeedSearch, Shrinking, Shrunk};
+use crate::harness::search::{Progress, Repeat, Results, SeedResult, SeedSearch, Shrinking, Shrunk, Witness};
 use crate::host::{Clock, Concern};
 use kafka::time::Micros;
 use serde_json::{Value, json};
@@ -35,6 +36,8 @@ pub(super) struct Printer<'a> {
     cases: BTreeMap<u64, JunitCase>,
     /// The lines of that report about all seeds.
     summary: Vec<String>,
+    /// The explanation of each seed that is left for its shrunk run.
+    postponed: BTreeMap<u64, Vec<String>>,
 }
 
 fn word(path: &Path) -> String {
@@ -59,6 +62,7 @@ impl<'a> Printer<'a> {
             caveats: BTreeSet::new(),
             cases: BTreeMap::new(),
             summary: Vec::new(),
+            postponed: BTreeMap::new(),
         }
     }
 
@@ -105,9 +109,14 @@ impl<'a> Printer<'a> {
             Progress::Measures => {
                 self.out.error("running the feed twice without faults, to learn the outputs\n")
             }
+            Progress::Judged { result, history } => self.print_verdict(result, history),
             Progress::Seed { result, history, judged } => {
                 self.add_case(result, &history.coverage());
-                self.print_seed(result, history, judged);
+                match self.arguments.format {
+                    // The JSON object has the paths of the files.
+                    Format::Json => self.out.line(&harmless(&self.json(result, history, judged).to_string())),
+                    Format::Text => self.files(result).iter().for_each(|line| self.say(&format!("  {line}"))),
+                }
             }
             // Shrinking takes long, and a CI job may be ended meanwhile.
             Progress::SeedsDone(results) => {
@@ -121,6 +130,7 @@ impl<'a> Printer<'a> {
                 result.seed
             )),
             Progress::Concluded(result) => {
+                self.postponed.remove(&result.seed);
                 let lines = self.conclusion(result);
                 for line in &lines {
                     self.say(line);
@@ -133,8 +143,13 @@ impl<'a> Printer<'a> {
         Ok(())
     }
 
-    /// Adds the problem that has ended the search to the JUnit report, unless that is what cannot be written.
-    pub fn on_problem(&self, problem: &Problem) {
+    /// Prints what is known of the failures so far. Adds the problem that has ended the search to the JUnit report,
+    /// unless that is what cannot be written.
+    pub fn on_problem(&mut self, problem: &Problem) {
+        for (seed, lines) in std::mem::take(&mut self.postponed) {
+            self.say(&format!("seed {seed}, not shrunk:"));
+            lines.iter().for_each(|line| self.say(&format!("  {line}")));
+        }
         self.write_junit(Some(JunitCase::error(problem.to_string()))).ok();
     }
 
@@ -157,6 +172,7 @@ impl<'a> Printer<'a> {
         if not_judged > 0 {
             line += &format!(", {not_judged} of them not judged");
         }
+        line.extend(stalls(results).map(|clause| format!("; {clause}")));
         if let Some((_, rest)) = self.rest(results) {
             line += &format!("; {rest}");
         }
@@ -195,7 +211,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    fn print_seed(&mut self, result: &SeedResult, history: &RunHistory, judged: &Judged) {
+    fn print_verdict(&mut self, result: &SeedResult, history: &RunHistory) {
         for caveat in &history.caveats {
             let heading = match caveat.concern {
                 Concern::Repeat => "warning: a run may not repeat",
@@ -208,7 +224,7 @@ impl<'a> Printer<'a> {
             }
         }
         if self.arguments.format == Format::Json {
-            return self.out.line(&harmless(&self.json(result, history, judged).to_string()));
+            return;
         }
         let verdict = match result.outcome {
             SeedOutcome::Failed(_) => "FAILS",
@@ -220,8 +236,11 @@ impl<'a> Printer<'a> {
                 .trim_end_matches([':', ' ']),
         );
         // The shrunk run has fewer faults that could mislead, so it is explained instead.
-        let explained_later = if result.is_to_be_shrunk { result.report.split_lines().0.len() } else { 0 };
-        for line in &self.details(result)[explained_later..] {
+        let mut lines = details(result);
+        if result.is_to_be_shrunk {
+            self.postponed.insert(result.seed, lines.drain(..result.report.split_lines().0.len()).collect());
+        }
+        for line in lines {
             self.say(&format!("  {line}"));
         }
     }
@@ -253,12 +272,9 @@ impl<'a> Printer<'a> {
         })
     }
 
-    /// Returns the lines below the headline of a seed.
-    fn details(&self, result: &SeedResult) -> Vec<String> {
-        let mut lines = result.report.lines.clone();
-        if let Some(repeat) = &result.repeat {
-            lines.extend(repeat.lines(result.seed));
-        }
+    /// Returns the lines that name the saved files of a seed.
+    fn files(&self, result: &SeedResult) -> Vec<String> {
+        let mut lines = Vec::new();
         if let Some(found) = result.found.as_ref().filter(|_| !result.outcome.is_failure()) {
             lines.push(format!("see the whole run with: trial view {}", word(&found.session)));
         } else if self.search.keep_going
@@ -297,6 +313,9 @@ impl<'a> Printer<'a> {
             lines.push(heading);
             lines.extend(report.split_lines().0.iter().map(|line| format!("  {line}")));
         }
+        if let Shrinking::Shrunk(_, run) = shrinking {
+            lines.extend(about_witness(run.witness).map(|line| format!("  {line}")));
+        }
         if let Some(again) = &self.again {
             lines.push(match found.scenario.as_ref().or(self.search.own_scenario.as_ref()) {
                 Some(file) => format!("test your fix with: trial test {} {again}", word(file)),
@@ -317,7 +336,7 @@ impl<'a> Printer<'a> {
             took: result.took,
             status: Status::Passed,
             headline: result.report.headline.clone(),
-            lines: [self.details(result), coverage::effects(coverage)].concat(),
+            lines: [details(result), self.files(result), coverage::effects(coverage)].concat(),
         };
         if result.fails() {
             case.status = Status::Failed;
@@ -338,6 +357,9 @@ impl<'a> Printer<'a> {
             left if self.search.is_interrupted() => {
                 let before = left.map_or(String::new(), |left| format!(" before {left} more"));
                 Some((Status::Error, format!("stopped by {}{before}", interrupt::cause())))
+            }
+            _ if results.seeds.iter().any(|result| result.has_failed_control) => {
+                Some((Status::Skipped, "the other seeds would fail for the same reason".to_owned()))
             }
             Some(left) if has_stopped => {
                 Some((Status::Skipped, format!("--keep-going runs the other {left}")))
@@ -361,6 +383,36 @@ impl<'a> Printer<'a> {
         let Some(path) = &self.arguments.junit else { return Ok(()) };
         let cases: Vec<JunitCase> = self.cases.values().cloned().chain(last).collect();
         junit::write(path, &self.search.name, &cases, &self.summary)
+    }
+}
+
+/// Returns the lines below the headline of a seed.
+fn details(result: &SeedResult) -> Vec<String> {
+    let mut lines = result.report.lines.clone();
+    if let Some(repeat) = &result.repeat {
+        lines.extend(repeat.lines(result.seed));
+    }
+    lines
+}
+
+/// Returns a clause about the stalls that have not failed their seeds, if there are any.
+fn stalls(results: &Results) -> Option<String> {
+    let stalled =
+        results.seeds.iter().filter_map(|result| Some((result.stall.as_ref()?.waited, result.seed)));
+    let count = stalled.clone().count();
+    let (longest, seed) = stalled.max()?;
+    Some(format!("STALLED in {count} of them, for up to {} (seed {seed})", in_seconds(longest)))
+}
+
+fn about_witness(witness: Witness) -> Option<&'static str> {
+    match witness {
+        Witness::AsFound => None,
+        Witness::Replaced => {
+            Some("the seed had an authorization error, and this ordinary fault has the same result")
+        }
+        Witness::Irreplaceable => {
+            Some("a timeout or an outage in place of the authorization error did not have this result")
+        }
     }
 }
 

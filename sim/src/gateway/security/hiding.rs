@@ -79,7 +79,32 @@ impl Secret {
     }
 }
 
-/// Replaces each of `secrets`. A short one stays where it is part of a longer word, because it may be there by chance.
+/// Returns the start and the text of each password in a URL, as in `postgres://app:password@host`.
+fn url_passwords(text: &str) -> Vec<(usize, &str)> {
+    static URL: LazyLock<Regex> = LazyLock::new(|| {
+        let of_user = r#"://[^\s:/@"']*:([^\s/"']+)@"#;
+        let in_query = r#"[?&;](?i:password|pwd|secret|token|api_?key)=([^\s&;"']+)"#;
+        Regex::new(&format!("{of_user}|{in_query}")).expect("the pattern is valid")
+    });
+    // Most texts have no URL, and this search is much faster than the pattern.
+    if !text.contains("://") {
+        return Vec::new();
+    }
+    let passwords = URL.captures_iter(text).filter_map(|url| url.get(1).or(url.get(2)));
+    // A command may take its password from a variable.
+    passwords
+        .map(|found| (found.start(), found.as_str()))
+        .filter(|(_, text)| !text.starts_with('$'))
+        .collect()
+}
+
+/// Returns the passwords in the URLs of a text.
+pub(crate) fn passwords_in_urls(text: &str) -> impl Iterator<Item = &str> {
+    url_passwords(text).into_iter().map(|(_, password)| password)
+}
+
+/// Replaces each of `secrets`, and each password in a URL. A short secret stays where it is part of a longer word,
+/// because it may be there by chance.
 pub(super) fn without_secrets<'a>(text: &'a str, secrets: &[Secret]) -> Cow<'a, str> {
     let is_whole = |(start, word): &(usize, &str)| {
         let before = &text[..*start];
@@ -89,6 +114,7 @@ pub(super) fn without_secrets<'a>(text: &'a str, secrets: &[Secret]) -> Cow<'a, 
     };
     let mut found =
         Vec::from_iter(secrets.iter().flat_map(|secret| secret.occurrences(text)).filter(is_whole));
+    found.extend(url_passwords(text));
     if found.is_empty() {
         return text.into();
     }
@@ -144,6 +170,24 @@ mod tests {
             );
         }
         assert_eq!(without_secrets("xlong-secrets", &["long-secret"].map(Secret::new)), "x[hidden]s");
+    }
+
+    #[test]
+    fn the_password_of_a_url_is_hidden_although_nobody_has_named_it() {
+        let cases = [
+            ("to postgres://app:p@ss@db:5432/shop now", "to postgres://app:[hidden]@db:5432/shop now"),
+            ("redis://:one@cache", "redis://:[hidden]@cache"),
+            (
+                "jdbc:mysql://db/shop?user=a&password=one&ssl=1",
+                "jdbc:mysql://db/shop?user=a&password=[hidden]&ssl=1",
+            ),
+        ];
+        for (text, expected) in cases {
+            assert_eq!(without_secrets(text, &[]), expected);
+        }
+        for text in ["http://host:80/users/a@b", "amqp://app:$PASSWORD@host", "ssh://git@host"] {
+            assert_eq!(without_secrets(text, &[]), text);
+        }
     }
 
     #[test]

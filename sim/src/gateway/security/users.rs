@@ -79,6 +79,11 @@ impl Users {
         Ok(())
     }
 
+    /// Makes [`Users::hidden_in`] replace a secret that is no user's password.
+    pub fn hide_too(&mut self, secret: &str) {
+        self.secrets.push(Secret::new(secret));
+    }
+
     pub fn is_empty(&self) -> bool {
         self.passwords.is_empty()
     }

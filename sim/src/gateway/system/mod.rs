@@ -1,7 +1,9 @@
 //! The ports of the user's system. `relay` passes the bytes between its parts, and `exchanges` tells what it can of
 //! them. Behind a port is a program, or what Trial has `served` itself: a `stub`, or a `registry` of `schemas`.
+//! `listed` counts the ids in what reaches a stub or a store.
 
 mod exchanges;
+mod listed;
 mod protobuf;
 mod registry;
 mod relay;
@@ -10,8 +12,9 @@ mod served;
 mod stub;
 
 pub(crate) use exchanges::{Notice, Passing, Stubbed};
+pub(crate) use listed::listed_ids;
 pub(crate) use registry::Registry;
 pub(crate) use relay::Relay;
 pub(crate) use schemas::{LARGEST_SCHEMA, Schema};
 pub(crate) use served::Served;
-pub(crate) use stub::{FixedAnswer, Stub};
+pub(crate) use stub::{FixedAnswer, IdempotencyKey, Stub};

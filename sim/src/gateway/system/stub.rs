@@ -1,13 +1,15 @@
 //! An HTTP server with fixed answers. The requests that it takes as effects are a store.
 
+use super::listed::listed_ids;
 use crate::gateway::http::response;
 use bytes::Bytes;
-use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderValue};
+use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
-use simulator::base::markers::markers_in;
+use simulator::observers::checkers::external::field_of;
 use simulator::observers::trace::layout::abbreviated;
 use std::collections::BTreeSet;
 use std::str::FromStr;
+use xxhash_rust::xxh3::xxh3_128;
 
 /// The most characters of a path in a warning.
 const LONGEST_PATH: usize = 80;
@@ -28,12 +30,54 @@ pub(crate) struct FixedAnswer {
     pub body: String,
 }
 
+/// The part of a request by which a server recognizes a retry.
+#[derive(Clone, Debug)]
+pub(crate) enum IdempotencyKey {
+    Header(HeaderName),
+    /// A field of a JSON body. Dots separate the names of nested fields.
+    Field(String),
+}
+
+impl Default for IdempotencyKey {
+    fn default() -> IdempotencyKey {
+        IdempotencyKey::Header(HeaderName::from_static("idempotency-key"))
+    }
+}
+
+impl FromStr for IdempotencyKey {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<IdempotencyKey, String> {
+        let key = match text.trim().split_once(':') {
+            Some(("json", path)) if !path.split('.').any(str::is_empty) => {
+                Some(IdempotencyKey::Field(path.to_owned()))
+            }
+            Some(("header", name)) => name.parse().ok().map(IdempotencyKey::Header),
+            Some(_) => None,
+            None => text.trim().parse().ok().map(IdempotencyKey::Header),
+        };
+        key.ok_or_else(|| format!("`{text}` is not a part of a request: expected header:NAME or json:FIELD"))
+    }
+}
+
+impl IdempotencyKey {
+    fn of(&self, request: &Request<Bytes>) -> Option<Vec<u8>> {
+        match self {
+            IdempotencyKey::Header(name) => Some(request.headers().get(name)?.as_bytes().to_vec()),
+            IdempotencyKey::Field(path) => Some(field_of(request.body(), path)?.as_bytes().to_vec()),
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Stub {
     /// The first route that matches gives the answer.
     answers: Vec<(Route, FixedAnswer)>,
-    /// The method, the path and the `Idempotency-Key` of each effect so far that had one.
+    idempotency_key: IdempotencyKey,
+    /// The method, the path and the key of each effect so far that had a key.
     keys: BTreeSet<(String, String, Vec<u8>)>,
+    /// The method, the target, the ids and the hash of the body of each PUT and DELETE so far.
+    replacements: BTreeSet<(String, String, Vec<Box<str>>, u128)>,
 }
 
 fn segments_of(path: &str) -> impl Iterator<Item = &str> {
@@ -94,14 +138,14 @@ impl FixedAnswer {
 
 impl Stub {
     /// Without `answers`, every request gets an empty JSON object.
-    pub fn new(mut answers: Vec<(Route, FixedAnswer)>) -> Stub {
+    pub fn new(mut answers: Vec<(Route, FixedAnswer)>, idempotency_key: IdempotencyKey) -> Stub {
         if answers.is_empty() {
             answers.push((
                 Route { method: None, segments: vec!["*".to_owned()] },
                 FixedAnswer::ok("{}".to_owned()),
             ));
         }
-        Stub { answers, keys: BTreeSet::new() }
+        Stub { answers, idempotency_key, keys: BTreeSet::new(), replacements: BTreeSet::new() }
     }
 
     /// Returns the response, and the ids of the request if it is an effect.
@@ -114,8 +158,9 @@ impl Stub {
         let path = request.uri().path();
         let target = request.uri().to_string();
         let headers = request.headers().values().map(HeaderValue::as_bytes);
-        let ids = markers_in(&headers.chain([target.as_bytes(), request.body()]).collect::<Vec<_>>());
-        let id = ids.first().map_or("", |id| id);
+        let ids =
+            listed_ids(&[request.body(), target.as_bytes()].into_iter().chain(headers).collect::<Vec<_>>());
+        let id = ids.iter().min().map_or("", |id| id);
         let Some((_, answer)) = self.answers.iter().find(|(route, _)| route.matches(method, path)) else {
             let general = if id.is_empty() { path.to_owned() } else { path.replace(id, "{id}") };
             warn(format!(
@@ -128,8 +173,13 @@ impl Stub {
         let only_reads =
             self.answers.iter().all(|(route, _)| route.method.as_ref().is_some_and(Method::is_safe));
         let mut is_effect = answer.status.is_success() && (only_reads || !method.is_safe());
-        if let (true, Some(key)) = (is_effect, request.headers().get("idempotency-key")) {
-            is_effect = self.keys.insert((method.to_string(), path.to_owned(), key.as_bytes().to_vec()));
+        if is_effect && let Some(key) = self.idempotency_key.of(request) {
+            is_effect = self.keys.insert((method.to_string(), path.to_owned(), key));
+        }
+        // Repeating one of these has the effect of sending it once (RFC 9110, 9.2.2).
+        if is_effect && matches!(*method, Method::PUT | Method::DELETE) {
+            is_effect =
+                self.replacements.insert((method.to_string(), target, ids.clone(), xxh3_128(request.body())));
         }
         (answer.response(id), is_effect.then_some(ids))
     }
@@ -166,7 +216,8 @@ mod tests {
         let id = marker(0, 1, UUID_LENGTH);
         let refused = FixedAnswer { status: StatusCode::CONFLICT, ..FixedAnswer::ok(String::new()) };
         let found = FixedAnswer::ok("\"{id}\"".to_owned());
-        let mut stub = Stub::new(vec![("/a/*".parse().unwrap(), found), ("/b/*".parse().unwrap(), refused)]);
+        let answers = vec![("/a/*".parse().unwrap(), found), ("/b/*".parse().unwrap(), refused)];
+        let mut stub = Stub::new(answers, IdempotencyKey::default());
         let mut warnings = Vec::new();
         let mut send = |method: &str, path: &str, key: Option<&str>| {
             let request = Request::builder().method(method).uri(format!("/{path}/{id}"));
@@ -182,5 +233,29 @@ mod tests {
         assert_eq!([send("GET", "a", None), send("POST", "b", None)], [(200, false), (409, false)]);
         assert_eq!(send("POST", "c", None), (404, false));
         assert_eq!(warnings, ["has no answer for POST /c/{id}, and has sent 404"]);
+    }
+
+    /// Returns for each request, as its method, its `X-Request-Id` and its body, whether it is an effect.
+    fn effects(key: &str, requests: [(&str, &str, &str); 3]) -> [bool; 3] {
+        let mut stub = Stub::new(Vec::new(), key.parse().unwrap());
+        requests.map(|(method, header, body)| {
+            let request = Request::builder().method(method).uri("/charges").header("X-Request-Id", header);
+            stub.answer(&request.body(Bytes::from(body.to_owned())).unwrap(), &mut |_| ()).1.is_some()
+        })
+    }
+
+    #[test]
+    fn a_retry_is_recognized_by_its_method_or_by_the_key_that_the_user_names() {
+        let [one, other] = [r#"{"a": {"key": 1}}"#, r#"{"a": {"key": 2}}"#];
+        let cases = [
+            ("Other", [("PUT", "1", one), ("PUT", "2", one), ("PUT", "1", other)]),
+            ("Other", [("DELETE", "1", ""), ("DELETE", "2", ""), ("POST", "1", "")]),
+            ("header:X-Request-Id", [("POST", "1", one), ("POST", "1", other), ("POST", "2", one)]),
+            ("json:a.key", [("POST", "1", one), ("POST", "2", one), ("POST", "1", other)]),
+        ];
+        for (key, requests) in cases {
+            assert_eq!(effects(key, requests), [true, false, true], "{requests:?}");
+        }
+        assert!(["json:", "body:a", "a b", ""].iter().all(|text| text.parse::<IdempotencyKey>().is_err()));
     }
 }

@@ -104,6 +104,18 @@ struct Pair<'a> {
     is_updated: bool,
 }
 
+/// Returns the number of each feed that is a command, with the number of ids that it has sent in both runs.
+fn calls(runs: [&ServiceHistory; 2]) -> Vec<(usize, u64)> {
+    let mut all = Vec::new();
+    for (number, feed) in runs[0].plan.feeds().into_iter().enumerate() {
+        if matches!(feed, Dataset::Calls(_)) {
+            let [one, other] = runs.map(|run| run.observed.logs[&feed].entries.len() as u64);
+            all.push((number, one.min(other)));
+        }
+    }
+    all
+}
+
 /// Returns the baseline of an expectation, from two runs without faults that have ended in time.
 pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Baseline {
     let [first, second] = runs.map(|run| Records::of(expectation, &run.observed.logs));
@@ -115,8 +127,9 @@ pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Ba
         }
     }
     let updated = updated_ids([&first, &second]);
+    let mut baseline = Baseline { inputs: first.count_inputs(), calls: calls(runs), ..Baseline::default() };
     let mut pairs = BTreeMap::new();
-    for id in first.outputs.keys().chain(second.outputs.keys()) {
+    for id in first.outputs.keys().chain(second.outputs.keys()).filter(|id| !baseline.is_beyond(id)) {
         let mut runs = [&first, &second].map(|records| committed(records.outputs_of(id)));
         let is_updated = updated.contains(id);
         if is_updated {
@@ -124,7 +137,6 @@ pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Ba
         }
         pairs.insert(*id, Pair { runs, is_updated });
     }
-    let mut baseline = Baseline { inputs: first.count_inputs(), ..Baseline::default() };
     for output in &expectation.outputs {
         let varying = baseline.varying.entry(output.whole().name().to_owned()).or_default();
         for Pair { runs: [one, other], .. } in pairs.values() {

@@ -3,6 +3,7 @@
 use super::baseline::named;
 use super::finding::{Breach, Delay, Finding};
 use super::flow::Flow;
+use super::stalls::Stall;
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
@@ -31,6 +32,8 @@ pub(crate) enum Kind {
     Duplicated,
     OutOfOrder,
     KeepsCrashing,
+    /// The ids of a feed's command are not accepted again after the faults.
+    KeepsRefusing,
     Behind,
     CheckFailed,
     CommandFailed,
@@ -57,6 +60,9 @@ pub(crate) struct ServiceFailure {
     /// The delay that `--fail-on delay` does not allow.
     #[serde(skip)]
     pub delay: Option<Delay>,
+    /// The stall that the failure is about, if it has ended.
+    #[serde(skip)]
+    pub stall: Option<Stall>,
     /// Whether no record at all has reached the output, which suggests a wrong topic or id.
     #[serde(skip)]
     pub has_no_output: bool,
@@ -74,7 +80,8 @@ pub(super) fn stays_behind(service: &ServiceHistory) -> String {
         Some(Ending::OutOfTime { waited_ms: Some(millis), .. }) => Micros(millis * 1000),
         _ => service.plan.catch_up,
     };
-    format!("the service stays behind: {} after the faults have stopped", Span(waited))
+    let since = if service.is_warming_up() { "the feed has ended" } else { "the faults have stopped" };
+    format!("the service stays behind: {} after {since}", Span(waited))
 }
 
 impl ServiceFailure {
@@ -87,6 +94,7 @@ impl ServiceFailure {
             count: 0,
             finding: None,
             delay: None,
+            stall: None,
             has_no_output: false,
             instance,
             output: None,
@@ -97,6 +105,12 @@ impl ServiceFailure {
         let prefix = if kind == Kind::NotJudged { "not judged: " } else { "" };
         let message = format!("{prefix}{}", failure.message);
         ServiceFailure { output: Some(failure.output.clone()), ..ServiceFailure::new(kind, message, None) }
+    }
+
+    /// Returns the failure for a stall that has ended, but too late.
+    pub(super) fn of_ended_stall(stall: &Stall) -> ServiceFailure {
+        let message = format!("the service stalls: {}", stall.sentence());
+        ServiceFailure { stall: Some(stall.clone()), ..ServiceFailure::new(Kind::Behind, message, None) }
     }
 
     /// Returns the failure for findings of one kind.

@@ -2,22 +2,29 @@
 
 use super::baseline::abandoned;
 use super::finding::{Breach, Delay, Finding};
-use super::records::{Records, committed, unfinished};
+use super::order::Order;
+use super::records::{Records, committed, is_waiting, unfinished};
+use super::{never, unfed};
 use crate::harness::history::baseline::Baseline;
-use crate::harness::history::{Entry, Lane, Positions, ServiceHistory, State, entries_of};
+use crate::harness::history::system::Arrival;
+use crate::harness::history::{Entry, ServiceHistory, State, entries_of};
 use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
+use kafka::time::Time;
 use simulator::base::markers::feed_of;
-use simulator::base::programs::system::Caller;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.
 const MOST_OTHER_IDS: usize = 3;
 
-/// The least number of last ids without an output that suggest a stall.
-const SHORTEST_STALL: usize = 3;
+/// When an id of a system was in the input, and when it reached an output.
+#[derive(Copy, Clone)]
+pub(crate) struct Journey {
+    pub departed: Time,
+    pub arrival: Arrival,
+}
 
 /// The records of one expectation.
 pub(crate) struct Flow {
@@ -46,6 +53,10 @@ pub(crate) struct Flow {
     pub repeated: Vec<Box<str>>,
     /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
     pub split_keys: BTreeSet<Bytes>,
+    /// Under `in-order`: what was compared.
+    pub(super) order: Option<Order>,
+    /// In a system: the journey of each id whose times are known.
+    pub journeys: Vec<Journey>,
     /// The longest time from the commit of an input to that of its first output.
     pub longest_delay: Option<Delay>,
     /// For an expectation that has no baseline to compare with: a partition that the service seems to have given up.
@@ -75,12 +86,8 @@ impl Flows {
 
 /// Returns why the records of an expectation are not all known, if they are not.
 pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory) -> Option<String> {
-    let is_unread = |store| {
-        let has_command = service.plan.system.as_ref().is_some_and(|system| system.stores.contains(&store));
-        has_command && !service.observed.system.read.contains(&store)
-    };
     expectation.datasets().find_map(|dataset| match dataset {
-        Dataset::Store(store) if is_unread(store) => Some(format!("the store {store} has not been read")),
+        _ if service.is_unread(dataset) => Some(format!("the store {dataset} has not been read")),
         _ => match service.observed.logs[&dataset.whole()].unreadable {
             Some((partition, offset)) => Some(format!("no broker could read offset {offset} of {partition}")),
             None => service.unavailable.get(&dataset.topic()?).cloned(),
@@ -88,28 +95,32 @@ pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory
     })
 }
 
-/// Returns why the ids of a feed's command may never have reached a service, if they may not.
-fn why_not_offered(records: &Records<'_>, service: &ServiceHistory) -> Option<String> {
-    let Dataset::Calls(feed) = records.input.first()?.position.dataset() else { return None };
-    let mut exchanges = service.observed.system.exchanges.iter();
-    let is_offered = records.input.iter().any(|call| call.is_committed())
-        || exchanges.any(|one| one.caller == Caller::Feed(feed) && one.has_reply && !one.sent.is_empty());
-    (!is_offered)
-        .then(|| format!("the command of {feed} has never succeeded, and no declared port has replied to it"))
+/// Returns the entry with which a feed has brought each id into a system, if the input of an expectation is a store. A
+/// line of a store shows neither when it was written nor whether the service is finished with it.
+fn origins<'a>(expectation: &Expectation, service: &'a ServiceHistory) -> BTreeMap<&'a str, &'a Entry> {
+    let mut origins = BTreeMap::new();
+    if service.plan.is_printed(expectation.input) {
+        for entry in
+            service.plan.feeds().into_iter().flat_map(|feed| entries_of(feed, &service.observed.logs))
+        {
+            if let Some(id) = &entry.id {
+                origins.entry(&**id).or_insert(entry);
+            }
+        }
+    }
+    origins
 }
 
-/// Returns why a store shows neither repeats nor an order, if the guarantee is about those.
-fn why_one_line(expectation: &Expectation, records: &Records<'_>) -> Option<String> {
-    let mut positions = records.output.iter().filter(|entry| entry.id.is_some()).map(|entry| entry.position);
-    let first = positions.next().filter(|first| matches!(first.dataset(), Dataset::Store(_)))?;
-    let needs_lines = matches!(expectation.guarantee, Guarantee::ExactlyOnce | Guarantee::InOrder);
-    let is_one_line = records.outputs.len() > 1 && positions.all(|position| position == first);
-    (needs_lines && is_one_line)
-        .then(|| format!("{} has all ids in one line, and needs a line for each effect", first.dataset()))
+/// Returns when the first of the outputs of an id was written.
+fn arrival(id: &str, copies: &[&Entry], service: &ServiceHistory) -> Option<Arrival> {
+    let of_copy = |copy: &&Entry| match copy.position.dataset() {
+        Dataset::Store(store) if service.plan.is_printed(Dataset::Store(store)) => {
+            service.observed.system.arrivals.get(&store)?.get(id).copied()
+        }
+        _ => Some(Arrival { earliest: copy.at, latest: copy.at }),
+    };
+    copies.iter().filter_map(of_copy).min()
 }
-
-/// For each pair of an input and an output lane: the rank of the latest first output so far, and its input.
-type Latest<'a> = BTreeMap<(Lane, Lane), (i64, &'a Entry)>;
 
 impl Flow {
     fn of(expectation: &Expectation, service: &ServiceHistory) -> Flow {
@@ -128,6 +139,8 @@ impl Flow {
             other_ids: Vec::new(),
             repeated: Vec::new(),
             split_keys: BTreeSet::new(),
+            order: (expectation.guarantee == Guarantee::InOrder).then(Order::default),
+            journeys: Vec::new(),
             longest_delay: None,
             abandoned: None,
             unreadable: why_unreadable(expectation, service),
@@ -138,7 +151,9 @@ impl Flow {
         let records = Records::of(expectation, &service.observed.logs);
         if expectation.guarantee == Guarantee::Never {
             flow.find_forbidden(&records);
-            flow.unreadable = why_not_offered(&records, service).filter(|_| flow.findings.is_empty());
+            if flow.findings.is_empty() {
+                flow.unreadable = never::why_blind(expectation, &records, service);
+            }
             return flow;
         }
         let baseline = service.observed.baselines.get(&expectation.to_string());
@@ -152,7 +167,7 @@ impl Flow {
             flow.abandoned = abandoned(&records, &service.positions);
             return flow;
         }
-        flow.compare_fed(&records, baseline, &service.positions);
+        flow.compare_fed(&records, baseline, service);
         flow.count_unfed(&records, baseline, service);
         if let Some(baseline) = baseline {
             flow.compare_derived(&records, baseline, service);
@@ -160,8 +175,6 @@ impl Flow {
         if expectation.guarantee == Guarantee::InOrder {
             flow.find_split_keys(&records);
         }
-        flow.allow_for_a_stall(&records);
-        flow.unreadable = why_one_line(expectation, &records).filter(|_| flow.findings.is_empty());
         flow
     }
 
@@ -192,10 +205,14 @@ impl Flow {
     }
 
     /// Checks each id of the input.
-    fn compare_fed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, positions: &Positions) {
-        let mut latest = Latest::new();
+    fn compare_fed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, service: &ServiceHistory) {
+        let positions = &service.positions;
+        let origins = origins(&self.expectation, service);
         let mut findings = Vec::new();
         for (id, entry) in records.first_inputs() {
+            if baseline.is_some_and(|baseline| baseline.is_beyond(id)) {
+                continue;
+            }
             let copies = committed(records.outputs_of(id));
             if !entry.is_committed() {
                 let is_aborted = records.inputs[id].iter().all(|one| one.state == State::Aborted);
@@ -212,8 +229,11 @@ impl Flow {
                 self.superseded += 1;
                 continue;
             }
-            self.count(id, entry, &copies);
-            let is_passed = records.is_passed(id, positions);
+            let origin = origins.get(id).copied();
+            self.count(&copies);
+            self.measure(id, (entry, origin), &copies, service);
+            let is_passed = records.is_passed(id, positions)
+                && !origin.is_some_and(|origin| is_waiting(origin, positions));
             if let Some(baseline) = baseline {
                 let finding = self.compare_with(baseline, (id, Some(entry)), &copies, is_passed);
                 findings.extend(finding.map(|finding| (entry, finding)));
@@ -224,28 +244,12 @@ impl Flow {
                 continue;
             }
             findings.extend(self.check_repeats(id, entry, committed(&records.inputs[id]).len(), &copies));
-            if self.expectation.guarantee == Guarantee::InOrder {
-                findings.extend(self.check_order(id, entry, &copies, &mut latest));
-            }
+            findings.extend(self.check_order(id, entry, &copies, records));
         }
         findings
             .shared_sort_by_key(|(entry, _)| (entry.in_kafka.map(|record| record.timestamp), entry.position));
         findings.dedup_by_key(|(entry, _)| (entry.position, entry.id.as_deref()));
         self.findings = findings.into_iter().map(|(_, finding)| finding).collect();
-    }
-
-    /// Outside Kafka, no offset shows that a service has passed an id. So if the output stops for good at some id, the
-    /// service may be stuck and have lost nothing.
-    fn allow_for_a_stall(&mut self, records: &Records<'_>) {
-        let inputs: Vec<_> = records.first_inputs().filter(|(_, entry)| entry.is_committed()).collect();
-        let last_arrived = inputs.iter().rposition(|(id, _)| !committed(records.outputs_of(id)).is_empty());
-        let Some(last) = last_arrived.filter(|last| last + SHORTEST_STALL < inputs.len()) else { return };
-        let (_, last) = inputs[last];
-        for finding in self.findings.iter_mut().filter(|finding| finding.input > Some(last.position)) {
-            if let (Breach::Missing { is_passed }, None) = (&mut finding.breach, last.position.place()) {
-                *is_passed = false;
-            }
-        }
     }
 
     /// Notes an id that has more outputs than its `inputs`, and returns the finding if the guarantee forbids that.
@@ -265,47 +269,51 @@ impl Flow {
             .then(|| (entry, self.finding(id, Some(entry), breach)))
     }
 
-    fn count(&mut self, id: &str, input: &Entry, copies: &[&Entry]) {
+    fn count(&mut self, copies: &[&Entry]) {
         self.records += 1;
-        let Some(first_output) = copies.iter().map(|copy| copy.at).min() else { return };
-        self.arrived += 1;
+        self.arrived += u64::from(!copies.is_empty());
         for (output, count) in &mut self.arrived_in {
             *count += u64::from(copies.iter().any(|copy| copy.position.dataset() == output.whole()));
         }
-        // It is unknown when a store has got a line.
-        if self.expectation.datasets().any(|dataset| matches!(dataset, Dataset::Store(_))) {
+    }
+
+    /// Notes how long an id has taken from its `input`, or from its `origin` in a feed if the input is a store.
+    fn measure(
+        &mut self,
+        id: &str,
+        (input, origin): (&Entry, Option<&Entry>),
+        copies: &[&Entry],
+        service: &ServiceHistory,
+    ) {
+        let plan = &service.plan;
+        let Some(arrival) = arrival(id, copies, service) else { return };
+        let departure = if plan.is_printed(self.expectation.input) { origin } else { Some(input) };
+        if plan.is_system() {
+            self.journeys.extend(departure.map(|entry| Journey { departed: entry.at, arrival }));
+        }
+        if self.expectation.datasets().any(|dataset| plan.is_printed(dataset)) {
             return;
         }
-        let delay = first_output.max(input.at).since(input.at);
+        let arrived = arrival.latest;
+        let delay = arrived.max(input.at).since(input.at);
         if self.longest_delay.as_ref().is_none_or(|longest| delay > longest.span) {
             self.longest_delay =
                 Some(Delay { span: delay, id: id.into(), input: input.position, since: input.at });
         }
     }
 
-    /// Returns the earlier input that `entry` has overtaken, if there is one.
+    /// Under `in-order`, returns the earlier input that `entry` has overtaken, if there is one.
     fn check_order<'a>(
-        &self,
+        &mut self,
         id: &str,
-        entry: &'a Entry,
+        entry: &Entry,
         copies: &[&Entry],
-        latest: &mut Latest<'a>,
+        records: &Records<'a>,
     ) -> Option<(&'a Entry, Finding)> {
-        let later = copies[0].position;
-        // Offsets do not show which of the copies in several partitions was the first.
-        if copies.iter().any(|copy| copy.position.lane != later.lane) {
-            return None;
-        }
-        let (highest, earlier) =
-            latest.entry((entry.position.lane, later.lane)).or_insert((later.rank, entry));
-        // The ids in one record or line have no order among each other.
-        if *highest > later.rank && earlier.position != entry.position {
-            let breach = Breach::Overtaken { by: id.into(), later };
-            return Some((earlier, self.finding(earlier.id.as_deref()?, Some(earlier), breach)));
-        }
-        *highest = later.rank.max(*highest);
-        *earlier = entry;
-        None
+        let earlier_id = self.order.as_mut()?.overtaken_by(id, entry.position, copies)?;
+        let earlier = committed(&records.inputs[&*earlier_id])[0];
+        let breach = Breach::Overtaken { by: id.into(), later: copies[0].position };
+        Some((earlier, self.finding(&earlier_id, Some(earlier), breach)))
     }
 
     fn compare_with(
@@ -354,24 +362,7 @@ impl Flow {
     }
 
     fn count_unfed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, service: &ServiceHistory) {
-        // Several inputs may share an output.
-        let mut other_ids = BTreeSet::new();
-        let inputs = service.plan.inputs().into_iter().map(Dataset::Topic);
-        for other in inputs.filter(|other| self.expectation.datasets().all(|own| own != *other)) {
-            other_ids
-                .extend(entries_of(other, &service.observed.logs).filter_map(|entry| entry.id.as_deref()));
-        }
-        for entry in &records.output {
-            // A baseline judges every id, also one that the service has made itself.
-            let is_known = |id: &str| {
-                baseline.is_some()
-                    || records.inputs.contains_key(id)
-                    || other_ids.contains(id)
-                    || service.plan.is_system() && feed_of(id).is_some()
-            };
-            if !entry.is_committed() || entry.id.as_deref().is_some_and(is_known) {
-                continue;
-            }
+        for entry in unfed::outputs(&self.expectation, records, baseline.is_some(), service) {
             self.unfed += 1;
             if self.other_ids.len() < MOST_OTHER_IDS && !self.other_ids.contains(&entry.id) {
                 self.other_ids.push(entry.id.clone());

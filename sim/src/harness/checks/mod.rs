@@ -2,31 +2,43 @@
 //!
 //! | files | what they judge |
 //! |---|---|
-//! | `records`, `flow`, `finding` | the records of one expectation |
-//! | `baseline`, `parts` | the same, beside two runs without faults |
+//! | `records`, `flow`, `finding`, `checked` | the records of one expectation |
+//! | `order`, `never`, `unfed` | their order, their absence, and the outputs without an input |
+//! | `baseline`, `parts` | the same records, beside two runs without faults |
 //! | `excuse` | whether Kafka may have caused a finding |
-//! | `service`, `system`, `failure`, `remarks` | the service |
+//! | `before`, `causes` | whether the system works without faults, and why not |
+//! | `after`, `commits` | whether it works after them |
+//! | `service`, `system`, `stalls`, `failure`, `remarks` | the service |
 //! | `verdict`, `summary` | one cluster |
 //! | `outcome` | the whole run |
 
+pub(super) mod after;
 pub(super) mod baseline;
+pub(super) mod before;
+mod causes;
+mod checked;
+pub(super) mod commits;
 mod excuse;
 pub(crate) mod failure;
 pub(super) mod finding;
 pub(super) mod flow;
+mod never;
+mod order;
 mod outcome;
 mod parts;
 mod records;
 pub(crate) mod remarks;
 pub(crate) mod service;
+pub(crate) mod stalls;
 mod summary;
 mod system;
 #[cfg(test)]
 mod tests;
+mod unfed;
 mod verdict;
 
 pub(crate) use baseline::named;
 pub(crate) use outcome::{Judged, SeedFailure, SeedOutcome, Unjudged};
 pub(crate) use parts::excerpts;
-pub(crate) use system::accepted;
+pub(crate) use system::{accepted, sent};
 pub(crate) use verdict::SessionVerdict;

@@ -46,9 +46,13 @@ pub(super) fn unfinished<'a>(
 
 impl<'a> Records<'a> {
     pub fn of(expectation: &Expectation, logs: &'a Logs) -> Records<'a> {
-        let input: Vec<&Entry> = entries_of(expectation.input, logs).collect();
-        let output: Vec<&Entry> =
-            expectation.outputs.iter().flat_map(|output| entries_of(*output, logs)).collect();
+        let mut input: Vec<&Entry> = entries_of(expectation.input, logs).collect();
+        // A topic that is input and output has Trial's records, and the service's answers with the same ids.
+        if expectation.outputs.iter().any(|output| output.whole() == expectation.input.whole()) {
+            input.retain(|entry| entry.is_fed);
+        }
+        let outputs = expectation.outputs.iter().flat_map(|output| entries_of(*output, logs));
+        let output: Vec<&Entry> = outputs.filter(|entry| !entry.is_fed).collect();
         Records {
             inputs: by_id(input.iter().copied()),
             outputs: by_id(output.iter().copied()),

@@ -1,17 +1,20 @@
 //! What a run shows about a service besides its guarantees. A remark fails the run only with `--fail-on`.
 
 use super::baseline::named;
+use super::before::FIRST_COMMIT;
+use super::commits::Lag;
 use super::finding::{Breach, Delay};
 use super::flow::Flow;
+use super::stalls::{Stall, refusals};
 use crate::harness::history::conduct::{Conduct, Series, Trouble};
-use crate::harness::history::{ClusterHistory, Entry, ServiceHistory, entries_of};
+use crate::harness::history::{ClusterHistory, ServiceHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::time::{Micros, Time};
 use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::{Exit, InstanceId};
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
+use simulator::scenarios::verbs::expectation::Guarantee;
 use std::collections::BTreeSet;
 
 /// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default
@@ -26,27 +29,8 @@ const RETRY_WINDOW: Micros = Micros(10_000_000);
 const STORM_ERRORS: u64 = 200;
 const STORM_RATE: u64 = 100;
 
-/// How long a member must have received records, for the lack of a commit to be reported. It is above the default
-/// `commit.interval.ms` of Kafka Streams.
-const COMMIT_TIME: Micros = Micros(35_000_000);
-
-/// How long the command of a feed must have failed until the end, to be reported.
+/// How long the command of a feed must have failed while the service could work, to be reported.
 const REFUSAL_TIME: Micros = Micros(30_000_000);
-
-/// A delay that no default timeout of a client explains. It is above Java's `delivery.timeout.ms`.
-const LONG_DELAY: Micros = Micros(120_000_000);
-
-/// The errors after which a member only has to join its group again.
-const REJOIN: [&str; 5] = [
-    "REBALANCE_IN_PROGRESS",
-    "ILLEGAL_GENERATION",
-    "UNKNOWN_MEMBER_ID",
-    "STALE_MEMBER_EPOCH",
-    "FENCED_MEMBER_EPOCH",
-];
-
-/// The errors that are part of every start of a client.
-const ROUTINE: [&str; 2] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
 
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Remark {
@@ -74,13 +58,25 @@ struct Remarks<'a> {
     all: Vec<Remark>,
 }
 
-/// Returns the remarks about a service, in the order of their kinds.
-pub(super) fn all(service: &ServiceHistory, cluster: &ClusterHistory, flows: &[Flow]) -> Vec<Remark> {
+/// Returns the remarks about a service, in the order of their kinds. `stall` and `lag` are those that do not fail it.
+pub(super) fn all(
+    service: &ServiceHistory,
+    cluster: &ClusterHistory,
+    flows: &[Flow],
+    stall: Option<&Stall>,
+    lag: Option<&Lag>,
+) -> Vec<Remark> {
     let mut remarks = Remarks { service, cluster, all: Vec::new() };
     for flow in flows {
         remarks.of_flow(flow);
     }
     remarks.of_delay(flows);
+    if let Some(stall) = stall {
+        remarks.add(RemarkKind::Stall, None, format!("STALLED: {}", stall.sentence()));
+    }
+    if let Some(lag) = lag {
+        remarks.add(RemarkKind::NoCommit, None, lag.sentence());
+    }
     if !service.plan.is_test() {
         remarks.of_exits();
         remarks.of_sigterm();
@@ -120,8 +116,7 @@ impl Remarks<'_> {
             );
             self.add(RemarkKind::Missing, None, message);
         }
-        // The command of a store may print headings, and a stub may get other requests.
-        if flow.unfed > 0 && flow.expectation.outputs.iter().all(|output| output.topic().is_some()) {
+        if flow.unfed > 0 {
             let ids: Vec<String> =
                 flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
             let message = format!(
@@ -157,11 +152,9 @@ impl Remarks<'_> {
         let Some(delay) = longest_delay(flows) else { return };
         let strictness = &self.service.plan.strictness;
         let is_checked = strictness.remarks.contains(&RemarkKind::Delay);
-        let hint =
-            if delay.span > LONG_DELAY && !is_checked { ", which only --fail-on delay checks" } else { "" };
         self.all.push(Remark {
             kind: RemarkKind::Delay,
-            message: format!("longest delay {} ({}){hint}", in_seconds(delay.span), named(&delay.id)),
+            message: format!("longest delay {} ({})", in_seconds(delay.span), named(&delay.id)),
             fails: is_checked && delay.span > strictness.longest_delay,
             instance: None,
         });
@@ -249,7 +242,7 @@ impl Remarks<'_> {
                 continue;
             };
             // While others commit, a member that has lived only briefly may not have come to its first commit.
-            let had_time = !has_commits || last >= first.max(self.last_start(instance, last)) + COMMIT_TIME;
+            let had_time = !has_commits || last >= first.max(self.last_start(instance, last)) + FIRST_COMMIT;
             if own.is_some_and(|own| own.is_member && !own.has_committed) && had_time {
                 let message =
                     format!("{instance} is in a group and receives records, but never commits an offset");
@@ -273,20 +266,12 @@ impl Remarks<'_> {
             || work.any(|(other, work)| other.service == instance.service && work.is_member)
     }
 
-    /// Reports each feed whose command has stopped succeeding, as it would if a service hung.
+    /// Reports each feed whose command has failed for long, although the service could work.
     fn of_refusals(&mut self) {
-        for (feed, failure) in &self.service.observed.system.refusals {
-            let calls: Vec<&Entry> = entries_of(Dataset::Calls(*feed), &self.service.observed.logs).collect();
-            let Some(accepted) = calls.iter().rposition(|call| call.is_committed()) else { continue };
-            let since = calls[accepted].at;
-            if calls.last().is_some_and(|last| last.at >= since + REFUSAL_TIME) {
-                let message = format!(
-                    "after {time}, none of the last {ids} was accepted from {feed}; for the last, {why}",
-                    time = in_seconds(since.since(Time::ZERO)),
-                    ids = counted((calls.len() - accepted - 1) as u64, "id", "ids"),
-                    why = failure.message
-                );
-                self.add(RemarkKind::Refused, None, message);
+        for feed in self.service.observed.system.refusals.keys() {
+            let longest = refusals(*feed, self.service).into_iter().max_by_key(|one| one.stall.waited);
+            if let Some(longest) = longest.filter(|longest| longest.stall.waited >= REFUSAL_TIME) {
+                self.add(RemarkKind::Refused, None, longest.stall.sentence());
             }
         }
     }
@@ -320,6 +305,11 @@ impl Remarks<'_> {
         if plan.is_fed() && plan.expectations.is_empty() && !is_judged && !plan.has_check() {
             let message = "the service's output, because there is no --expect".to_owned();
             self.add(RemarkKind::NoExpectation, None, message);
+        }
+        if self.service.observed.controls.without_services.has_passed_check {
+            let message =
+                "whether the check can fail, because it passes even without the services".to_owned();
+            self.add(RemarkKind::WeakCheck, None, message);
         }
     }
 }
@@ -375,18 +365,9 @@ fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &C
             Trouble::Outage => return Provocation::Serious,
             Trouble::Disconnected => "a closed connection",
             Trouble::SlowResponse => "a slow response",
-            Trouble::Error { api, error } => {
-                let name = error.newest_name();
-                if ROUTINE.contains(&name) {
-                    continue;
-                }
-                // In a transaction, these errors mean that it must be aborted.
-                let needs_rejoin = REJOIN.contains(&name) && api != "TxnOffsetCommit";
-                if !error.is_retriable() && !needs_rejoin {
-                    return Provocation::Serious;
-                }
-                name
-            }
+            _ if series.trouble.is_routine() => continue,
+            _ if series.trouble.is_fatal() => return Provocation::Serious,
+            Trouble::Error { error, .. } => error.newest_name(),
         };
         if series.ended + RETRY_WINDOW >= at {
             retriable.insert(name);

@@ -1,20 +1,24 @@
 //! The verdict about the user's service, for a session whose scenario has a `service` step.
 
-use super::baseline::named;
+use super::before::Lack;
+use super::checked::{Checked, KEPT_WITHOUT_SERVICES, without_violation};
+use super::commits::Lag;
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure, sentence, stays_behind};
 use super::finding::{Breach, Finding};
 use super::flow::{Flow, Flows, why_unreadable};
 use super::records::Records;
 use super::remarks::{self, Remark};
+use super::stalls::{Stall, Stalls};
 use super::system::SystemVerdict;
+use super::{after, causes, named, never};
 use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use simulator::base::programs::incident::What;
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
+use simulator::scenarios::verbs::expectation::Guarantee;
 use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.
@@ -28,37 +32,8 @@ const OF_RECORDS: [Kind; 7] = [
     Kind::Behind,
 ];
 
-/// The result of one entry of `expect`.
-#[derive(Clone, Debug)]
-struct Checked {
-    expectation: String,
-    result: Check,
-    /// The number of committed input records, and of those with a committed output: in all, and in each topic.
-    records: u64,
-    arrived: u64,
-    arrived_in: BTreeMap<Dataset, u64>,
-    /// The number of records that the result is about.
-    judged: u64,
-    /// The number of records whose output is wrong, possibly because Kafka has broken a guarantee.
-    excused: u64,
-}
-
-impl Serialize for Checked {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let arrived_in: serde_json::Map<_, _> =
-            self.arrived_in.iter().map(|(topic, count)| (topic.to_string(), (*count).into())).collect();
-        let fields = serde_json::json!({
-            "expectation": self.expectation,
-            "result": self.result,
-            "records": self.records,
-            "arrived": self.arrived,
-            "not_judged": self.result.why_not_judged(),
-            "arrived_in": arrived_in,
-            "excused": self.excused,
-        });
-        fields.serialize(serializer)
-    }
-}
+/// The kinds of failures that only say that something has not happened. A system that does not work has them too.
+const OF_ABSENCE: [Kind; 4] = [Kind::Lost, Kind::KeepsRefusing, Kind::Behind, Kind::CheckFailed];
 
 /// The verdict about the service.
 #[derive(Clone, Debug, Serialize)]
@@ -72,6 +47,12 @@ pub(crate) struct ServiceVerdict {
     notes: Vec<String>,
     #[serde(flatten)]
     system: Option<SystemVerdict>,
+    /// The stall that has a remark.
+    #[serde(skip)]
+    pub stall: Option<Stall>,
+    /// Whether the run has failed a control that every other seed would fail too.
+    #[serde(skip)]
+    pub has_failed_control: bool,
 }
 
 /// Returns as what a finding counts, if it counts yet.
@@ -97,7 +78,12 @@ fn kind_of(finding: &Finding, guarantee: Guarantee, history: &ServiceHistory) ->
         | Ending::Stuck { .. }
         | Ending::AtLimit => return None,
     };
-    let may_still_arrive = !history.plan.is_test() && (!is_passed || is_progressing);
+    // Without commits, the position in a topic only shows what the client library has fetched.
+    let topic = finding.input.and_then(|input| input.dataset().topic());
+    let is_confirmed = kind == Kind::Lost
+        && finding.input.is_some()
+        && topic.is_none_or(|topic| history.positions.has_commits(topic));
+    let may_still_arrive = !history.plan.is_test() && (!is_passed || is_progressing && !is_confirmed);
     if may_still_arrive {
         return Some(Kind::Behind);
     }
@@ -124,36 +110,6 @@ pub(crate) fn why_incomplete(history: &ServiceHistory) -> Option<String> {
     limit_reached(history).map(str::to_owned).or(unreadable)
 }
 
-/// Returns the result of an expectation that no record has violated. `pending` records may still arrive.
-fn without_violation(flow: &Flow, excused: u64, pending: u64) -> Check {
-    if let Some(reason) = &flow.unreadable {
-        Check::NotJudged(reason.clone())
-    } else if flow.records == 0 {
-        Check::NotJudged(match flow.expectation.input {
-            Dataset::Calls(feed) => format!("the command of {feed} has never succeeded"),
-            Dataset::Store(store) => format!("{store} has no id"),
-            input => format!("{input} has no committed record with an id"),
-        })
-    } else if flow.lacks_input {
-        Check::NotJudged(match flow.expectation.input {
-            input if input.topic().is_some() => {
-                format!("the service could not read all that {input} has without faults")
-            }
-            input => format!(
-                "{input} has other ids than without faults, so a result without an id cannot be compared"
-            ),
-        })
-    } else if excused >= flow.records {
-        Check::NotJudged("Kafka has broken a guarantee for every record".to_owned())
-    } else if flow.arrived == 0 && flow.derived == 0 && flow.expectation.guarantee != Guarantee::Never {
-        Check::NotJudged(format!("no record has reached {}", flow.outputs()))
-    } else if pending > 0 {
-        Check::NotJudged(format!("{} not arrived yet", counted(pending, "record has", "records have")))
-    } else {
-        Check::Passed
-    }
-}
-
 impl ServiceVerdict {
     pub fn of(history: &ServiceHistory, cluster: &ClusterHistory) -> ServiceVerdict {
         let exits = cluster.incidents.iter().filter(|incident| matches!(incident.what, What::Exited(_)));
@@ -162,12 +118,15 @@ impl ServiceVerdict {
             failures: Vec::new(),
             expectations: Vec::new(),
             exits: if history.plan.is_test() { 0 } else { exits.count() as u64 },
-            remarks: remarks::all(history, cluster, &flows.all),
-            notes: Vec::new(),
+            remarks: Vec::new(),
+            notes: after::notes(history),
             system: None,
+            stall: None,
+            has_failed_control: false,
         };
         verdict.failures.extend(ServiceFailure::of_processes(history, &cluster.incidents));
         verdict.failures.extend(ServiceFailure::of_stall(history, &flows.all));
+        verdict.failures.extend(after::failures(history));
         let damage = Damage::of(cluster);
         for flow in &flows.all {
             verdict.add(flow, history, &damage);
@@ -178,32 +137,115 @@ impl ServiceVerdict {
             verdict.notes.extend(system.notes(history));
             verdict.system = Some(system);
         }
-        if let (true, Some(Ending::OutOfTime { .. }), Some(partition)) =
-            (flows.all.is_empty(), &history.ending, flows.unfinished)
-        {
-            let message = format!("{}, it has not finished {partition}", stays_behind(history));
-            verdict.failures.push(ServiceFailure::new(Kind::Behind, message, None));
-        }
+        verdict.add_progress(&flows, history, cluster);
         if let Some(reason) = limit_reached(history) {
             verdict.withdraw(reason, history);
-        }
-        if let Some(Ending::Broken(failure)) = &history.ending {
+        } else if let Some(Ending::Broken(failure)) = &history.ending {
             verdict.withdraw(&failure.message, history);
             verdict.notes.clear();
             verdict.failures = vec![ServiceFailure::of_command(Kind::NotJudged, failure)];
+        } else if history.ending.is_some() {
+            verdict.apply_controls(&flows, history, cluster);
         }
         verdict.add_hints(history);
         verdict.require_judgements(history);
         for remark in verdict.remarks.iter().filter(|remark| remark.fails) {
             let message = format!("{} (--fail-on {})", remark.text(), remark.kind.name());
             let mut failure = ServiceFailure::new(Kind::Remarked(remark.kind), message, remark.instance);
-            if remark.kind == RemarkKind::Delay {
-                failure.delay = remarks::longest_delay(&flows.all).cloned();
+            match remark.kind {
+                RemarkKind::Delay => failure.delay = remarks::longest_delay(&flows.all).cloned(),
+                RemarkKind::Stall => failure.stall.clone_from(&verdict.stall),
+                _ => {}
             }
             verdict.failures.push(failure);
         }
         verdict.failures.shared_sort_by_key(|failure| failure.kind);
+        verdict.notes.retain(|note| !verdict.failures.iter().any(|failure| failure.message.ends_with(note)));
         verdict
+    }
+
+    /// Judges the stalls, and how far the consumers have come. Adds all remarks.
+    fn add_progress(&mut self, flows: &Flows, history: &ServiceHistory, cluster: &ClusterHistory) {
+        let is_out_of_time = matches!(history.ending, Some(Ending::OutOfTime { .. }));
+        if let Some(partition) = flows.unfinished.filter(|_| is_out_of_time && flows.all.is_empty()) {
+            let message = format!("{}, it has not finished {partition}", stays_behind(history));
+            self.failures.push(ServiceFailure::new(Kind::Behind, message, None));
+        }
+        // A service with another failure has a lag as a matter of course.
+        let has_finished = history.plan.is_fed() && history.ending.is_some() && self.failures.is_empty();
+        let mut lag = has_finished.then(|| Lag::of(history)).flatten();
+        if let Some(lag) = lag.take_if(|lag| lag.has_stopped && is_out_of_time) {
+            let message = format!("{}, {}", stays_behind(history), lag.sentence());
+            self.failures.push(ServiceFailure::new(Kind::Behind, message, None));
+        }
+        let stalls = Stalls::of(history, &flows.all);
+        match stalls.too_long() {
+            Some(stall) => self.failures.push(ServiceFailure::of_ended_stall(stall)),
+            None => self.stall = stalls.remarkable().cloned(),
+        }
+        self.remarks = remarks::all(history, cluster, &flows.all, self.stall.as_ref(), lag.as_ref());
+    }
+
+    /// Takes the verdict back if the run shows only that the system, as it is set up, does not work at all.
+    fn apply_controls(&mut self, flows: &Flows, history: &ServiceHistory, cluster: &ClusterHistory) {
+        let lack = Lack::of(history, flows).filter(|_| history.plan.is_fed());
+        let has_failed = !self.failures.is_empty();
+        let had_fault = cluster.had_fault();
+        if let Some(refusal) =
+            history.observed.conduct.unserved.as_ref().filter(|_| has_failed || lack.is_some())
+        {
+            self.fail_control(refusal.clone(), Vec::new(), history);
+            // Another seed may lack the fault that has made the client send the request.
+            self.has_failed_control = !had_fault;
+            return;
+        }
+        let has_only = |kinds: &[Kind]| self.failures.iter().all(|failure| kinds.contains(&failure.kind));
+        if let Some(lack) = lack.filter(|_| !has_failed || !had_fault && has_only(&OF_ABSENCE)) {
+            let circumstance = if had_fault { "" } else { "even without faults, " };
+            let symptom = format!("{circumstance}{}", lack.symptom());
+            return self.fail_control(symptom, causes::of_lack(&lack, history, cluster), history);
+        }
+        let missing_topics = causes::missing_topics(history);
+        if has_failed
+            && !had_fault
+            && has_only(&[Kind::Behind])
+            && (missing_topics.is_some() || history.is_warming_up())
+        {
+            let has_plain_cause = missing_topics.is_some();
+            let failure =
+                if has_plain_cause { "the service stays behind" } else { &self.failures[0].message };
+            let symptom = format!("even without faults, {failure}");
+            let causes = missing_topics.into_iter().chain(causes::errors(history, cluster)).collect();
+            return self.fail_control(symptom, causes, history);
+        }
+        self.has_failed_control = history.is_warming_up() && has_failed;
+        // A service that cannot go on may be waiting for a missing topic, or may have said why it gives up.
+        let has_stopped = |failure: &&mut ServiceFailure| {
+            matches!(
+                failure.kind,
+                Kind::NeverConnected | Kind::KeepsCrashing | Kind::KeepsRefusing | Kind::Behind
+            )
+        };
+        match (self.failures.iter_mut().find(has_stopped), missing_topics) {
+            (Some(failure), Some(clause)) => failure.message += &format!("; {clause}"),
+            (None, Some(clause)) => self.notes.push(format!("warning: {clause}")),
+            (Some(failure), None) if !had_fault => {
+                failure
+                    .message
+                    .extend(causes::errors(history, cluster).first().map(|clause| format!("; {clause}")));
+            }
+            (_, None) => {}
+        }
+    }
+
+    /// Replaces all results by one failure that is not judged. It names the first of the `causes`.
+    fn fail_control(&mut self, mut reason: String, causes: Vec<String>, history: &ServiceHistory) {
+        let mut causes = causes.into_iter();
+        reason.extend(causes.next().map(|cause| format!("; {cause}")));
+        self.withdraw(&reason, history);
+        self.failures = vec![ServiceFailure::new(Kind::NotJudged, format!("not judged: {reason}"), None)];
+        self.notes = causes.map(|cause| format!("also: {cause}")).collect();
+        self.has_failed_control = true;
     }
 
     fn add(&mut self, flow: &Flow, history: &ServiceHistory, damage: &Damage<'_>) {
@@ -227,7 +269,7 @@ impl ServiceVerdict {
             if guarantee == Guarantee::InOrder { 0 } else { count(None) + count(Some(Kind::Behind)) };
         let covered = if guarantee == Guarantee::InOrder { flow.arrived } else { flow.records };
         let judged = covered.saturating_sub(excused.len() as u64);
-        let mut result = without_violation(flow, excused.len() as u64, pending);
+        let mut result = without_violation(flow, excused.len() as u64, pending, history);
         for kind in OF_RECORDS {
             let Some(findings) = by_kind.get(&Some(kind)) else { continue };
             self.failures.extend(ServiceFailure::of_findings(kind, flow, findings, history));
@@ -237,6 +279,7 @@ impl ServiceVerdict {
             }
         }
         self.add_notes(flow, &excused, history);
+        let is_never = guarantee == Guarantee::Never;
         self.expectations.push(Checked {
             expectation: flow.expectation.to_string(),
             result,
@@ -245,6 +288,11 @@ impl ServiceVerdict {
             arrived_in: flow.arrived_in.clone(),
             judged,
             excused: excused.len() as u64,
+            silent_outputs: if is_never {
+                never::silent_outputs(&flow.expectation, history)
+            } else {
+                Vec::new()
+            },
         });
     }
 
@@ -293,6 +341,7 @@ impl ServiceVerdict {
         let has_failed = !self.failures.is_empty();
         self.failures.clear();
         self.remarks.clear();
+        self.stall = None;
         if let Some(system) = &mut self.system {
             system.withdraw(reason);
         }
@@ -305,7 +354,15 @@ impl ServiceVerdict {
     }
 
     fn add_hints(&mut self, history: &ServiceHistory) {
-        if self.failures.iter().all(|failure| failure.kind != Kind::Behind) {
+        let has = |kind| self.failures.iter().any(|failure| failure.kind == kind);
+        if !has(Kind::Behind) {
+            if has(Kind::Lost)
+                && matches!(history.ending, Some(Ending::OutOfTime { is_progressing: true, .. }))
+            {
+                self.notes.push(
+                    "the output was still changing at the end; --catch-up gives it more time".to_owned(),
+                );
+            }
             return;
         }
         for group in &history.rebalancing {
@@ -318,7 +375,8 @@ impl ServiceVerdict {
         // Without `--catch-up`, a service counts as stuck only after all its timeouts.
         let may_need_time = match history.ending {
             Some(Ending::Stuck { storm, .. }) => history.plan.has_deadline && storm.is_none(),
-            _ => true,
+            Some(Ending::OutOfTime { .. }) => true,
+            _ => false,
         };
         if may_need_time {
             self.notes.push("--catch-up gives the service more time".to_owned());
@@ -332,6 +390,7 @@ impl ServiceVerdict {
         }
         for checked in &self.expectations {
             if let Check::NotJudged(reason) = &checked.result {
+                self.has_failed_control |= reason == KEPT_WITHOUT_SERVICES;
                 let message = format!("{} was not judged: {reason}", checked.expectation);
                 self.failures.push(ServiceFailure::new(Kind::NotJudged, message, None));
             }
@@ -345,6 +404,11 @@ impl ServiceVerdict {
                 None,
             ));
         }
+    }
+
+    /// Returns whether the service has failed in a way that more input would not change.
+    pub fn has_certain_failure(&self) -> bool {
+        self.failures.iter().any(|failure| failure.kind < Kind::NotJudged)
     }
 
     /// Returns a line for each failure.
@@ -363,11 +427,12 @@ impl ServiceVerdict {
 
     /// Returns a clause for each expectation, and for each figure that most runs have.
     pub fn totals(&self) -> Vec<String> {
-        let mut clauses: Vec<String> = self.expectations.iter().map(Checked::clause).collect();
+        let totals = self.remarks.iter().filter(|remark| remark.is_total());
+        let (stalls, figures): (Vec<_>, Vec<_>) = totals.partition(|remark| remark.kind == RemarkKind::Stall);
+        let mut clauses: Vec<String> = stalls.iter().map(|remark| remark.message.clone()).collect();
+        clauses.extend(self.expectations.iter().map(Checked::clause));
         clauses.extend(self.system.iter().flat_map(SystemVerdict::clauses));
-        clauses.extend(
-            self.remarks.iter().filter(|remark| remark.is_total()).map(|remark| remark.message.clone()),
-        );
+        clauses.extend(figures.iter().map(|remark| remark.message.clone()));
         if self.exits > 0 {
             clauses.push(counted(self.exits, "exit of an instance", "exits of instances"));
         }
@@ -377,7 +442,7 @@ impl ServiceVerdict {
 
 impl Remark {
     fn is_total(&self) -> bool {
-        matches!(self.kind, RemarkKind::Duplicated | RemarkKind::Delay)
+        matches!(self.kind, RemarkKind::Duplicated | RemarkKind::Stall | RemarkKind::Delay)
     }
 
     /// Returns whether the remark says that the run has not tested what it seems to.
@@ -392,24 +457,5 @@ impl Remark {
 
     pub fn line(&self) -> String {
         if self.is_about_untested() { self.text() } else { format!("remark: {}", self.message) }
-    }
-}
-
-impl Checked {
-    fn clause(&self) -> String {
-        match &self.result {
-            Check::NotJudged(reason) => format!("{} not judged: {reason}", self.expectation),
-            Check::Failed => format!("{} VIOLATED", self.expectation),
-            Check::Passed => {
-                let mut clause =
-                    format!("{} kept for {}", self.expectation, counted(self.judged, "record", "records"));
-                if self.arrived > 0 && (self.arrived_in.len() > 1 || self.arrived < self.judged) {
-                    let counts: Vec<String> =
-                        self.arrived_in.iter().map(|(topic, count)| format!("{count} in {topic}")).collect();
-                    clause += &format!(" ({})", few(&counts, ", "));
-                }
-                clause
-            }
-        }
     }
 }

@@ -1,5 +1,6 @@
 //! What only the verdict about a system has: the result of its `check`, and how many ids its feeds got accepted.
 
+use super::causes::store_error;
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
 use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
@@ -35,6 +36,11 @@ pub(crate) fn accepted<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
     plan.feeds().into_iter().flat_map(|feed| ids_of(feed, logs, Entry::is_committed)).collect()
 }
 
+/// Returns the ids of all feeds, whether or not they were accepted.
+pub(crate) fn sent<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
+    plan.feeds().into_iter().flat_map(|feed| ids_of(feed, logs, |_| true)).collect()
+}
+
 impl SystemVerdict {
     pub fn of(history: &ServiceHistory, damage: &Damage<'_>) -> SystemVerdict {
         let logs = &history.observed.logs;
@@ -66,9 +72,15 @@ impl SystemVerdict {
         (self.check == Some(Check::Failed)).then(|| ServiceFailure::of_command(Kind::CheckFailed, failure))
     }
 
-    /// Quotes the feeds whose command has never succeeded, unless their ids are expected to be refused.
+    /// Quotes the errors that the exit code of a store or the check has hidden, and the feeds whose command has never
+    /// succeeded, unless their ids are expected to be refused.
     pub fn notes(&self, history: &ServiceHistory) -> Vec<String> {
-        let mut notes = Vec::new();
+        let system = &history.observed.system;
+        let stores = system.read.keys().copied().map(Dataset::Store);
+        let mut notes: Vec<String> = stores.filter_map(|store| store_error(store, history)).collect();
+        if let (Some(Check::Passed), Some(line)) = (&self.check, &system.check_error) {
+            notes.push(format!("warning: the check has passed, but has written to standard error: {line}"));
+        }
         for (name, failure) in &history.observed.system.refusals {
             let has_accepted = self.feeds.iter().any(|feed| feed.name == name.text() && feed.accepted > 0);
             let mut exchanges = history.observed.system.exchanges.iter();

@@ -5,11 +5,12 @@ use super::account::{AFTERMATH, Account, IN_FLIGHT};
 use super::route::{Route, Subject, Touch};
 use super::shape::Shape;
 use super::wording::{Actor, Event, is_forced_expiry, is_injected, seconds, stall};
-use super::{mistake, reported};
+use super::{mistake, outside, reported};
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::finding::{Delay, Finding};
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::named;
+use crate::harness::checks::stalls;
 use crate::harness::history::audit::RecordFailure;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Followed, Stall, Traffic};
 use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
@@ -52,6 +53,9 @@ impl Explanation {
     /// Explains a failure of the service. Returns `None` if that needs a recording, and there is no complete one.
     pub fn of_service(failure: &ServiceFailure, cluster: &ClusterHistory) -> Option<Explanation> {
         let service = cluster.service.as_ref().expect("a failure is about a service");
+        if let Some(stall) = &failure.stall {
+            return Explanation::of_stall(stall, cluster);
+        }
         let stalled_since = (failure.kind == Kind::Behind).then(|| start_of_stall(service, cluster));
         let counted = match &failure.delay {
             Some(delay) => Some(delay.since..delay.since + delay.span),
@@ -79,7 +83,7 @@ impl Explanation {
         let route = service.plan.is_system().then(|| Route::of(Subject::of(finding), service, cluster));
         let mut explanation = match &route {
             Some(route) if !route.stays_in_kafka() || traffic.followed.place.is_none() => {
-                Explanation::of_events(route.events(&traffic), route.remark(&traffic))
+                Explanation::outside_kafka(failure, finding, route, &traffic, cluster)
             }
             _ => Explanation::within_kafka(failure, finding, route.as_ref(), &traffic, cluster),
         };
@@ -98,6 +102,58 @@ impl Explanation {
             }
         }
         Some(explanation)
+    }
+
+    /// Explains a stall that has ended by the faults before it and in it, and by what the instances did meanwhile.
+    pub(super) fn of_stall(stall: &stalls::Stall, cluster: &ClusterHistory) -> Option<Explanation> {
+        let followed = Followed { counted: Some(stall.since..stall.until), ..Followed::default() };
+        let traffic = cluster.recording.as_ref()?.traffic(&followed)?;
+        let is_near = |at: Time| at + FAULT_WINDOW >= stall.since && at <= stall.until;
+        let incidents = cluster.incidents.iter().filter(|one| one.what != What::Started && is_near(one.at));
+        let mut events: Vec<Event> = incidents.map(|one| Event::of_incident(one, cluster)).collect();
+        let is_cause = |fault: &&FaultSpan| cluster.is_fault_of_cluster(fault) && fault.at <= stall.until;
+        let period = stall.since - FAULT_WINDOW..=stall.until;
+        events.extend(traffic.faults_during(&period).filter(is_cause).map(Event::of_fault));
+        events.shared_sort_by_key(|event| event.at);
+        // The last fault before the stall has probably caused it, and the last one in it may have ended it.
+        let first = events.partition_point(|event| event.at <= stall.since).saturating_sub(MOST_FAULTS);
+        events.drain(..first);
+        if events.len() > MOST_INCIDENTS {
+            events.drain(MOST_INCIDENTS - MOST_FAULTS..events.len() - MOST_FAULTS);
+        }
+        events.extend(super::stall::events(&traffic, cluster));
+        Some(Explanation { focus: Some(stall.since), ..Explanation::of_events(events, None) })
+    }
+
+    /// Explains an id that does not stay in Kafka.
+    fn outside_kafka(
+        failure: &ServiceFailure,
+        finding: &Finding,
+        route: &Route<'_>,
+        traffic: &Traffic,
+        cluster: &ClusterHistory,
+    ) -> Explanation {
+        let mut events = route.events(traffic);
+        let account =
+            traffic.followed.place.map(|input| outside::account(finding, input, route, traffic, cluster));
+        let mut account = account.unwrap_or_default();
+        // If no record at all has arrived, the expectation may be wrong, and not the service.
+        if failure.has_no_output && account.remark.is_some() {
+            account.mistake = None;
+        }
+        account.shown.extend(account.mistake.as_ref().map(|(request, _)| *request));
+        let mut mistake = None;
+        let mut remark = route.remark(traffic);
+        if !account.shown.is_empty() || account.remark.is_some() {
+            let of_consumer = Explanation::of_record(account, traffic, cluster);
+            // The arrow of the mistake is marked only in these events, so they replace the equal ones of the route.
+            events.retain(|event| of_consumer.events.iter().all(|own| !is_same_event(own, event)));
+            events.extend(of_consumer.events);
+            mistake = of_consumer.mistake;
+            remark = of_consumer.remark.or(remark);
+        }
+        let mistake = mistake.or_else(|| outside::repeated_request(finding, route));
+        Explanation { mistake, ..Explanation::of_events(events, remark) }
     }
 
     pub(super) fn of_events(mut events: Vec<Event>, remark: Option<String>) -> Explanation {
@@ -281,6 +337,11 @@ impl Explanation {
         let mistake = self.mistake.iter().map(|mistake| format!("the mistake: {mistake}"));
         events.chain(self.remark.clone()).chain(mistake).collect()
     }
+}
+
+/// An injected error is listed a little before its incident, so equal events may have different times.
+fn is_same_event(one: &Event, other: &Event) -> bool {
+    one.to_string() == other.to_string() && one.at.max(other.at) <= one.at.min(other.at) + IN_FLIGHT
 }
 
 /// Returns the time from which a service that stays behind has made no progress.

@@ -28,7 +28,7 @@ pub(super) fn followed(finding: &Finding) -> Followed {
     Followed { id: finding.id.clone(), place: finding.input.and_then(Position::place), others, counted: None }
 }
 
-/// `input` is the place of the finding's record. Its outputs must be topics too.
+/// `input` is the place of the finding's record. Unless that is missing or aborted, its outputs must be topics too.
 pub(super) fn account(
     finding: &Finding,
     input: Place,
@@ -69,7 +69,20 @@ impl Selection<'_> {
     }
 
     fn fetches(&self) -> Vec<usize> {
-        self.traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)))
+        self.traffic.fetches()
+    }
+
+    fn has_only_topics(&self) -> bool {
+        self.finding.outputs.iter().all(|output| output.topic().is_some())
+    }
+
+    /// Says that the record, which is called `name`, has left no trace on its way to an output.
+    fn unsent(&self, name: &str) -> String {
+        if self.has_only_topics() {
+            format!("no Produce request had {name}")
+        } else {
+            format!("Trial saw {name} in no request of a service")
+        }
     }
 
     /// Returns the requests that have sent an id to an output of the expectation.
@@ -179,7 +192,8 @@ impl Selection<'_> {
             && (self.finding.without_faults.is_none() || !self.has_fault_until(Time::NEVER))
         {
             let remark = format!(
-                "no Produce request had {id}, and no fault came near it: the service skips it, or changes its id"
+                "{}, and no fault came near it: the service skips it, or changes its id",
+                self.unsent(&id)
             );
             return Account { remark: Some(remark), ..account };
         }
@@ -190,7 +204,7 @@ impl Selection<'_> {
         };
         account.remark = match (fetches.is_empty(), writes.is_empty()) {
             (true, _) => Some(format!("no {api} response had {id}, which is at offset {offset} of {input}")),
-            (_, true) => Some(format!("no Produce request had {id}")),
+            (_, true) => Some(self.unsent(&id)),
             _ => None,
         };
         let beyond = self.traffic.select(|one| matches!(one.about, About::FetchedBeyond(_))).pop();
@@ -223,9 +237,10 @@ impl Selection<'_> {
             (None, Some(commit), None) if has_ended => {
                 Some((commit, format!("{passed} {id} before its output was written")))
             }
-            (None, Some(commit), None) => {
+            (None, Some(commit), None) if self.has_only_topics() => {
                 Some((commit, format!("{passed} {id}, for which no output was sent")))
             }
+            (None, Some(commit), None) => Some((commit, format!("{passed} {id}, which has no output"))),
             (None, Some(commit), Some(&write)) => {
                 let why = match self.traffic.exchanges[write].result {
                     _ if commit < write && !self.traffic.produced(write).is_transactional => {
@@ -290,7 +305,7 @@ impl Selection<'_> {
         shown.extend(reset.into_iter().chain([jump]));
         let id = named(&self.finding.id);
         let (partition, offset) = self.input;
-        let mut remark = format!("{id} is at offset {offset} of {partition}, and no Produce request had it");
+        let mut remark = format!("{id} is at offset {offset} of {partition}, and {}", self.unsent("it"));
         if reset.is_some() && committed.is_none() {
             remark += "; without a committed offset, auto.offset.reset decides where a consumer begins";
         }

@@ -55,11 +55,15 @@ impl FailureReport {
         } else {
             let mut report = match judged.service_failure() {
                 Some(failure) => FailureReport::of_failure(failure, service, cluster, fails_without_faults),
-                None => FailureReport {
-                    headline: totals(judged.outcome, service, history, cluster),
-                    lines: Vec::new(),
-                    explanation: None,
-                },
+                None => {
+                    let explanation =
+                        service.stall.as_ref().and_then(|stall| Explanation::of_stall(stall, cluster));
+                    FailureReport {
+                        headline: totals(judged.outcome, service, history, cluster),
+                        lines: explanation.as_ref().map_or(Vec::new(), Explanation::lines),
+                        explanation,
+                    }
+                }
             };
             report.lines.extend(verdict.damage());
             report.lines.extend_from_slice(service.notes());

@@ -1,6 +1,6 @@
 //! Follows one id through a system: the exchanges with servers that carried it, and the faults near them.
 //!
-//! Trial knows neither the protocols of the servers nor which service owes which output, so it names no mistake here.
+//! Trial knows neither the protocols of the servers nor which service owes which output, so this names no mistake.
 
 use super::account::{AFTERMATH, IN_FLIGHT};
 use super::shape::{Answer, Party, Shape};
@@ -8,7 +8,7 @@ use super::wording::{Event, is_forced_expiry};
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
 use crate::harness::history::system::ServerExchange;
-use crate::harness::history::traffic::{About, Followed, Traffic};
+use crate::harness::history::traffic::{Followed, Traffic};
 use crate::harness::history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
 use simulator::base::programs::incident::{Incident, What};
@@ -60,14 +60,20 @@ fn ends<T>(mut all: Vec<T>) -> Vec<T> {
 
 /// Returns the requests with which a service has got the followed record, and has moved past it.
 fn reads(traffic: &Traffic) -> Vec<usize> {
-    let mut requests =
-        ends(traffic.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_))));
+    let mut fetches = traffic.fetches();
+    // The command of a store may read the topic too.
+    fetches.retain(|fetch| traffic.exchanges[*fetch].instance.is_some());
+    let mut requests = ends(fetches);
     requests.extend(traffic.passing_commit());
     requests
 }
 
 fn has(ids: &[Box<str>], id: &str) -> bool {
     ids.iter().any(|own| **own == *id)
+}
+
+fn is_sent_by_instance(exchange: &ServerExchange) -> bool {
+    matches!(exchange.caller, Caller::Instance(_)) && !exchange.sent.is_empty()
 }
 
 impl<'a> Route<'a> {
@@ -90,6 +96,31 @@ impl<'a> Route<'a> {
         has_one_service
             && self.exchanges.is_empty()
             && self.subject.outputs.iter().all(|output| output.topic().is_some())
+    }
+
+    /// Returns the exchanges that had the id or have followed one that had, in the order of time.
+    pub fn exchanges(&self) -> &[&'a ServerExchange] {
+        &self.exchanges
+    }
+
+    /// Returns the exchanges in which an instance has sent the id.
+    pub fn sends(&self) -> Vec<&'a ServerExchange> {
+        self.exchanges
+            .iter()
+            .copied()
+            .filter(|one| is_sent_by_instance(one) && has(&one.sent, self.id))
+            .collect()
+    }
+
+    /// Without any exchange in which an instance sends an id, the ids are encrypted or encoded, or go through files, or
+    /// the run is in real time.
+    fn sees_ids(&self) -> bool {
+        self.service.observed.system.exchanges.iter().any(is_sent_by_instance)
+    }
+
+    /// Returns whether one service may have handed the id to another without Trial seeing that.
+    pub fn may_hide_next_stage(&self) -> bool {
+        !self.sees_ids() && self.service.plan.system.as_ref().is_some_and(|system| system.services.len() > 1)
     }
 
     /// Returns the events of an id that does not stay in Kafka.
@@ -177,12 +208,7 @@ impl<'a> Route<'a> {
             let names: Vec<&str> = outputs.iter().map(|topic| topic.name()).collect();
             return Some(format!("no Produce request for {} had it", names.join(" or ")));
         }
-        // Without any such exchange, the ids are encrypted or encoded, or the run is in real time.
-        let is_of_instance =
-            |one: &ServerExchange| matches!(one.caller, Caller::Instance(_)) && !one.sent.is_empty();
-        let sees_ids = self.service.observed.system.exchanges.iter().any(is_of_instance);
-        let was_sent = self.exchanges.iter().any(|one| is_of_instance(one) && has(&one.sent, self.id));
-        (outputs.is_empty() && sees_ids && !was_sent)
+        (outputs.is_empty() && self.sees_ids() && self.sends().is_empty())
             .then(|| "Trial saw it in no request of a service to a server".to_owned())
     }
 

@@ -1,9 +1,13 @@
 //! Which random faults a run may have: the profile of `--chaos`, with `--with` and without `--without`.
 
+use super::errors::is_injected;
 use super::profile::Profile;
-use simulator::scenarios::problem::{list, near};
+use kafka::error::ErrorCode;
+use simulator::base::part_name::PartName;
+use simulator::scenarios::problem::{Problem, list, near};
 use simulator::scenarios::step::Step;
 use std::collections::BTreeSet;
+use std::fmt;
 
 /// The kind that stands for ending the sessions and transactions of an instance as soon as it has ended.
 const EXPIRE_ON_EXIT: &str = "expire_on_exit";
@@ -58,15 +62,18 @@ pub(crate) enum Optional {
     /// The errors after which a consumer or an idempotent producer cannot be used any more.
     FatalErrors,
     PowerOffInstance,
+    /// Faults before the service has shown that it works, when a new group has no offsets yet.
+    FirstStart,
 }
 
 impl Optional {
-    pub const ALL: [Optional; 5] = [
+    pub const ALL: [Optional; 6] = [
         Optional::RejectRecord,
         Optional::OffsetOutOfRange,
         Optional::AddPartitions,
         Optional::FatalErrors,
         Optional::PowerOffInstance,
+        Optional::FirstStart,
     ];
 
     pub fn name(self) -> &'static str {
@@ -76,6 +83,7 @@ impl Optional {
             Optional::AddPartitions => "add_partitions",
             Optional::FatalErrors => "fatal_errors",
             Optional::PowerOffInstance => "power_off_instance",
+            Optional::FirstStart => "first_start",
         }
     }
 
@@ -90,7 +98,7 @@ impl Optional {
 /// Returns the entry of `names` that a user means.
 fn one_of(name: &str, names: &[&'static str]) -> Result<&'static str, String> {
     let name = name.trim().to_ascii_lowercase().replace('-', "_");
-    if let Some(known) = names.iter().find(|known| **known == name) {
+    if let Some(known) = names.iter().find(|known| known.eq_ignore_ascii_case(&name)) {
         return Ok(known);
     }
     let suggestion =
@@ -98,23 +106,70 @@ fn one_of(name: &str, names: &[&'static str]) -> Result<&'static str, String> {
     Err(format!("{suggestion}expected one of {}", list(names)))
 }
 
+/// What `--without` leaves out.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Omitted {
+    /// An entry of [`KINDS`].
+    Kind(&'static str),
+    /// The injections of the error with this name.
+    Error(&'static str),
+    /// All faults at the port of a server or a service.
+    Server(PartName),
+}
+
+impl Omitted {
+    /// Any other name is taken for that of a server, which [`Chaos::check`] looks for.
+    ///
+    /// # Errors
+    /// If the text cannot be a name at all.
+    pub fn read(text: &str) -> Result<Omitted, String> {
+        let kind = one_of(text, &KINDS).map(Omitted::Kind);
+        let error = one_of(text, &error_names()).map(Omitted::Error);
+        kind.or(error).or_else(|_| text.trim().parse().map(Omitted::Server))
+    }
+}
+
+impl fmt::Display for Omitted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Omitted::Kind(name) | Omitted::Error(name) => f.write_str(name),
+            Omitted::Server(name) => name.fmt(f),
+        }
+    }
+}
+
+fn error_names() -> Vec<&'static str> {
+    ErrorCode::ALL.iter().map(|error| error.newest_name()).collect()
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Chaos {
     pub profile: Profile,
     pub with: BTreeSet<Optional>,
-    /// Entries of [`KINDS`].
-    pub without: BTreeSet<&'static str>,
+    pub without: BTreeSet<Omitted>,
 }
 
 impl Chaos {
     pub const NONE: Chaos = Chaos { profile: Profile::None, with: BTreeSet::new(), without: BTreeSet::new() };
 
-    /// Returns the kind of fault with this name.
+    /// `servers` has the parts of the system that have a port.
     ///
     /// # Errors
-    /// If there is none.
-    pub fn read_kind(name: &str) -> Result<&'static str, String> {
-        one_of(name, &KINDS)
+    /// If `--without` has a name that stands for nothing.
+    pub fn check(&self, servers: &[PartName]) -> Result<(), Problem> {
+        for omitted in &self.without {
+            if let Omitted::Server(name) = omitted
+                && !servers.contains(name)
+            {
+                let known =
+                    KINDS.into_iter().chain(error_names()).chain(servers.iter().map(|server| server.text()));
+                let what = format!(
+                    "`--without`: `{name}` is no kind of fault, no error code, and no part with a port"
+                );
+                return Err(Problem::new(what).near_or_list(name.text(), known));
+            }
+        }
+        Ok(())
     }
 
     /// Returns a warning for each option that has no effect.
@@ -124,8 +179,17 @@ impl Chaos {
             warnings
                 .push("warning: `--without` has no effect, because the run has no random faults".to_owned());
         }
+        for omitted in &self.without {
+            if matches!(omitted, Omitted::Error(name) if !is_injected(name)) {
+                warnings.push(format!(
+                    "warning: `--without {omitted}` has no effect, because Trial never injects it"
+                ));
+            }
+        }
         for kind in &self.with {
             let needs = match kind {
+                Optional::FirstStart if !is_fed => "`--feed`",
+                Optional::FirstStart if self.profile != Profile::None => continue,
                 _ if !self.profile.reaches_application() => "`--chaos services`",
                 Optional::AddPartitions if self.profile != Profile::Services => "`--chaos services`",
                 Optional::AddPartitions | Optional::RejectRecord | Optional::PowerOffInstance if !is_fed => {
@@ -146,10 +210,16 @@ impl Chaos {
             Step::PauseCaller(_) => "pause_instance",
             _ => step.verb(),
         };
-        steps.iter().all(|step| !self.without.contains(step.verb()) && !self.without.contains(general(step)))
+        let is_omitted = |step: &Step| {
+            let server = step.at_server().map(|at| Omitted::Server(at.server));
+            let has_error = |omitted: &Omitted| matches!((omitted, step), (Omitted::Error(name), Step::Respond(respond)) if *name == respond.error);
+            let mut own = [step.verb(), general(step)].map(Omitted::Kind).into_iter().chain(server);
+            own.any(|own| self.without.contains(&own)) || self.without.iter().any(has_error)
+        };
+        !steps.iter().map(Step::bare).any(is_omitted)
     }
 
     pub(super) fn allows_expiry_on_exit(&self) -> bool {
-        self.profile != Profile::None && !self.without.contains(EXPIRE_ON_EXIT)
+        self.profile != Profile::None && !self.without.contains(&Omitted::Kind(EXPIRE_ON_EXIT))
     }
 }

@@ -23,18 +23,18 @@ pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 /// What the real clients have done so far.
 #[derive(Default)]
 pub(crate) struct Usage {
-    /// The lowest version of each API that was used.
+    /// The highest version of each API that was used.
     pub(super) apis: BTreeMap<ApiKey, i16>,
     /// The topics of Produce requests, each with those that have been in the same request.
     pub(super) written: BTreeMap<Topic, BTreeSet<Topic>>,
     pub(super) fetched: BTreeSet<Topic>,
-    /// Whether a Produce request had `acks=0` or `acks=1`.
-    pub(super) has_weak_acks: bool,
+    /// Whether a Produce request had `acks=all`.
+    pub(super) has_full_acks: bool,
     pub(super) has_fetch_session: bool,
     pub(super) has_leader_epoch: bool,
     /// The topics whose earliest offsets were asked for, and those of which any other offset was.
-    pub(super) asked_for_earliest: BTreeSet<Topic>,
-    asked_for_other: BTreeSet<Topic>,
+    asked_for_earliest: BTreeSet<Topic>,
+    pub(super) asked_for_other: BTreeSet<Topic>,
     committed: BTreeSet<Topic>,
     groups: BTreeSet<Arc<str>>,
     transactional_ids: BTreeSet<Arc<str>>,
@@ -43,13 +43,13 @@ pub(crate) struct Usage {
 
 impl Usage {
     pub fn add(&mut self, request: Requested) {
-        let lowest = self.apis.entry(request.api).or_insert(request.version);
-        *lowest = request.version.min(*lowest);
+        let highest = self.apis.entry(request.api).or_insert(request.version);
+        *highest = request.version.max(*highest);
         for topic in &request.written {
             self.written.entry(*topic).or_default().extend(&request.written);
         }
         self.fetched.extend(request.fetched);
-        self.has_weak_acks |= request.acks.is_some_and(|acks| acks != Acks::All);
+        self.has_full_acks |= request.acks == Some(Acks::All);
         self.has_fetch_session |= request.has_fetch_session;
         self.has_leader_epoch |= request.has_leader_epoch;
         self.asked_for_earliest.extend(request.asks_for_earliest);
@@ -118,8 +118,6 @@ pub(super) struct Circumstances<'a> {
     /// The replication of each topic that the clients write to or fetch from, and of the coordinators' topics.
     pub topics: BTreeMap<Topic, Replication>,
     pub has_authorizer: bool,
-    /// Whether a coordinator lets a member join with epoch 0 that it still knows.
-    pub accepts_known_joiner: bool,
     /// Whether every partition would still accept writes without any one of the brokers.
     pub can_lose_broker: bool,
     /// The instances that faults may hit.
@@ -153,7 +151,6 @@ impl<'a> Circumstances<'a> {
             timeouts: cluster.activity().timeouts,
             topics: used.filter_map(|topic| Some((*topic, cluster.replication(*topic)?))).collect(),
             has_authorizer: cluster.has_authorizer(),
-            accepts_known_joiner: cluster.accepts_known_joiner(),
             can_lose_broker: cluster.can_lose_broker(),
             instances,
             addable,

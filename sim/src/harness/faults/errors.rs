@@ -1,10 +1,14 @@
 //! The random error responses: for each API, the errors that this cluster could give to these clients.
 //!
 //! An error that reports a change in the cluster is not injected, because the client would then look for that change in
-//! vain. FENCED_LEADER_EPOCH, UNKNOWN_MEMBER_ID and PRODUCER_FENCED follow from the faults that make the change.
+//! vain. FENCED_LEADER_EPOCH, ILLEGAL_GENERATION, UNKNOWN_TOPIC_ID and PRODUCER_FENCED follow from the faults that make
+//! the change. NOT_LEADER_OR_FOLLOWER and NOT_COORDINATOR are injected, because a broker also gives them while it has
+//! not yet learned of its role, and the client then finds the same broker again.
+//!
+//! The table says whether some client could get an error. The step then waits for a request that can.
 
 use super::candidate::{Candidate, Use};
-use super::chaos::{Chaos, Optional};
+use super::chaos::{Chaos, Omitted, Optional};
 use super::circumstances::{Circumstances, recoveries_with};
 use super::steps::{CLIENTS, node, seconds, wait};
 use super::theme::Theme;
@@ -36,7 +40,7 @@ pub(super) const ASKED_FOR: u32 = 20;
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Needs {
     Nothing,
-    /// The clients use at least this version of the API.
+    /// Some client uses at least this version of the API.
     Version(i16),
     Authorizer,
     /// The leader waits for a follower.
@@ -44,15 +48,12 @@ enum Needs {
     /// The topic has `min.insync.replicas` above 1.
     MinIsr,
     FetchSession,
-    LeaderEpoch,
     /// The clients also use this API.
     Api(ApiKey),
     /// A consumer waits for stable offsets, and a transaction commits some.
     StableOffsets,
-    /// The consumers never ask for the earliest offset, which a new leader always knows.
+    /// A consumer asks for another offset than the earliest, which a new leader always knows.
     LatestOffset,
-    /// A member can join again while its coordinator still knows it.
-    Rejoin,
 }
 
 /// Which partitions of a request can get an error.
@@ -185,26 +186,17 @@ const ERRORS: &[Error] = &[
     executed(of_partition(&[Produce], "NOT_LEADER_OR_FOLLOWER", Needs::Followers), 2),
     of_partition(&[Produce], "NOT_ENOUGH_REPLICAS", Needs::MinIsr),
     Error { scope: Scope::OneOrAll, ..reported(&[Produce], "CORRUPT_MESSAGE", Needs::Nothing, 1) },
-    reported(&[TxnOffsetCommit], "ILLEGAL_GENERATION", Needs::Api(JoinGroup), 1),
     of_partition(TO_LEADER, "NOT_LEADER_OR_FOLLOWER", Needs::Nothing),
-    // A broker that has just become a replica may not know the partition yet.
-    Error { scope: Scope::OneOrAll, ..passing(TO_LEADER, "UNKNOWN_TOPIC_OR_PARTITION", Needs::Nothing) },
-    Error { scope: Scope::OneOrAll, ..passing(&[Produce, Fetch], "UNKNOWN_TOPIC_ID", Needs::Version(13)) },
     of_partition(&[Produce], "KAFKA_STORAGE_ERROR", Needs::Version(4)),
     of_partition(&[Fetch], "KAFKA_STORAGE_ERROR", Needs::Version(6)),
-    of_partition(&[ListOffsets], "KAFKA_STORAGE_ERROR", Needs::Version(3)),
-    of_partition(&[OffsetsForLeaderEpoch], "KAFKA_STORAGE_ERROR", Needs::Nothing),
-    of_partition(&[Fetch, OffsetsForLeaderEpoch], "UNKNOWN_LEADER_EPOCH", Needs::LeaderEpoch),
+    of_partition(&[ListOffsets, OffsetsForLeaderEpoch], "KAFKA_STORAGE_ERROR", Needs::Nothing),
     of_partition(&[ListOffsets], "OFFSET_NOT_AVAILABLE", Needs::LatestOffset),
     passing(&[Fetch], "FETCH_SESSION_ID_NOT_FOUND", Needs::FetchSession),
     passing(&[Fetch], "INVALID_FETCH_SESSION_EPOCH", Needs::FetchSession),
     passing(OF_SHARE_SESSION, "SHARE_SESSION_NOT_FOUND", Needs::Nothing),
     passing(OF_SHARE_SESSION, "INVALID_SHARE_SESSION_EPOCH", Needs::Nothing),
     of_share_partition(OF_SHARE_SESSION, "NOT_LEADER_OR_FOLLOWER"),
-    of_share_partition(OF_SHARE_SESSION, "UNKNOWN_TOPIC_OR_PARTITION"),
-    of_share_partition(OF_SHARE_SESSION, "UNKNOWN_TOPIC_ID"),
     of_share_partition(&[ShareFetch], "KAFKA_STORAGE_ERROR"),
-    of_share_partition(&[ShareAcknowledge], "INVALID_RECORD_STATE"),
     of_share_partition(&[ShareAcknowledge], "COORDINATOR_NOT_AVAILABLE"),
     Error { scope: Scope::One, ..error(&[Metadata], "LEADER_NOT_AVAILABLE") },
     error(&[FindCoordinator], "COORDINATOR_NOT_AVAILABLE"),
@@ -219,14 +211,6 @@ const ERRORS: &[Error] = &[
     Error { needs: Needs::Api(EndTxn), ..error(&[InitProducerId], "NOT_COORDINATOR") },
     Error { needs: Needs::Api(EndTxn), ..error(&[InitProducerId], "CONCURRENT_TRANSACTIONS") },
     Error { needs: Needs::Api(EndTxn), ..executed(error(&[InitProducerId], "COORDINATOR_NOT_AVAILABLE"), 1) },
-    Error {
-        scope: Scope::One,
-        ..passing(&[OffsetCommit, TxnOffsetCommit], "UNKNOWN_TOPIC_OR_PARTITION", Needs::Nothing)
-    },
-    passing(&[Heartbeat, SyncGroup, OffsetCommit], "REBALANCE_IN_PROGRESS", Needs::Api(JoinGroup)),
-    passing(&[Heartbeat, SyncGroup, OffsetCommit], "ILLEGAL_GENERATION", Needs::Api(JoinGroup)),
-    passing(&[ConsumerGroupHeartbeat, ShareGroupHeartbeat], "FENCED_MEMBER_EPOCH", Needs::Rejoin),
-    passing(&[OffsetCommit], "STALE_MEMBER_EPOCH", Needs::Api(ConsumerGroupHeartbeat)),
     Error { needs: Needs::Api(EndTxn), ..error(OF_TRANSACTION, "CONCURRENT_TRANSACTIONS") },
     Error {
         scope: Scope::One,
@@ -258,21 +242,18 @@ impl Error {
     fn is_possible(&self, api: ApiKey, chaos: &Chaos, circumstances: &Circumstances<'_>) -> bool {
         let usage = circumstances.usage;
         let has_version = |least: i16| usage.apis.get(&api).is_some_and(|version| *version >= least);
-        let is_wanted = !matches!(self.severity, Severity::Only(option) if !chaos.with.contains(&option));
+        let is_wanted = !matches!(self.severity, Severity::Only(option) if !chaos.with.contains(&option))
+            && !chaos.without.contains(&Omitted::Error(self.name));
         let is_given = match self.needs {
             Needs::Nothing => true,
             Needs::Version(least) => has_version(least),
             Needs::Authorizer => circumstances.has_authorizer,
             // Only a request with `acks=all` depends on the followers.
-            Needs::Followers | Needs::MinIsr => {
-                !usage.has_weak_acks && !self.topics(circumstances).is_empty()
-            }
+            Needs::Followers | Needs::MinIsr => usage.has_full_acks && !self.topics(circumstances).is_empty(),
             Needs::FetchSession => usage.has_fetch_session,
-            Needs::LeaderEpoch => usage.has_leader_epoch,
             Needs::Api(other) => usage.has(other),
             Needs::StableOffsets => has_version(STABLE_SINCE) && usage.has(TxnOffsetCommit),
-            Needs::LatestOffset => has_version(NOT_AVAILABLE_SINCE) && usage.asked_for_earliest.is_empty(),
-            Needs::Rejoin => circumstances.accepts_known_joiner && !circumstances.timeouts.has_static_member,
+            Needs::LatestOffset => has_version(NOT_AVAILABLE_SINCE) && !usage.asked_for_other.is_empty(),
         };
         is_wanted && is_given && usage.expects(api)
     }
@@ -309,6 +290,7 @@ impl Error {
             api: api.name().to_owned(),
             error: self.name.to_owned(),
             executed: self.is_executed,
+            if_possible: true,
             from: Some(node(CLIENTS)),
             topic: topics.map(|topics| draw.of(5, &topics).to_string()),
             partition: is_for_one.then(|| draw.up_to(8, partitions.min(u16::MAX.into()) as u64 - 1) as u16),
@@ -324,7 +306,20 @@ impl Error {
     }
 }
 
-fn lasting(respond: Respond, span: Micros) -> Vec<Step> {
+/// Returns whether some random fault injects the error with this name.
+pub(super) fn is_injected(name: &str) -> bool {
+    ERRORS.iter().any(|error| error.name == name)
+}
+
+/// Returns an error that any request of an API can get without being executed, and that clients retry.
+pub(super) fn retried_error(api: ApiKey) -> Option<&'static str> {
+    let is_plain = |error: &&Error| {
+        error.severity == Severity::Retried && error.needs == Needs::Nothing && !error.is_executed
+    };
+    ERRORS.iter().filter(is_plain).find(|error| error.apis.contains(&api)).map(|error| error.name)
+}
+
+pub(super) fn lasting(respond: Respond, span: Micros) -> Vec<Step> {
     vec![Step::Respond(Respond { span: Some(Span(span)), count: Some(MOST_REQUESTS), ..respond }), wait(span)]
 }
 

@@ -75,6 +75,33 @@ pub(super) fn candidates(draw: Draw, circumstances: &Circumstances<'_>) -> Vec<C
     all
 }
 
+/// Returns the faults that hold the commits of a group while a new member joins, so that they have an old generation or
+/// member epoch when they arrive.
+fn overtaken_commits(name: &str, join: Option<Step>, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+    let Some(join) = join else { return Vec::new() };
+    let mut all = Vec::new();
+    for api in [ApiKey::OffsetCommit, ApiKey::TxnOffsetCommit] {
+        if !circumstances.usage.expects(api) {
+            continue;
+        }
+        let hold = Step::Hold(Messages { name: Some(name.to_owned()), ..requests(api, CLIENTS) });
+        all.push(Candidate {
+            cell: Cell::at(join.verb(), Point::Before, Target::Api(api)),
+            theme: Theme::Starts,
+            weight: 3,
+            usage: Use::Alone,
+            steps: vec![
+                hold,
+                join.clone(),
+                wait(seconds(4)),
+                Step::Release(name.to_owned()),
+                wait(seconds(1)),
+            ],
+        });
+    }
+    all
+}
+
 /// Returns the faults that hold a request of a recovery, and meanwhile make the clients recover again. `cause` returns
 /// a step that starts a recovery at once, if there is one. `name` is a name for the held requests.
 pub(super) fn overtaken_recoveries(
@@ -92,7 +119,7 @@ pub(super) fn overtaken_recoveries(
         (ApiKey::SyncGroup, [Start, Start], 3),
         (ApiKey::SyncGroup, [Start, Coordinator], 2),
     ];
-    let mut all = Vec::new();
+    let mut all = overtaken_commits(name, cause(Start), circumstances);
     for (api, recoveries, weight) in cases {
         let [Some(first), Some(second)] = recoveries.map(cause) else { continue };
         if !circumstances.usage.expects(api) {

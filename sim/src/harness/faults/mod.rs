@@ -12,6 +12,7 @@ mod injector;
 mod machines;
 mod messages;
 mod operators;
+pub(super) mod ordinary;
 mod outages;
 mod processes;
 mod profile;
@@ -23,7 +24,7 @@ pub(super) mod steps;
 mod tests;
 mod theme;
 
-pub(crate) use chaos::{Chaos, Optional};
+pub(crate) use chaos::{Chaos, Omitted, Optional};
 pub(crate) use generator::Generator;
 pub(super) use injector::{Injector, Opportunity, Service};
 pub(crate) use profile::Profile;

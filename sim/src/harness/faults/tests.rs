@@ -1,18 +1,21 @@
 //! Tests of the generator, with made-up circumstances.
 
 use super::candidate::{Candidate, Use};
-use super::chaos::{Chaos, KINDS, Optional};
+use super::chaos::{Chaos, KINDS, Omitted, Optional};
 use super::circumstances::{Circumstances, OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Usage};
 use super::generator::{Generator, Turn};
+use super::ordinary::{denial, replacements};
 use super::profile::Profile;
 use super::steps::{allowing_no_effect, seconds};
 use crate::harness::cluster::{Replication, Requested, Steps};
+use crate::harness::history::Fault;
 use crate::harness::history::coverage::Cell;
 use crate::harness::plan::Setup;
 use crate::host::Clock;
 use crate::scenarios::text::parse::parse;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey::{self, *};
+use kafka::messages::produce::Acks;
 use kafka::time::Time;
 use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::base::programs::instance::InstanceId;
@@ -63,7 +66,7 @@ fn generator(seed: u64, with: &[Optional], without: &[&'static str]) -> Generato
     let chaos = Chaos {
         profile: Profile::Services,
         with: with.iter().copied().collect(),
-        without: without.iter().copied().collect(),
+        without: without.iter().map(|name| Omitted::read(name).unwrap()).collect(),
     };
     let setup = setup(seed, "");
     Generator::new(&chaos, &setup, &setup.validate().unwrap(), Clock::Virtual).unwrap().unwrap()
@@ -75,6 +78,7 @@ fn usage(apis: &[ApiKey], version: i16) -> Usage {
     for api in apis {
         let topics = |own: ApiKey, name: &str| Vec::from_iter((*api == own).then(|| Topic::new(name)));
         usage.add(Requested {
+            acks: (*api == Produce).then_some(Acks::All),
             written: topics(Produce, "invoices"),
             fetched: topics(Fetch, "orders"),
             asks_for_earliest: topics(ListOffsets, "orders"),
@@ -98,7 +102,6 @@ fn circumstances(usage: &Usage) -> Circumstances<'_> {
         timeouts: ClientTimeouts { has_member: true, transaction: seconds(60), ..ClientTimeouts::default() },
         topics: topics.map(|topic| (Topic::new(topic), replication.clone())).into(),
         has_authorizer: true,
-        accepts_known_joiner: true,
         can_lose_broker: true,
         instances: INSTANCES,
         addable: vec![None],
@@ -210,9 +213,62 @@ fn an_error_is_injected_only_where_the_cluster_can_give_it() {
         "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
         "REQUEST_TIMED_OUT",
         "TOPIC_AUTHORIZATION_FAILED",
-        "UNKNOWN_TOPIC_ID",
     ];
     assert_eq!(Vec::from_iter(&errors(&circumstances(&usage(&apis, 13))) - &errors(&plain)), impossible);
+}
+
+/// Returns the names of all errors that some faults inject.
+fn injected(all: &[Candidate]) -> BTreeSet<String> {
+    let steps = all.iter().flat_map(|one| &one.steps);
+    steps
+        .filter_map(|step| if let Step::Respond(respond) = step { Some(respond.error.clone()) } else { None })
+        .collect()
+}
+
+#[test]
+fn an_error_that_reports_a_change_comes_only_from_that_change() {
+    let usage = usage(ApiKey::ALL, 13);
+    let all = candidates(&circumstances(&usage));
+    let changes = ["GENERATION", "REBALANCE", "MEMBER", "FENCED", "UNKNOWN_TOPIC"];
+    for error in injected(&all) {
+        assert!(changes.iter().all(|change| !error.contains(change)), "{error}");
+    }
+    assert!(cells(&all).contains("add_instance before TxnOffsetCommit"));
+    assert!(all.iter().all(|one| !matches!(&one.steps[0], Step::Respond(respond) if !respond.if_possible)));
+}
+
+#[test]
+fn one_error_or_one_server_can_be_left_out() {
+    let mut usage = usage(COPY, 13);
+    usage.servers = super::servers::tests::usage(true, &["id"]);
+    let without = |names| generator(0, &[], names).candidates(0, &circumstances(&usage));
+    let all = without(&[]);
+    let left_out = &injected(&all) - &injected(&without(&["topic_authorization_failed"]));
+    assert_eq!(Vec::from_iter(left_out), ["TOPIC_AUTHORIZATION_FAILED"]);
+    let left_out = &cells(&all) - &cells(&without(&["db"]));
+    assert!(!left_out.is_empty() && left_out.iter().all(|cell| cell.contains(" db")), "{left_out:?}");
+    assert!(cells(&without(&["db"])).iter().all(|cell| !cell.contains(" db")));
+}
+
+#[test]
+fn each_authorization_error_has_valid_ordinary_faults_for_its_place() {
+    let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
+    let chaos = Chaos { profile: Profile::Services, ..Chaos::NONE };
+    let mut denials = 0;
+    for candidate in generator(0, &Optional::ALL, &[]).candidates(0, &circumstances(&usage)) {
+        let steps = allowing_no_effect(candidate.steps);
+        let fault =
+            Fault { at: Time::ZERO, episode: 0, position: 0, pause: seconds(1), cell: candidate.cell, steps };
+        let lists = replacements(std::slice::from_ref(&fault), &chaos, &["broker-0"], Clock::Virtual);
+        assert_eq!(lists.is_empty(), denial(&fault).is_none(), "{}", fault.cell);
+        denials += usize::from(!lists.is_empty());
+        for replaced in lists.concat() {
+            let text = Steps::Built(replaced.steps).text().into_owned();
+            assert!(!text.contains("AUTHORIZATION"), "{text}");
+            assert!(setup(0, &format!(", {}", &text[1..text.len() - 1])).validate().is_ok(), "{text}");
+        }
+    }
+    assert!(denials > 0);
 }
 
 #[test]

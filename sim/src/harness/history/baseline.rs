@@ -1,6 +1,7 @@
 //! The outputs that a service writes without faults. A session file has them, so that its replay has the same verdict.
 
 use serde::{Deserialize, Serialize};
+use simulator::base::markers::{feed_of, number_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The size of the outputs, in bytes, from which another part of a baseline begins.
@@ -20,6 +21,9 @@ pub(crate) struct Baseline {
     pub varying: BTreeMap<String, BTreeSet<Part>>,
     /// Whether some ids name results that later input updates.
     pub has_updates: bool,
+    /// For the number of each feed that is a command: how many ids it has sent in both runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<(usize, u64)>,
     /// The ids that have an output.
     pub by_id: BTreeMap<Box<str>, Expected>,
 }
@@ -63,6 +67,11 @@ impl Baseline {
         Baseline { unusable: Some(reason), ..Baseline::default() }
     }
 
+    /// Returns whether the runs without faults have ended before this id. A command is repeated until it is accepted.
+    pub fn is_beyond(&self, id: &str) -> bool {
+        self.calls.iter().any(|(feed, count)| feed_of(id) == Some(*feed) && number_of(id) >= Some(*count))
+    }
+
     /// Divides the baseline into parts that each fit into an entry of a session file. There is at least one.
     pub fn parts(&self) -> Vec<Baseline> {
         let mut parts = vec![Baseline {
@@ -70,6 +79,7 @@ impl Baseline {
             inputs: self.inputs,
             has_updates: self.has_updates,
             varying: self.varying.clone(),
+            calls: self.calls.clone(),
             by_id: BTreeMap::new(),
         }];
         let mut size = 0;

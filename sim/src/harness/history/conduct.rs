@@ -1,12 +1,26 @@
 //! What the instances of a service have done on their connections, and what has gone wrong there.
 
 use kafka::error::ErrorCode;
+use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::instance::InstanceId;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The longest pause within one series of equal troubles.
 const LONGEST_PAUSE: Micros = Micros(1_000_000);
+
+/// The errors after which a member only has to join its group again.
+const REJOIN: [&str; 5] = [
+    "REBALANCE_IN_PROGRESS",
+    "ILLEGAL_GENERATION",
+    "UNKNOWN_MEMBER_ID",
+    "STALE_MEMBER_EPOCH",
+    "FENCED_MEMBER_EPOCH",
+];
+
+/// The errors that are part of every start of a client.
+const ROUTINE: [&str; 2] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
 
 #[derive(Clone, Default)]
 pub(crate) struct Conduct {
@@ -16,6 +30,16 @@ pub(crate) struct Conduct {
     pub troubles: Vec<Series>,
     /// The number of responses with an error.
     pub errors: u64,
+    /// The topics that the instances have named.
+    pub topics: BTreeMap<Topic, TopicUse>,
+    /// Why Trial has first refused a request that Kafka would have served.
+    pub unserved: Option<String>,
+    /// The last line of an instance that reads like an error.
+    pub printed_error: Option<(InstanceId, String)>,
+    /// The highest offset that each group has tried to commit.
+    tried_offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
+    /// For each group and topic, how many commits have moved an offset forward by each distance.
+    commit_steps: BTreeMap<(Arc<str>, Topic), BTreeMap<u64, u64>>,
     /// The index of the latest series of each instance and trouble.
     latest: BTreeMap<(InstanceId, Trouble), usize>,
 }
@@ -30,6 +54,23 @@ pub(crate) struct Work {
     pub has_produced: bool,
     /// Whether it has tried to commit an offset.
     pub has_committed: bool,
+    /// The groups for which it has tried that in each topic.
+    pub groups: BTreeMap<Topic, BTreeSet<Arc<str>>>,
+}
+
+impl Work {
+    pub fn groups_of(&self, topic: Topic) -> impl Iterator<Item = &Arc<str>> {
+        self.groups.get(&topic).into_iter().flatten()
+    }
+}
+
+/// What the instances have done with one topic.
+#[derive(Copy, Clone, Default, Debug)]
+pub(crate) struct TopicUse {
+    /// The number of Metadata and Produce requests that have named it.
+    pub requests: u64,
+    pub is_written: bool,
+    pub is_fetched: bool,
 }
 
 /// Something that has kept a request of an instance from succeeding.
@@ -45,6 +86,21 @@ pub(crate) enum Trouble {
     Outage,
 }
 
+impl Trouble {
+    /// Returns whether the trouble is an error that is part of every start of a client.
+    pub fn is_routine(self) -> bool {
+        matches!(self, Trouble::Error { error, .. } if ROUTINE.contains(&error.newest_name()))
+    }
+
+    /// Returns whether the trouble is an error that a client library passes on to the application.
+    pub fn is_fatal(self) -> bool {
+        let Trouble::Error { api, error } = self else { return false };
+        // In a transaction, these errors mean that it must be aborted.
+        let needs_rejoin = REJOIN.contains(&error.newest_name()) && api != "TxnOffsetCommit";
+        !self.is_routine() && !error.is_retriable() && !needs_rejoin
+    }
+}
+
 /// Equal troubles of one instance that have followed each other closely.
 #[derive(Clone, Debug)]
 pub(crate) struct Series {
@@ -56,6 +112,39 @@ pub(crate) struct Series {
 }
 
 impl Conduct {
+    /// Notes that an instance tries to commit an offset.
+    pub fn add_commit(
+        &mut self,
+        instance: InstanceId,
+        group: &Arc<str>,
+        (partition, offset): (TopicPartition, Offset),
+    ) {
+        let work = self.work.entry(instance).or_default();
+        work.has_committed = true;
+        work.groups.entry(partition.topic).or_default().insert(Arc::clone(group));
+        let highest = self.tried_offsets.entry((Arc::clone(group), partition)).or_insert(Offset::ZERO);
+        if offset > *highest {
+            let step = offset.0.abs_diff(highest.0);
+            let steps = self.commit_steps.entry((Arc::clone(group), partition.topic)).or_default();
+            *steps.entry(step).or_default() += 1;
+            *highest = offset;
+        }
+    }
+
+    /// Returns the median of the distances by which a group has moved its offsets in a topic. It is at least 1.
+    pub fn usual_commit(&self, group: &Arc<str>, topic: Topic) -> u64 {
+        let steps = || self.commit_steps.get(&(Arc::clone(group), topic)).into_iter().flatten();
+        let half = steps().map(|(_, count)| count).sum::<u64>() / 2;
+        let mut shorter = 0;
+        for (step, count) in steps() {
+            shorter += count;
+            if shorter > half {
+                return *step;
+            }
+        }
+        1
+    }
+
     pub fn add_trouble(&mut self, instance: InstanceId, trouble: Trouble, now: Time) {
         self.errors += u64::from(matches!(trouble, Trouble::Error { .. }));
         if let Some(index) = self.latest.get(&(instance, trouble))

@@ -7,6 +7,7 @@ use kafka::time::Time;
 use simulator::scenarios::verbs::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 pub(crate) use simulator::observers::checkers::external::Place;
 
@@ -83,12 +84,16 @@ pub(crate) struct InKafka {
     pub timestamp: i64,
 }
 
-/// One id in a log. Something with several ids has an entry for each.
+/// One id in a log. Something with several ids has an entry for each, as often as it lists that id.
 #[derive(Clone, Debug)]
 pub(crate) struct Entry {
     pub id: Option<Box<str>>,
     pub position: Position,
+    /// The number of earlier entries with the same position.
+    pub place_in_item: u32,
     pub in_kafka: Option<InKafka>,
+    /// Whether Trial has written the record. It is set only if some fed topic is an output too.
+    pub is_fed: bool,
     pub state: State,
     /// When the entry has got its state. For the line of a store: when it was last read.
     pub at: Time,
@@ -122,7 +127,18 @@ pub(crate) enum Removal {
 impl Entry {
     /// Returns an entry of a dataset that is no topic.
     pub fn outside_kafka(id: Option<Box<str>>, position: Position, state: State, at: Time) -> Entry {
-        Entry { id, position, in_kafka: None, state, at, key: None, value: None, removed_early: None }
+        Entry {
+            id,
+            position,
+            place_in_item: 0,
+            in_kafka: None,
+            is_fed: false,
+            state,
+            at,
+            key: None,
+            value: None,
+            removed_early: None,
+        }
     }
 
     pub fn is_committed(&self) -> bool {
@@ -140,9 +156,20 @@ pub(crate) struct Positions {
     pub committed_topics: BTreeSet<Topic>,
     /// The inputs of a system's expectations that are not fed, and that no service has ever read.
     pub unread: BTreeSet<Topic>,
+    /// The offsets that each group has committed in the input.
+    pub of_groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
 }
 
 impl Positions {
+    pub fn committed(&self, group: &str, partition: TopicPartition) -> Option<Offset> {
+        self.of_groups.get(group)?.get(&partition).copied()
+    }
+
+    /// Returns whether the position in a topic is what the service has confirmed, and not only what it has fetched.
+    pub fn has_commits(&self, topic: Topic) -> bool {
+        self.committed_topics.contains(&topic)
+    }
+
     /// Returns whether no consumer has yet to move past an entry.
     pub fn have_passed(&self, position: Position) -> bool {
         let Some((partition, offset)) = position.place() else { return true };

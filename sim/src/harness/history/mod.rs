@@ -2,11 +2,14 @@
 
 pub(crate) mod audit;
 pub(crate) mod baseline;
+mod calm;
 mod check;
 pub(crate) mod conduct;
+pub(crate) mod controls;
 pub(crate) mod coverage;
 pub(crate) mod facts;
 mod logs;
+pub(crate) mod printed_errors;
 mod run;
 pub(crate) mod system;
 pub(crate) mod traffic;

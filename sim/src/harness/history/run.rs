@@ -3,8 +3,9 @@
 use super::audit::Audit;
 use super::baseline::Baselines;
 use super::conduct::Conduct;
+use super::controls::Controls;
 use super::coverage::{Cell, Coverage};
-use super::logs::{Logs, Positions};
+use super::logs::{Logs, Positions, entries_of};
 use super::system::{CommandFailure, SystemObservations};
 use super::traffic::{FaultSpan, Followed, Traffic};
 use crate::harness::plan::{ServicePlan, WrittenFaults};
@@ -18,6 +19,7 @@ use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::search::causes::failure::Failure;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,12 +113,13 @@ impl ClusterHistory {
 
     /// Returns whether any fault has taken effect.
     pub fn had_fault(&self) -> bool {
-        let is_written = |service: &ServiceHistory| service.plan.written_faults == WrittenFaults::OfCluster;
-        let is_fault = |incident: &Incident| !matches!(incident.what, What::Started | What::Exited(_));
+        let is_written = |service: &ServiceHistory| {
+            service.plan.written_faults == WrittenFaults::OfCluster && !service.is_warming_up()
+        };
         !self.faults.is_empty()
             || self.applied_faults > 0
             || self.service.as_ref().is_some_and(is_written)
-            || self.incidents.iter().any(is_fault)
+            || self.incidents.iter().any(|incident| incident.what.is_fault())
     }
 }
 
@@ -132,6 +135,32 @@ pub(crate) struct ServiceHistory {
     pub ending: Option<Ending>,
     /// The groups that have committed an offset, and are in a rebalance.
     pub rebalancing: Vec<Arc<str>>,
+    /// The topics that the instances of a fed service keep asking for, and that do not exist.
+    pub missing_topics: Vec<Topic>,
+}
+
+impl ServiceHistory {
+    /// Returns whether the run has a warm-up that has not ended, so that no fault has begun.
+    pub fn is_warming_up(&self) -> bool {
+        self.plan.warm_up.is_some() && !self.observed.controls.has_warmed_up
+    }
+
+    /// Returns whether a dataset is a store whose command has not succeeded yet.
+    pub fn is_unread(&self, dataset: Dataset) -> bool {
+        self.plan.is_printed(dataset)
+            && !matches!(dataset, Dataset::Store(store) if self.observed.system.read.contains_key(&store))
+    }
+
+    /// Returns the number of entries that an output has got from others than Trial, since the feed began.
+    pub fn added_to(&self, output: Dataset) -> usize {
+        let entries =
+            entries_of(output, &self.observed.logs).filter(|entry| entry.is_committed() && !entry.is_fed);
+        let reading = match output {
+            Dataset::Store(store) => self.observed.system.read.get(&store),
+            _ => None,
+        };
+        entries.count().saturating_sub(reading.map_or(0, |reading| reading.lines_before_feed))
+    }
 }
 
 /// What is collected about a service while it runs.
@@ -140,6 +169,7 @@ pub(crate) struct Observations {
     pub logs: Logs,
     pub baselines: Baselines,
     pub conduct: Conduct,
+    pub controls: Controls,
     pub system: SystemObservations,
     /// The different ids that were reported as processed, in the order of their first reports.
     pub reported: Vec<Box<str>>,

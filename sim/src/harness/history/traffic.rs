@@ -163,6 +163,11 @@ impl Traffic {
         (0..self.exchanges.len()).filter(|index| is_wanted(&self.exchanges[*index])).collect()
     }
 
+    /// Returns the positions of the responses that have had the record.
+    pub fn fetches(&self) -> Vec<usize> {
+        self.select(|one| matches!(one.about, About::Fetched { .. } | About::Acquired(_)))
+    }
+
     /// Returns the positions of the Produce requests with an id.
     pub fn writes(&self, id: &str) -> Vec<usize> {
         self.select(|exchange| matches!(&exchange.about, About::Produced(produced) if *produced.id == *id))

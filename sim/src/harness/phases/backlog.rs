@@ -5,6 +5,7 @@
 //! fetching while its application hangs.
 
 use crate::harness::history::baseline::Baseline;
+use crate::harness::history::controls::PartitionStall;
 use crate::harness::history::{Entry, Observations, Place, Positions};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Offset, Topic, TopicPartition};
@@ -28,6 +29,8 @@ pub(super) struct Backlog {
     pub advanced_at: Time,
     /// When a fault has last kept the service from working.
     pub hindered_at: Time,
+    /// The longest wait that an advance has ended.
+    pub longest_ended_stall: Option<PartitionStall>,
 }
 
 #[derive(Default)]
@@ -38,6 +41,8 @@ struct Partition {
     waiting: BTreeSet<Offset>,
     /// The time since the last advance in which records have waited, and the cluster could serve them.
     waited: Micros,
+    /// When that time began.
+    waits_since: Time,
     /// The last such time that has ended with an advance.
     last_wait: Micros,
     advanced_at: Time,
@@ -117,7 +122,8 @@ impl Backlog {
         for expectation in &service.expectations {
             let Some(input) = expectation.input.topic() else { continue };
             for topic in expectation.outputs.iter().filter_map(|output| output.topic()) {
-                for id in new_in(&topic, &self.read).filter_map(|entry| entry.id.as_deref()) {
+                let outputs = new_in(&topic, &self.read).filter(|entry| !entry.is_fed);
+                for id in outputs.filter_map(|entry| entry.id.as_deref()) {
                     self.on_handled(input, id, now);
                 }
             }
@@ -155,6 +161,14 @@ impl Backlog {
         own.advanced_at = now;
         own.frontier = own.frontier.max(frontier.0);
         own.waiting = own.waiting.split_off(&Offset(own.frontier));
+        if own.waited.millis() > self.longest_ended_stall.as_ref().map_or(0, |stall| stall.waited_ms) {
+            self.longest_ended_stall = Some(PartitionStall {
+                partition: partition.to_string(),
+                since_ms: own.waits_since.millis(),
+                until_ms: now.millis(),
+                waited_ms: own.waited.millis(),
+            });
+        }
         if own.waited > Micros::ZERO {
             own.last_wait = std::mem::take(&mut own.waited);
         }
@@ -170,9 +184,12 @@ impl Backlog {
         self.unanswered.values().any(|ids| !ids.is_empty())
     }
 
-    /// Counts a time in which the cluster could serve the service.
-    pub fn wait(&mut self, span: Micros) {
+    /// Counts a time up to `now` in which the service could work.
+    pub fn wait(&mut self, span: Micros, now: Time) {
         for own in self.partitions.values_mut().filter(|own| !own.waiting.is_empty()) {
+            if own.waited == Micros::ZERO {
+                own.waits_since = now - span;
+            }
             own.waited = own.waited + span;
         }
     }

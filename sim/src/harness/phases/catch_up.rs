@@ -1,12 +1,15 @@
 //! The last phase of a run: the faults have ended, and the service finishes its input.
 
 use super::limits::{CRASHES_IN_A_ROW, kept_crashing};
+use crate::harness::checks::commits::Lag;
 use crate::harness::checks::flow::Flows;
+use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::cluster::{Activity, Cluster};
 use crate::harness::history::{Ending, ServiceHistory};
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
 use simulator::base::programs::client_timeouts::DEFAULT_SESSION;
+use simulator::base::programs::system::Round;
 use simulator::scenarios::verbs::expectation::Guarantee;
 
 /// How long the output must be unchanged before a service that has finished its input counts as done.
@@ -61,6 +64,22 @@ pub(super) struct Situation<'a> {
     /// When the service has last gained on its backlog.
     pub advanced_at: Time,
     pub longest_stall: Micros,
+    /// When the stores of a system were last read.
+    pub probed_at: Option<Time>,
+}
+
+impl Situation<'_> {
+    /// Returns whether the service has finished in time, and would have no certain failure if the run ended now.
+    pub fn could_pass(&self, ending: &Ending) -> bool {
+        if !matches!(ending, Ending::Done | Ending::OutOfTime { .. }) {
+            return false;
+        }
+        let mut cluster = self.cluster.history();
+        let service = cluster.service.as_mut().expect("the cluster has a service");
+        service.ending = Some(ending.clone());
+        let service = service.clone();
+        !ServiceVerdict::of(&service, &cluster).has_certain_failure()
+    }
 }
 
 impl CatchUp {
@@ -75,6 +94,11 @@ impl CatchUp {
             arrived: (0, now),
             longest_pause: Micros::ZERO,
         }
+    }
+
+    /// Begins the phase anew for the last round of the feed. The intervals of the service's output stay known.
+    pub fn begin_again(&mut self, now: Time) {
+        *self = CatchUp { longest_pause: self.longest_pause.max(self.quiet(now)), ..CatchUp::new(now) };
     }
 
     /// Returns how long the service has shown no progress.
@@ -106,7 +130,9 @@ impl CatchUp {
         if let Some(ending) = crashed_since(self.progressed_at, CRASHES_IN_A_ROW) {
             return Some(ending);
         }
-        if now < self.began + LONGEST_REQUEST && cluster.has_half_open_request() {
+        let is_last_round = activity.round == Some(Round::Last);
+        let is_held_up = cluster.has_half_open_request() || is_last_round && !cluster.can_serve();
+        if now < self.began + LONGEST_REQUEST && is_held_up || is_last_round && situation.is_feeding {
             self.counts_from = now;
         }
         if let Some(waited) = self.exceeded_time(situation) {
@@ -146,15 +172,19 @@ impl CatchUp {
         if service.has_deadline {
             return (now >= self.counts_from + service.catch_up).then_some(service.catch_up);
         }
-        let mut stalled = now.since(self.counts_from.max(situation.advanced_at));
+        let mut since = self.counts_from.max(situation.advanced_at);
         // A system also gains on its backlog when an id reaches a store, long after its offset was committed.
-        if service.is_system() && stalled >= service.catch_up {
+        if service.is_system() && now >= since + service.catch_up {
             self.patience(situation.cluster);
-            stalled = stalled.min(now.since(self.arrived.1));
+            since = since.max(self.arrived.1);
         }
+        let longest = situation.longest_stall;
+        // A cluster that never recovers must not keep the run from ending.
+        let is_stuck = situation.cluster.observations().controls.calm.between(since, now) >= longest
+            || now >= since + longest + longest;
         // A service that keeps writing after it has finished its input never becomes quiet.
-        let is_over = stalled >= situation.longest_stall
-            || stalled >= service.catch_up && self.patience(situation.cluster) != Patience::Unlimited;
+        let is_over = is_stuck
+            || now >= since + service.catch_up && self.patience(situation.cluster) != Patience::Unlimited;
         is_over.then(|| now.since(self.counts_from))
     }
 
@@ -209,6 +239,9 @@ fn patience(service: &ServiceHistory, flows: &Flows, has_unreported_records: boo
         && flows.all.iter().all(|flow| flow.findings.is_empty());
     if may_pass_later || !service.unavailable.is_empty() || flows.unfinished.is_some() && flows.all.is_empty()
     {
+        return Patience::Unlimited;
+    }
+    if Lag::of(service).is_some_and(|lag| lag.has_stopped) {
         return Patience::Unlimited;
     }
     // The output is complete, but the next consumer of the partition may repeat some of it.

@@ -1,30 +1,33 @@
 //! Leads the run of a service through its phases, and decides when it ends.
 //!
-//! 1. The scenario's steps run. Its `service` step waits until the service has connected, and starts the feed.
+//! 1. The scenario's steps run. Its `service` step waits until the service has connected, and starts the feed. With
+//!    `warm_up`, it also waits until the service has shown that it works.
 //! 2. Random faults are injected until the feed ends, which it does early if the output suggests a failure.
 //! 3. All faults are ended, and the cluster recovers.
-//! 4. The service catches up. The stores of a system are read meanwhile, and once more before the end.
+//! 4. The service catches up, the feeds send once more, and the service catches up again. The stores of a system are
+//!    read meanwhile, and once more before the end.
 //!
 //! A service that is stuck ends the run in any phase. A command that is a test, or a service without a feed, stays in
 //! the second phase.
 
-use super::backlog::Backlog;
 use super::catch_up::{CatchUp, Situation};
-use super::limits::{CRASHES_IN_A_ROW, kept_crashing, longest_stall, most_exits};
+use super::last_round::LastRound;
+use super::limits::{CRASHES_IN_A_ROW, kept_crashing, most_exits};
 use super::probing::Probing;
 use super::recovery::{Recovered, Recovery, Wait};
-use super::storm::Storm;
 use super::suspicion::Suspicion;
-use crate::harness::cluster::{Activity, Cluster};
+use super::warm_up::{WarmUp, Warmed};
+use super::watch::Watch;
+use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
 use crate::harness::faults::{Opportunity, Service};
 use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::Supervision;
 use crate::harness::system::{Probe, Status};
 use crate::host::Clock;
-use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::incident::What;
+use simulator::base::programs::system::Round;
 use simulator::scenarios::step::Step;
 use tracing::debug;
 
@@ -34,32 +37,19 @@ const INTERVAL: Micros = Micros(250_000);
 /// The time before the end of the feed from which no random fault begins, because it would find no traffic.
 const LAST_FAULT: Micros = Micros(2_000_000);
 
-/// How long the service counts as disturbed after a fault has hit one of its messages. It may be backing off.
-const BACKOFF: Micros = Micros(2_000_000);
-
 /// How long a written fault waits after the feed for a service that has answered all of it. Its last commit may follow.
 const LAST_REQUEST: Micros = Micros(10_000_000);
 
 /// The exits of one instance after which a service that has never connected is given up.
 const EXITS_WITHOUT_CONNECTION: u32 = 3;
 
-/// How long a record waits before the debug log names it.
-const LOGGED_WAIT: Micros = Micros(2_000_000);
-
 pub(crate) struct Conductor {
     service: ServicePlan,
-    clock: Clock,
     phase: Phase,
     next_inspection: Time,
-    backlog: Backlog,
-    /// When the backlog was last updated.
-    updated_at: Time,
-    /// The last value of [`Activity::disturbed_messages`], and when it has changed.
-    disturbed_messages: u64,
-    disturbed_at: Option<Time>,
-    /// The record that the debug log has last named as awaited.
-    logged_wait: Option<(TopicPartition, Offset)>,
-    storm: Storm,
+    watch: Watch,
+    /// The state of the service at the last inspection.
+    state: Service,
     /// `None` if the feed must last for its whole time, or has been ended.
     suspicion: Option<Suspicion>,
     probing: Probing,
@@ -84,28 +74,38 @@ pub(crate) enum Action {
     Recover(Vec<Step>),
     Warn(String),
     Probe(Probe),
-    EndFeed,
+    /// The cluster must learn this, and may have to act on it.
+    Tell(ServiceEvent),
     End(Ending),
 }
 
 enum Phase {
     Steps,
+    WarmingUp(WarmUp),
     /// Random faults may begin in this time.
     Faults {
         since: Time,
         until: Time,
     },
     Recovering(Recovery),
-    CatchingUp(CatchUp),
+    /// The last round is `None` once it has begun.
+    CatchingUp(CatchUp, Option<LastRound>),
+}
+
+/// Why a phase cannot simply go on.
+enum Change {
+    Feed(Round),
+    End(Ending),
 }
 
 impl Phase {
     fn name(&self) -> &'static str {
         match self {
             Phase::Steps => "steps",
+            Phase::WarmingUp(_) => "warming up",
             Phase::Faults { .. } => "faults",
             Phase::Recovering(_) => "recovering",
-            Phase::CatchingUp(_) => "catching up",
+            Phase::CatchingUp(..) => "catching up",
         }
     }
 }
@@ -116,16 +116,11 @@ impl Conductor {
         debug!(phase = Phase::Steps.name(), "a phase begins");
         Conductor {
             suspicion: (may_end_early && Suspicion::applies_to(&service)).then(Suspicion::default),
-            storm: Storm::default(),
             service,
-            clock,
             phase: Phase::Steps,
             next_inspection: Time::ZERO,
-            backlog: Backlog::default(),
-            updated_at: Time::ZERO,
-            disturbed_messages: 0,
-            disturbed_at: None,
-            logged_wait: None,
+            watch: Watch::new(clock),
+            state: Service::Working,
             probing: Probing::default(),
             given_up: None,
         }
@@ -138,24 +133,20 @@ impl Conductor {
 
     /// Returns whether the run only waits for a fed service to finish its input.
     pub fn is_catching_up(&self) -> bool {
-        self.service.is_fed() && matches!(self.phase, Phase::CatchingUp(_))
+        self.service.is_fed() && matches!(self.phase, Phase::CatchingUp(..))
     }
 
     /// Returns `None` unless a random fault may begin now.
     pub fn opportunity(&self, now: Time) -> Option<Opportunity> {
         let Phase::Faults { since, until } = self.phase else { return None };
-        let service = if !self.backlog.is_stalled() {
-            Service::Working
-        } else if self.backlog.advanced_at == Time::ZERO {
-            Service::WithoutProgress
-        } else {
-            Service::Stalled
-        };
-        (now < until).then_some(Opportunity { since, until, service })
+        (now < until).then_some(Opportunity { since, until, service: self.state })
     }
 
     /// Returns what the server must do now, if anything.
     pub fn next(&mut self, cluster: &dyn Cluster, supervision: &Supervision, busy: Busy) -> Option<Action> {
+        if let Some(event) = self.watch.reports.pop_front() {
+            return Some(Action::Tell(event));
+        }
         let now = cluster.now();
         if now >= self.next_inspection {
             self.next_inspection = now + INTERVAL;
@@ -167,9 +158,16 @@ impl Conductor {
                 return Some(Action::End(ending));
             }
             let activity = cluster.activity();
-            let ending = self.follow_backlog(cluster, supervision, &activity, busy.system);
-            if let Some(ending) = ending.or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
-                return Some(self.end(ending, &activity, now));
+            let has_all_parts = supervision.are_all_running() && !busy.system.lacks_server;
+            let stuck = self.watch.follow(&self.service, cluster, &activity, has_all_parts);
+            self.state = self.watch.state(&self.service, cluster);
+            match stuck.map(Change::End).or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
+                Some(Change::End(ending)) => return Some(self.end(ending, &activity, now)),
+                Some(Change::Feed(round)) => {
+                    debug!(?round, "a round of the feed begins");
+                    return Some(Action::Tell(ServiceEvent::Feeds(round)));
+                }
+                None => {}
             }
             if let Phase::Faults { since, until } = &mut self.phase
                 && now < *until
@@ -177,13 +175,19 @@ impl Conductor {
             {
                 debug!("the feed ends early, because the output suggests a failure");
                 *until = now;
-                return Some(Action::EndFeed);
+                return Some(Action::Tell(ServiceEvent::FeedEnds));
             }
-            if let Phase::CatchingUp(catch_up) = &self.phase
-                && let Some(probe) =
+            let probe = match &self.phase {
+                Phase::WarmingUp(warm_up) => self.probing.early(&self.service, warm_up.began, now),
+                Phase::CatchingUp(catch_up, _) => {
                     self.probing.periodic(&self.service, cluster.observations(), catch_up.quiet(now), now)
+                }
+                _ => None,
+            };
+            if let Some(action) =
+                probe.map(Action::Probe).or_else(|| self.watch.reports.pop_front().map(Action::Tell))
             {
-                return Some(Action::Probe(probe));
+                return Some(action);
             }
         }
         let Phase::Recovering(recovery) = &mut self.phase else { return None };
@@ -196,16 +200,17 @@ impl Conductor {
             Recovered::Never(warning) => Some(Action::Warn(warning)),
             Recovered::Yes => None,
         };
-        self.enter(Phase::CatchingUp(CatchUp::new(now)));
+        self.enter(Phase::CatchingUp(CatchUp::new(now), Some(LastRound::new(now))));
         action
     }
 
     fn enter(&mut self, next: Phase) {
         let is_in_order = matches!(
             (&self.phase, &next),
-            (Phase::Steps, Phase::Faults { .. })
+            (Phase::Steps, Phase::WarmingUp(_) | Phase::Faults { .. })
+                | (Phase::WarmingUp(_), Phase::Steps)
                 | (Phase::Faults { .. }, Phase::Recovering(_))
-                | (Phase::Recovering(_), Phase::CatchingUp(_))
+                | (Phase::Recovering(_), Phase::CatchingUp(..))
         );
         assert!(is_in_order, "the phase `{}` cannot follow `{}`", next.name(), self.phase.name());
         debug!(phase = next.name(), "a phase begins");
@@ -230,109 +235,70 @@ impl Conductor {
         self.given_up.take().unwrap_or(broken)
     }
 
-    /// Updates the backlog of a fed service. Returns the ending of a service that is stuck.
-    fn follow_backlog(
-        &mut self,
-        cluster: &dyn Cluster,
-        supervision: &Supervision,
-        activity: &Activity<'_>,
-        system: Status,
-    ) -> Option<Ending> {
-        activity.feed_ends?;
-        let now = cluster.now();
-        // A longer time since the last update is a `skip` step, in which the service could do nothing.
-        let elapsed = now.since(self.updated_at).min(INTERVAL + INTERVAL);
-        self.updated_at = now;
-        if std::mem::replace(&mut self.disturbed_messages, activity.disturbed_messages)
-            != activity.disturbed_messages
-        {
-            self.disturbed_at = Some(now);
-        }
-        let was_waiting = self.backlog.is_waiting();
-        self.backlog.update(&self.service, cluster.observations(), &cluster.positions(&self.service), now);
-        let can_work = supervision.are_all_running() && cluster.can_serve() && !system.lacks_server;
-        if !can_work || self.disturbed_at == Some(now) {
-            self.backlog.hindered_at = now;
-            self.storm.on_hindered();
-        }
-        let is_backing_off = self.disturbed_at.is_some_and(|at| now < at + BACKOFF);
-        if was_waiting && self.backlog.is_waiting() && can_work && !is_backing_off {
-            self.backlog.wait(elapsed);
-        }
-        let longest = longest_stall(&self.service, &activity.timeouts, self.clock);
-        let stall = self.backlog.longest_stall()?;
-        let awaited = Some((stall.partition, stall.offset));
-        if stall.waited >= LOGGED_WAIT && awaited != self.logged_wait {
-            debug!(partition = %stall.partition, offset = %stall.offset, "the run waits for the service to pass a record");
-            self.logged_wait = awaited;
-        }
-        let stuck = |waited: Micros, storm| Ending::Stuck {
-            partition: stall.partition.to_string(),
-            offset: stall.offset.0,
-            waited_ms: waited.millis(),
-            storm,
-        };
-        if let Some((span, errors)) =
-            self.storm.inspect(now, cluster.observations().conduct.errors, stall.waited)
-        {
-            return Some(stuck(span, Some(errors)));
-        }
-        // A slow service may first work through all that it has fetched from its other partitions.
-        if stall.waited < longest || !self.service.has_deadline && now < self.backlog.advanced_at + longest {
-            return None;
-        }
-        // Crashes explain a stall better than the partition does.
-        kept_crashing(activity.incidents, now - longest, CRASHES_IN_A_ROW)
-            .or_else(|| Some(stuck(longest, None)))
-    }
-
-    /// Moves on to the next phase if the current one is over. Returns how the run ends, if it ends now.
+    /// Moves on to the next phase if the current one is over.
     fn inspect(
         &mut self,
         cluster: &dyn Cluster,
         supervision: &Supervision,
         activity: &Activity<'_>,
         busy: Busy,
-    ) -> Option<Ending> {
+    ) -> Option<Change> {
         let now = cluster.now();
         let awaits_feed = self.service.is_fed() && activity.feed_ends.is_none();
+        let situation = Situation {
+            service: &self.service,
+            cluster,
+            activity,
+            faults_end: supervision.faults_end().max(activity.server_faults_end),
+            is_feeding: !activity.is_feed_written || busy.system.is_feeding,
+            advanced_at: self.watch.backlog.advanced_at,
+            longest_stall: self.watch.longest_stall(&self.service, activity),
+            probed_at: self.probing.ended_at(),
+        };
         match &mut self.phase {
             Phase::Steps if awaits_feed && activity.has_started => {
-                return failed_start(&self.service, activity, now);
+                return failed_start(&self.service, activity, now).map(Change::End);
+            }
+            Phase::Steps if activity.round == Some(Round::WarmUp) => {
+                self.enter(Phase::WarmingUp(WarmUp::new(now)))
             }
             Phase::Steps => {
                 let since = activity.file_steps_ended?;
                 // A step before the `service` step has failed.
                 if awaits_feed {
-                    return Some(Ending::Done);
+                    return Some(Change::End(Ending::Done));
                 }
                 let until = activity.feed_ends.map_or(Time::NEVER, |ends| ends - LAST_FAULT);
                 self.enter(Phase::Faults { since, until });
             }
+            Phase::WarmingUp(warm_up) => match warm_up.inspect(&situation) {
+                Warmed::NotYet => {}
+                Warmed::Never(ending) => return Some(Change::End(ending)),
+                Warmed::Yes => {
+                    self.enter(Phase::Steps);
+                    return Some(Change::Feed(Round::Main));
+                }
+            },
             Phase::Faults { since, .. } => {
                 let mut ends = activity.feed_ends?.max(*since);
                 // A changed program may send the request that a saved fault is aimed at much later.
                 if activity.has_waiting_fault && !busy.is_random {
-                    let is_due = self.backlog.has_unanswered();
+                    let is_due = self.watch.backlog.has_unanswered();
                     ends +=
                         if is_due { self.service.catch_up } else { LAST_REQUEST.min(self.service.catch_up) };
                 }
-                let faults_end = supervision.faults_end().max(activity.server_faults_end);
-                if now >= ends.max(faults_end) && !busy.with_fault && !busy.system.lacks_server {
+                if now >= ends.max(situation.faults_end) && !busy.with_fault && !busy.system.lacks_server {
                     self.enter(Phase::Recovering(Recovery::new(Wait::Paced)));
                 }
             }
             Phase::Recovering(_) => {}
-            Phase::CatchingUp(catch_up) => {
-                return catch_up.inspect(&Situation {
-                    service: &self.service,
-                    cluster,
-                    activity,
-                    faults_end: supervision.faults_end().max(activity.server_faults_end),
-                    is_feeding: !activity.is_feed_written || busy.system.is_feeding,
-                    advanced_at: self.backlog.advanced_at,
-                    longest_stall: longest_stall(&self.service, &activity.timeouts, self.clock),
-                });
+            Phase::CatchingUp(catch_up, last_round) => {
+                let ending = catch_up.inspect(&situation);
+                if last_round.take_if(|round| round.is_due(&situation, ending.as_ref())).is_none() {
+                    return ending.map(Change::End);
+                }
+                catch_up.begin_again(now);
+                return Some(Change::Feed(Round::Last));
             }
         }
         None

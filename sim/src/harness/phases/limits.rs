@@ -10,9 +10,12 @@ use simulator::base::programs::instance::{Exit, InstanceId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The longest default timeout that can end a stall: a broker's `connections.max.idle.ms`. The clients' own, such as
-/// `max.poll.interval.ms` and Connect's `scheduled.rebalance.max.delay.ms`, are at most half as long.
-const LONGEST_DEFAULT_TIMEOUT: Micros = Micros(600_000_000);
+/// The longest default timeout of a client: `max.poll.interval.ms`, `metadata.max.age.ms`, and Connect's
+/// `scheduled.rebalance.max.delay.ms`.
+const LONGEST_DEFAULT_TIMEOUT: Micros = Micros(300_000_000);
+
+/// The time that a service has to go on after a timeout has ended its wait.
+const AFTER_TIMEOUT: Micros = Micros(60_000_000);
 
 /// The longest timeout of a client that is awaited. Kafka Streams once asked for 24 days.
 const LONGEST_TIMEOUT: Micros = Micros(1_800_000_000);
@@ -26,13 +29,13 @@ const LONGEST_TEST: Duration = Duration::from_secs(25 * 3600);
 pub(super) const CRASHES_IN_A_ROW: u32 = 5;
 
 /// Returns how long a service may make no progress before it counts as stuck.
-pub(super) fn longest_stall(service: &ServicePlan, timeouts: &ClientTimeouts, clock: Clock) -> Micros {
+pub(crate) fn longest_stall(service: &ServicePlan, timeouts: &ClientTimeouts, clock: Clock) -> Micros {
     // In real time the user would have to wait for the timeouts.
     if service.has_deadline || clock == Clock::Real {
         return service.catch_up;
     }
     let longest = timeouts.session.max(timeouts.rebalance).max(timeouts.transaction);
-    longest.clamp(LONGEST_DEFAULT_TIMEOUT, LONGEST_TIMEOUT) + service.catch_up
+    longest.clamp(LONGEST_DEFAULT_TIMEOUT, LONGEST_TIMEOUT) + AFTER_TIMEOUT
 }
 
 /// Returns why a test is given up, if it is. While `calls` of the control API are open, it may be waiting for those.

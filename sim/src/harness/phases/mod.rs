@@ -3,12 +3,15 @@
 mod backlog;
 mod catch_up;
 mod conductor;
+mod last_round;
 mod limits;
 mod probing;
 mod recovery;
 mod storm;
 mod suspicion;
+mod warm_up;
+mod watch;
 
 pub(super) use conductor::{Action, Busy, Conductor};
-pub(super) use limits::endless;
+pub(super) use limits::{endless, longest_stall};
 pub(super) use recovery::{Recovered, Recovery, Wait};

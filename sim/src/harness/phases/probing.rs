@@ -8,6 +8,9 @@ use kafka::time::{Micros, Time};
 /// The shortest time between two rounds. Each costs processes, so they become rarer while nothing changes.
 const INTERVAL: Micros = Micros(5_000_000);
 
+/// The same during a warm-up, which ends as soon as a store has its first ids.
+const EARLY_INTERVAL: Micros = Micros(1_000_000);
+
 /// How long after its end a round still shows the state of the system.
 const FRESH: Micros = Micros(600_000);
 
@@ -27,6 +30,11 @@ impl Probing {
         }
     }
 
+    /// Returns when the last round has ended.
+    pub fn ended_at(&self) -> Option<Time> {
+        self.last.map(|(_, ended)| ended)
+    }
+
     /// Returns the round that is due while the services catch up. They have shown no progress for the time `quiet`.
     pub fn periodic(
         &mut self,
@@ -35,11 +43,20 @@ impl Probing {
         quiet: Micros,
         now: Time,
     ) -> Option<Probe> {
-        let is_due = self.last.is_none_or(|(_, ended)| now >= ended + INTERVAL.max(Micros(quiet.0 / 2)));
+        let last = self.last.filter(|(probe, _)| *probe != Probe::Early);
+        let is_due = last.is_none_or(|(_, ended)| now >= ended + INTERVAL.max(Micros(quiet.0 / 2)));
         // A check that has failed may pass when the services have done more.
         let probe =
             if matches!(observed.system.check, Some(Err(_))) { Probe::StoresAndCheck } else { Probe::Stores };
         self.begin(probe, service, is_due)
+    }
+
+    /// Returns the round that is due in a warm-up that began at `began`.
+    pub fn early(&mut self, service: &ServicePlan, began: Time, now: Time) -> Option<Probe> {
+        let since = self.last.map_or(began, |(_, ended)| ended);
+        let mut datasets = service.expectations.iter().flat_map(|expectation| expectation.datasets());
+        let is_due = now >= since + EARLY_INTERVAL.max(Micros(now.since(began).0 / 4));
+        self.begin(Probe::Early, service, is_due && datasets.any(|dataset| service.is_printed(dataset)))
     }
 
     /// Returns the round that must precede an ending, unless it has just run.
@@ -51,15 +68,15 @@ impl Probing {
             }
             _ => return None,
         };
-        let is_fresh = self
-            .last
-            .is_some_and(|(last, ended)| (last == probe || probe == Probe::Stores) && now <= ended + FRESH);
+        let is_fresh = self.last.is_some_and(|(last, ended)| {
+            (last == probe || last == Probe::StoresAndCheck) && now <= ended + FRESH
+        });
         self.begin(probe, service, !is_fresh)
     }
 
     fn begin(&mut self, probe: Probe, service: &ServicePlan, is_due: bool) -> Option<Probe> {
-        let has_stores = service.system.as_ref().is_some_and(|system| !system.stores.is_empty());
-        self.running = Some(probe).filter(|_| is_due && (has_stores || probe == Probe::StoresAndCheck));
+        self.running =
+            Some(probe).filter(|_| is_due && (service.has_stores() || probe == Probe::StoresAndCheck));
         self.running
     }
 }

@@ -61,6 +61,8 @@ pub(crate) struct ServicePlan {
     pub fed: Vec<Topic>,
     /// How long those records are written.
     pub span: Micros,
+    /// How long they are written at most before that, until the service has shown that it works.
+    pub warm_up: Option<Micros>,
     pub expectations: Vec<Expectation>,
     pub record_id: RecordId,
     /// The time that the service has to connect, and to catch up after the faults.
@@ -83,6 +85,7 @@ impl ServicePlan {
             system: step.system.clone().map(Arc::new),
             fed: step.fed(),
             span: step.span(),
+            warm_up: step.warm_up.map(|span| span.0),
             expectations: step.expectations().collect(),
             record_id: step.record_id(),
             catch_up: step.catch_up(),
@@ -108,6 +111,10 @@ impl ServicePlan {
         self.system.is_some()
     }
 
+    pub fn has_stores(&self) -> bool {
+        self.system.as_ref().is_some_and(|system| !system.stores.is_empty())
+    }
+
     pub fn has_check(&self) -> bool {
         self.system.as_ref().is_some_and(|system| system.checked)
     }
@@ -116,6 +123,17 @@ impl ServicePlan {
     pub fn feeds(&self) -> Vec<Dataset> {
         let all = self.system.iter().flat_map(|system| system.datasets());
         all.filter(|dataset| matches!(dataset, Dataset::Fed { .. } | Dataset::Calls(_))).collect()
+    }
+
+    /// Returns the feeds of a system, or else the fed topics.
+    pub fn sources(&self) -> Vec<Dataset> {
+        if self.is_system() { self.feeds() } else { self.fed.iter().copied().map(Dataset::Topic).collect() }
+    }
+
+    /// Returns whether a dataset is a store with a command. Trial does not see when such a store gets a line.
+    pub fn is_printed(&self, dataset: Dataset) -> bool {
+        let Dataset::Store(store) = dataset else { return false };
+        self.system.as_ref().is_some_and(|system| system.stores.contains(&store))
     }
 
     /// Returns whether a dataset is the input of some expectations, and all of them are `never`.

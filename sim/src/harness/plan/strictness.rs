@@ -26,16 +26,19 @@ pub(crate) enum RemarkKind {
     NoCommit,
     IdleInstance,
     Refused,
+    Stall,
     Delay,
     NoFault,
     NoExpectation,
+    WeakCheck,
 }
 
 impl RemarkKind {
     /// The remarks which say that a run has not tested what it seems to.
-    pub const UNTESTED: [RemarkKind; 2] = [RemarkKind::NoFault, RemarkKind::NoExpectation];
+    pub const UNTESTED: [RemarkKind; 3] =
+        [RemarkKind::NoFault, RemarkKind::NoExpectation, RemarkKind::WeakCheck];
 
-    const ALL: [RemarkKind; 13] = [
+    const ALL: [RemarkKind; 15] = [
         RemarkKind::Missing,
         RemarkKind::Unfed,
         RemarkKind::Duplicated,
@@ -46,9 +49,11 @@ impl RemarkKind {
         RemarkKind::NoCommit,
         RemarkKind::IdleInstance,
         RemarkKind::Refused,
+        RemarkKind::Stall,
         RemarkKind::Delay,
         RemarkKind::NoFault,
         RemarkKind::NoExpectation,
+        RemarkKind::WeakCheck,
     ];
 
     /// Returns the word for `--fail-on` and in JSON.
@@ -64,9 +69,11 @@ impl RemarkKind {
             RemarkKind::NoCommit => "no-commit",
             RemarkKind::IdleInstance => "idle-instance",
             RemarkKind::Refused => "refused",
+            RemarkKind::Stall => "stall",
             RemarkKind::Delay => "delay",
             RemarkKind::NoFault => "no-fault",
             RemarkKind::NoExpectation => "no-expectation",
+            RemarkKind::WeakCheck => "weak-check",
         }
     }
 }

@@ -27,6 +27,14 @@ pub(crate) enum Script {
     Shell { text: String, environment: Vec<(String, String)> },
 }
 
+impl Script {
+    /// Returns a script of a system file that begins with further commands, in its first line.
+    pub fn after(&self, prefix: &str) -> Script {
+        let Script::Shell { text, environment } = self else { unreachable!("a system file has only texts") };
+        Script::Shell { text: format!("{prefix}{text}"), environment: environment.clone() }
+    }
+}
+
 /// A command that keeps running.
 #[derive(Clone, Debug)]
 pub(crate) struct Daemon {
@@ -34,6 +42,12 @@ pub(crate) struct Daemon {
     pub port: Option<u16>,
     /// A command that succeeds as soon as the daemon can be used.
     pub ready: Option<Script>,
+}
+
+impl Daemon {
+    fn scripts(&self) -> impl Iterator<Item = &Script> {
+        [&self.script].into_iter().chain(&self.ready)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -63,6 +77,24 @@ impl System {
     pub fn of_command(words: &[OsString]) -> System {
         let daemon = Daemon { script: Script::Words(words.to_vec()), port: None, ready: None };
         System { services: vec![Service { name: None, daemon }], ..System::default() }
+    }
+
+    /// Returns the commands of all parts besides the services.
+    pub fn other_scripts(&self) -> impl Iterator<Item = &Script> {
+        let mut scripts = Vec::new();
+        for (_, entry) in &self.with {
+            match entry {
+                Companion::Server(daemon) => scripts.extend(daemon.scripts()),
+                Companion::SetUp { script, .. } => scripts.push(script),
+                Companion::Served { .. } => {}
+            }
+        }
+        let stores = self.stores.iter().map(|(_, script)| script);
+        scripts.into_iter().chain(self.feeds.values()).chain(stores).chain(&self.check)
+    }
+
+    pub fn scripts(&self) -> impl Iterator<Item = &Script> {
+        self.services.iter().flat_map(|service| service.daemon.scripts()).chain(self.other_scripts())
     }
 
     /// Returns the number of entries of `with` up to the last one that runs once for all seeds.

@@ -13,6 +13,9 @@ use simulator::base::programs::instance::Exit;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::words::Span;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io;
+use std::path::Path;
 use tracing::debug;
 
 /// The containers of the servers, and of the other commands, begin here. Those of instances are below.
@@ -99,7 +102,7 @@ impl<'a> Jobs<'a> {
                 .expect("few commands run"),
         };
         let log = role.log();
-        let log_start = self.program.path_of(&log).metadata().map_or(0, |file| file.len());
+        let log_start = self.length_of(&log);
         let container = Container { number, is_relayed: matches!(role, Role::Feed(_)) };
         let addresses = gateway.addresses().clone();
         let process = self
@@ -111,6 +114,25 @@ impl<'a> Jobs<'a> {
             self.feeds.insert(process, feed);
         }
         Ok(Job { process, role, container: number, started: now, limit, log_start })
+    }
+
+    fn length_of(&self, log: &LogFile) -> u64 {
+        self.program.path_of(log).metadata().map_or(0, |file| file.len())
+    }
+
+    /// Leaves what a job has printed so far out of [`Jobs::output`].
+    pub fn skip_output(&self, job: &mut Job) {
+        job.log_start = self.length_of(&job.role.log());
+    }
+
+    /// Adds the contents of a file to the output of a job that has ended, and returns the last line of that file.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or the log cannot be written.
+    pub fn add_output(&self, job: &Job, path: &Path, gateway: &Gateway<'_>) -> io::Result<Option<String>> {
+        let mut log = File::options().append(true).open(self.program.path_of(&job.role.log()))?;
+        io::copy(&mut File::open(path)?, &mut log)?;
+        Ok(last_lines(path, 0).pop().map(|line| gateway.security.users.hidden_in(&line).into_owned()))
     }
 
     pub fn feed_of(&self, process: ProcessId) -> Option<PartName> {

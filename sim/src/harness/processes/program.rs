@@ -11,6 +11,7 @@ use crate::host::{Container, Host, ProcessId};
 use kafka::time::Time;
 use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::problem::Problem;
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -167,18 +168,20 @@ impl Program {
         self.logs().into_iter().filter_map(of_instance).collect()
     }
 
-    /// Removes the passwords of `users` from all logs.
+    /// Removes the secrets that `users` knows, and the passwords in URLs, from all logs.
     ///
     /// # Errors
     /// If a file cannot be rewritten.
     pub fn hide_passwords(&self, users: &Users) -> Result<(), Problem> {
-        if users.is_empty() {
-            return Ok(());
-        }
         let hide = |path: PathBuf| {
             let mut hidden = BufWriter::new(Builder::new().tempfile_in(&self.directory)?);
             for line in BufReader::new(File::open(&path)?).split(b'\n') {
-                writeln!(hidden, "{}", users.hidden_in(&String::from_utf8_lossy(&line?)))?;
+                let line = line?;
+                match users.hidden_in(&String::from_utf8_lossy(&line)) {
+                    Cow::Borrowed(_) => hidden.write_all(&line)?,
+                    Cow::Owned(text) => hidden.write_all(text.as_bytes())?,
+                }
+                hidden.write_all(b"\n")?;
             }
             hidden.into_inner()?.persist(path).map(drop).map_err(io::Error::from)
         };

@@ -64,7 +64,20 @@ pub fn probe(directory: &Path) -> Result<(), Problem> {
 }
 
 pub fn write(path: &Path, text: &str) -> Result<(), Problem> {
-    std::fs::write(path, text).map_err(cannot_write(path))
+    whole(path, |path| std::fs::write(path, text))
+}
+
+/// Creates or replaces a file with what `fill` writes to the path that it gets. If that fails, nothing is left of it.
+fn whole(path: &Path, fill: impl FnOnce(&Path) -> std::io::Result<()>) -> Result<(), Problem> {
+    let mut incomplete = path.as_os_str().to_owned();
+    incomplete.push(".part");
+    let incomplete = PathBuf::from(incomplete);
+    let written = fill(&incomplete).and_then(|()| std::fs::rename(&incomplete, path));
+    if written.is_err() {
+        // The error of the write matters more than one of this removal.
+        std::fs::remove_file(&incomplete).ok();
+    }
+    written.map_err(cannot_write(path))
 }
 
 impl Found {
@@ -84,17 +97,17 @@ impl Found {
             number += 1;
             stem = format!("{name}-{number}");
         }
-        let program = &run.program;
-        for log in program.logs() {
-            let path = file(&stem, &log.name);
-            let marks = log.instance.map_or(Vec::new(), |instance| marks_for(instance, &run.history));
-            program.copy_log(&log, &marks, &path).map_err(cannot_write(&path))?;
-        }
         let mut found = Found { session: file(&stem, "session"), scenario: None };
-        std::fs::copy(program.session_file(), &found.session).map_err(cannot_write(&found.session))?;
+        // The scenario is the smallest file, and repeats the run alone.
         if let Some(text) = scenario {
             write(found.scenario.insert(file(&stem, "json")), text)?;
         }
+        let program = &run.program;
+        for log in program.logs() {
+            let marks = log.instance.map_or(Vec::new(), |instance| marks_for(instance, &run.history));
+            whole(&file(&stem, &log.name), |path| program.copy_log(&log, &marks, path))?;
+        }
+        whole(&found.session, |path| std::fs::copy(program.session_file(), path).map(drop))?;
         Ok(found)
     }
 }

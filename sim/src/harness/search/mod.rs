@@ -8,9 +8,10 @@ mod results;
 mod seeds;
 mod shrink;
 mod without_faults;
+mod without_services;
 
 pub(crate) use found::name_of;
 pub(crate) use options::{SeedSearch, Seeds, Status};
 pub(crate) use repeat::Repeat;
-pub(crate) use results::{Progress, Results, SeedResult, Shrinking};
+pub(crate) use results::{Progress, Results, SeedResult, Shrinking, Witness};
 pub(crate) use shrink::Shrunk;

@@ -2,11 +2,12 @@
 
 use super::found::{self, Found};
 use super::options::SeedSearch;
-use super::results::{SeedResult, Shrinking, ShrunkRun};
-use super::shrink::{Shrinker, repeated};
-use crate::harness::checks::Judged;
+use super::results::{SeedResult, Shrinking, ShrunkRun, Witness};
+use super::shrink::{Shrinker, Shrunk, repeated};
+use crate::harness::checks::failure::Kind;
+use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
 use crate::harness::explain::{Explanation, FailureReport};
-use crate::harness::faults::{Feed, Schedule};
+use crate::harness::faults::{Feed, Schedule, ordinary};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
 use crate::harness::run::{Calls, Control, FinishedRun, Groundwork, run};
@@ -47,8 +48,13 @@ pub(super) fn shrink(
     // A second lost broker would make the cluster unavailable, which fails every service.
     let is_repeatable = |fault: &Fault| fault.cell.length != Length::BeyondTimeouts;
     let run = &mut |lists: &[Vec<Fault>]| reduction.fail_again(lists);
-    let shrunk =
+    let mut shrunk =
         Shrinker { run, jobs: search.jobs, checks, is_repeatable, known }.shrink(&result.faults, &suspects);
+    let mut witness = Witness::AsFound;
+    // A fault that lasts for minutes cannot be repeated until a run that varies fails.
+    if let Some(shrunk) = shrunk.as_mut().filter(|shrunk| shrunk.repetitions == 1) {
+        witness = reduction.prefer_ordinary_faults(shrunk)?;
+    }
     if let Some(problem) = reduction.problem {
         return Err(problem);
     }
@@ -65,7 +71,7 @@ pub(super) fn shrink(
     let found = Found::save(run, None, &search.found.join(FOLDER), &name)?;
     let report =
         FailureReport::of(&run.history, &Judged::of(&run.history), result.fails_without_faults == Some(true));
-    Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found })))
+    Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found, witness })))
 }
 
 impl Reduction<'_> {
@@ -76,6 +82,29 @@ impl Reduction<'_> {
         } else {
             Feed::Short
         }
+    }
+
+    /// Replaces the authorization errors of a shrunk failure by ordinary faults, if those give the same failure.
+    fn prefer_ordinary_faults(&mut self, shrunk: &mut Shrunk<Fault>) -> Result<Witness, Problem> {
+        let SeedSearch { plan, chaos, .. } = self.search;
+        // A longer fault causes a long delay by itself.
+        if matches!(self.result.outcome, SeedOutcome::Failed(SeedFailure::Service(Kind::Remarked(_)))) {
+            return Ok(Witness::AsFound);
+        }
+        let ready = plan.setup.validate()?;
+        let brokers: Vec<&str> = ready.names.brokers.iter().map(|broker| broker.name.as_str()).collect();
+        let mut witness = Witness::AsFound;
+        for faults in ordinary::replacements(&shrunk.faults, chaos, &brokers, plan.clock) {
+            match self.fail_again(&vec![faults.clone(); shrunk.checks]) {
+                Some(results) if results.iter().all(|has_failed| *has_failed) => {
+                    *shrunk = Shrunk { faults, failures: shrunk.checks, ..*shrunk };
+                    return Ok(Witness::Replaced);
+                }
+                Some(_) => witness = Witness::Irreplaceable,
+                None => return Ok(Witness::AsFound),
+            }
+        }
+        Ok(witness)
     }
 
     /// Returns for each list of faults whether it gives the same failure, or `None` after an interruption or a problem.

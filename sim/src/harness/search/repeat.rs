@@ -296,10 +296,24 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
             }
             SystemEvent::Calls { feed, id } => format!("the command of {feed} starts for {id}"),
             SystemEvent::Called { feed, id, .. } => format!("the command of {feed} ends for {id}"),
-            SystemEvent::Stored { store, lines } => format!("the store {store} prints {} lines", lines.len()),
+            SystemEvent::Stored { store, lines, .. } => {
+                format!("the store {store} prints {} lines", lines.len())
+            }
             SystemEvent::Stubbed { stub, .. } => format!("{stub} gets a request"),
             SystemEvent::Checked { .. } => "the check ends".to_owned(),
+            SystemEvent::Logged { server, .. } => format!("{server} has printed an error"),
         },
+        Input::Service(ServiceEvent::WithoutServices(_)) => {
+            "the results without the services are loaded".to_owned()
+        }
+        Input::Service(ServiceEvent::Feeds(_)) => "a round of the feed begins".to_owned(),
+        Input::Service(ServiceEvent::Hindered(_)) => {
+            "a fault begins or ceases to hinder the service".to_owned()
+        }
+        Input::Service(ServiceEvent::LongestStall { .. }) => "the limit for a stall is set".to_owned(),
+        Input::Service(ServiceEvent::Advanced(stall)) => {
+            format!("{} advances after a stall", stall.partition)
+        }
         Input::Service(ServiceEvent::FeedEnds) => "the feed ends early".to_owned(),
         Input::Service(ServiceEvent::Ends(_)) => "the run ends".to_owned(),
         Input::Service(ServiceEvent::Remark { .. }) | Input::Slipped(_) => {

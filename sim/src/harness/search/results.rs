@@ -4,6 +4,7 @@ use super::found::Found;
 use super::repeat::Repeat;
 use super::shrink::Shrunk;
 use crate::harness::checks::remarks::Remark;
+use crate::harness::checks::stalls::Stall;
 use crate::harness::checks::{Judged, SeedOutcome};
 use crate::harness::explain::FailureReport;
 use crate::harness::faults::Feed;
@@ -33,6 +34,10 @@ pub(crate) struct SeedResult {
     pub report: FailureReport,
     /// What the run has not tested, although it may seem to have.
     pub untested: Vec<Remark>,
+    /// The stall that was too short to fail the run, if it has had one.
+    pub stall: Option<Stall>,
+    /// Whether the run has failed a control, so that no other seed runs.
+    pub has_failed_control: bool,
     /// The real time of the first run.
     pub took: Duration,
     /// What a second run has shown, if there was one.
@@ -76,6 +81,17 @@ pub(crate) enum Shrinking {
 pub(crate) struct ShrunkRun {
     pub report: FailureReport,
     pub found: Found,
+    pub witness: Witness,
+}
+
+/// Whether the faults of a shrunk failure needed an authorization error, which its readers might dismiss.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Witness {
+    /// They had none, or no ordinary fault could be tried in its place.
+    AsFound,
+    Replaced,
+    /// The failure did not come back with an ordinary fault in its place.
+    Irreplaceable,
 }
 
 /// What a search reports while it runs.
@@ -84,7 +100,12 @@ pub(crate) enum Progress<'a> {
     Begins(&'a Results),
     /// The two runs without faults are about to begin.
     Measures,
-    /// A seed has run. Its history is dropped afterwards.
+    /// A seed has run, and nothing of it is saved yet.
+    Judged {
+        result: &'a SeedResult,
+        history: &'a RunHistory,
+    },
+    /// The files of that seed are saved, if it has any and they could be. Its history is dropped afterwards.
     Seed {
         result: &'a SeedResult,
         history: &'a RunHistory,

@@ -103,17 +103,24 @@ impl SeedSearch<'_> {
         // Returns whether more seeds are wanted. Seeds arrive in their order, so the output does not depend on `jobs`.
         let mut take = |finished: Result<Option<Finished>, Problem>| {
             let Some(Finished { run, judged, mut result }) = finished? else { return Ok(false) };
-            if result.outcome.is_failure() || self.saves_passing {
+            let is_failure = result.outcome.is_failure();
+            if is_failure || self.saves_passing {
                 result.faults.clone_from(&run.history.clusters[judged.cluster].faults);
-                let found = self.save(&run, &result)?;
-                let is_first = results.seeds.iter().all(|other| other.outcome != result.outcome);
-                let can_shrink =
-                    result.outcome.is_failure() && found.scenario.is_some() && !result.faults.is_empty();
-                result.is_to_be_shrunk = self.shrinks && is_first && can_shrink;
-                result.found = Some(found);
+            }
+            let is_first = results.seeds.iter().all(|other| other.outcome != result.outcome);
+            let can_shrink = is_failure
+                && !result.has_failed_control
+                && self.needs_scenario(&run, &result)
+                && !result.faults.is_empty();
+            result.is_to_be_shrunk = self.shrinks && is_first && can_shrink;
+            listener(Progress::Judged { result: &result, history: &run.history })?;
+            let mut saved = Ok(());
+            if is_failure || self.saves_passing {
+                saved = self.save(&run, &result).map(|found| result.found = Some(found));
             }
             listener(Progress::Seed { result: &result, history: &run.history, judged: &judged })?;
-            let goes_on = self.keep_going || !result.fails();
+            saved?;
+            let goes_on = (self.keep_going || !result.fails()) && !result.has_failed_control;
             results.coverage.add(&run.history.coverage());
             results.seeds.push(result);
             results.left = results.left.map(|left| left - 1);
@@ -178,8 +185,12 @@ impl SeedSearch<'_> {
         if judged.outcome.is_failure() {
             on_failure();
         }
+        let has_failed_control =
+            judged.verdict.service.as_ref().is_some_and(|service| service.has_failed_control);
         let mut repeat = None;
-        if self.plan.clock == Clock::Virtual && (self.twice || judged.outcome.is_failure()) {
+        if self.plan.clock == Clock::Virtual
+            && (self.twice || judged.outcome.is_failure() && !has_failed_control)
+        {
             let again = || self.run_once(status, &schedule, calm, Calls::Traced, is_cancelled);
             repeat = repeat::check(&mut run, &mut judged, &again)?;
             // The seed has not passed until its second run has.
@@ -196,6 +207,8 @@ impl SeedSearch<'_> {
             outcome: judged.outcome,
             report,
             untested,
+            stall: judged.verdict.service.as_ref().and_then(|service| service.stall.clone()),
+            has_failed_control,
             took,
             repeat,
             found: None,
@@ -229,13 +242,16 @@ impl SeedSearch<'_> {
         calm.has(failure, feed_of(history), &self.plan, is_cancelled).map(Some)
     }
 
-    fn save(&self, run: &FinishedRun, result: &SeedResult) -> Result<Found, Problem> {
-        // A scenario has the faults of only one cluster, and none of them matters if the service has never connected.
-        let needs_scenario = self.own_scenario.is_none()
+    /// A scenario has the faults of only one cluster, and none of them matters if the service has never connected.
+    fn needs_scenario(&self, run: &FinishedRun, result: &SeedResult) -> bool {
+        self.own_scenario.is_none()
             && !run.history.was_reset()
-            && result.outcome != SeedOutcome::Failed(SeedFailure::Service(Kind::NeverConnected));
+            && result.outcome != SeedOutcome::Failed(SeedFailure::Service(Kind::NeverConnected))
+    }
+
+    fn save(&self, run: &FinishedRun, result: &SeedResult) -> Result<Found, Problem> {
         let mut scenario = None;
-        if needs_scenario {
+        if self.needs_scenario(run, result) {
             scenario = Some(self.scenario_text(result.seed, &result.faults, result.feed)?);
         }
         Found::save(run, scenario.as_deref(), &self.found, &format!("{}-{}", self.name, result.seed))

@@ -1,6 +1,7 @@
 //! The runs of a search that have the feed and no faults. Their seeds are fixed, so that a seed with faults has the
 //! same result in every search.
 
+use super::without_services;
 use crate::harness::checks::Judged;
 use crate::harness::checks::baseline::learn;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
@@ -63,8 +64,8 @@ impl Ran {
 }
 
 impl WithoutFaults {
-    /// Does the work of a system that serves all seeds, and runs the plan twice if an expectation needs a baseline.
-    /// Returns `None` if a run was cancelled.
+    /// Does the work of a system that serves all seeds, runs that system without its services, and runs the plan twice
+    /// if an expectation needs a baseline. Returns `None` if one of the last two runs was cancelled.
     ///
     /// # Errors
     /// If a cluster or the command does not start.
@@ -74,6 +75,7 @@ impl WithoutFaults {
         is_cancelled: &(dyn Fn() -> bool + Sync),
     ) -> Result<Option<WithoutFaults>, Problem> {
         let mut groundwork = Groundwork { template: prepare(plan, is_cancelled)?, ..Groundwork::default() };
+        groundwork.without_services = without_services::run(plan, &groundwork, is_cancelled)?;
         if plan.service.needing_baseline().next().is_none() {
             return Ok(Some(WithoutFaults { groundwork, failures: Mutex::default() }));
         }

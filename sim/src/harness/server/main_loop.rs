@@ -17,13 +17,12 @@ use crate::gateway::system::{Notice, Passing};
 use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
 use crate::harness::faults::{Injector, Opportunity, Service, steps};
-use crate::harness::history::baseline::Baselines;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Ending, Fault};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
-use crate::harness::system::{Driver, Proceeded, Status};
+use crate::harness::system::{Driver, Proceeded, Scope, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time, Timestamp};
@@ -97,18 +96,6 @@ pub(super) struct MainLoop<'run, 'a> {
     end: Option<End>,
 }
 
-/// Returns the inputs that tell a cluster what the service writes without faults.
-fn baseline_inputs(baselines: &Baselines) -> VecDeque<Input> {
-    let mut inputs = VecDeque::new();
-    for (expectation, baseline) in baselines {
-        for part in baseline.parts() {
-            inputs
-                .push_back(Input::Service(ServiceEvent::Baseline { expectation: expectation.clone(), part }));
-        }
-    }
-    inputs
-}
-
 impl<'run, 'a> MainLoop<'run, 'a> {
     pub fn new(
         shared: &'run mut Shared<'a>,
@@ -123,13 +110,14 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             pace: None,
             memory: MemoryLimit::new(shared.options.memory),
             injector,
-            conductor: shared.service.clone().map(|service| {
-                Conductor::new(service, shared.gateway.host.clock(), shared.options.may_end_early)
-            }),
+            // Without its services, a system leads itself to the end.
+            conductor: shared.service.clone().filter(|_| shared.options.scope != Scope::WithoutServices).map(
+                |service| Conductor::new(service, shared.gateway.host.clock(), shared.options.may_end_early),
+            ),
             is_announced: false,
             introduced: BTreeSet::new(),
             arrived: VecDeque::new(),
-            inputs: baseline_inputs(shared.options.baselines),
+            inputs: (shared.options.groundwork)().into_iter().map(Input::Service).collect(),
             next_idle_check: Time::ZERO,
             skips_to: Time::ZERO,
             last_list: 0,
@@ -276,8 +264,10 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 }
                 self.inputs
                     .extend(events.into_iter().map(|event| Input::Service(ServiceEvent::System(event))));
-                if let Some(ending) = ending {
-                    let ending = self.conductor.as_mut().expect("a system has phases").instead_of(ending);
+                if let Some(mut ending) = ending {
+                    if let Some(conductor) = &mut self.conductor {
+                        ending = conductor.instead_of(ending);
+                    }
                     self.end_service(ending);
                 }
             }
@@ -311,11 +301,23 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             Some(Action::Probe(probe)) => {
                 self.system.as_mut().expect("only a system has stores").probe(probe)
             }
-            Some(Action::EndFeed) => self.inputs.push_back(Input::Service(ServiceEvent::FeedEnds)),
-            Some(Action::End(ending)) => self.end_service(ending),
+            Some(Action::Tell(event)) => self.inputs.push_back(Input::Service(event)),
+            Some(Action::End(ending)) => {
+                self.report_errors_of_servers();
+                self.end_service(ending);
+            }
             None => return false,
         }
         true
+    }
+
+    /// Tells the cluster which errors the servers have printed, unless a fault may have caused those.
+    fn report_errors_of_servers(&mut self) {
+        let has_fault = self.cluster.activity().incidents.iter().any(|incident| incident.what.is_fault());
+        if let Some(system) = self.system.as_ref().filter(|_| !has_fault) {
+            let events = system.errors_of_servers(&self.shared.gateway).into_iter();
+            self.inputs.extend(events.map(|event| Input::Service(ServiceEvent::System(event))));
+        }
     }
 
     /// Begins an episode of random faults if one is due. Returns whether one was.
@@ -421,7 +423,9 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                     .stubbed(stubbed, &self.shared.gateway);
                 self.inputs.push_back(Input::Service(ServiceEvent::System(event)));
             }
-            Message::System(Notice::Warning(warning)) => self.warn(warning),
+            Message::System(Notice::Warning(warning)) => {
+                self.warn(self.shared.gateway.security.users.hidden_in(&warning).into_owned())
+            }
             Message::Process(process, event) if self.shared.instances.of_process(process).is_none() => {
                 self.system.as_mut().expect("only a system has other processes").on_process(process, &event);
             }
@@ -451,8 +455,10 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     fn on_passing(&mut self, passing: Passing) {
         let connection = passing.connection;
         let gateway = &mut self.shared.gateway;
-        let Some(transfer) =
-            self.system.as_ref().and_then(|system| system.transfer(passing, &self.shared.instances))
+        let Some(transfer) = self
+            .system
+            .as_ref()
+            .and_then(|system| system.transfer(passing, &self.shared.instances, &gateway.security.users))
         else {
             return gateway.relay.decide(connection, None, gateway.host);
         };

@@ -1,9 +1,9 @@
 //! What the owner of a server gives it, and gets from it.
 
 use crate::gateway::Addresses;
+use crate::harness::cluster::ServiceEvent;
 use crate::harness::faults::Generator;
 use crate::harness::history::ClusterHistory;
-use crate::harness::history::baseline::Baselines;
 use crate::harness::processes::Program;
 use crate::harness::system::Scope;
 use kafka::time::Time;
@@ -29,8 +29,8 @@ pub(crate) struct Options<'a> {
     /// The command that the scenario's `service` step starts.
     pub program: Option<&'a Program>,
     pub scope: Scope,
-    /// What that command writes without faults.
-    pub baselines: &'a Baselines,
+    /// The events that tell each cluster what earlier runs of that command have shown.
+    pub groundwork: &'a dyn Fn() -> Vec<ServiceEvent>,
     /// The random faults, which begin anew with each cluster.
     pub faults: Option<Generator>,
     /// Whether the feed ends as soon as the output suggests a failure.

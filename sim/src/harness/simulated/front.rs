@@ -179,6 +179,9 @@ impl<'a> Front<'a> {
 
     pub fn refuse(&mut self, world: &mut World, connection: u64, refusal: String) {
         world.recorder.say_once(&format!("A connection is closed: {refusal}."));
+        if let Some(service) = &mut self.service {
+            service.on_refusal(&refusal);
+        }
         self.close(world, connection);
         self.outputs.push_back(Output::Close { connection, refusal: Some(refusal) });
     }

@@ -2,6 +2,7 @@
 
 use crate::harness::cluster::{Health, Replication, ServerHealth};
 use crate::harness::history::Positions;
+use crate::harness::history::conduct::Conduct;
 use crate::harness::plan::ServicePlan;
 use kafka::collections::Collect;
 use kafka::group::metadata::{Group, GroupState};
@@ -126,6 +127,11 @@ pub(super) fn positions(service: &ServicePlan, world: &World) -> Positions {
         {
             positions.unread.insert(topic);
         }
+        for group in &groups {
+            let own = group.offsets.iter().filter(|(partition, _)| partition.topic == topic);
+            let offsets = positions.of_groups.entry(group.name.clone()).or_default();
+            offsets.extend(own.map(|(partition, stored)| (*partition, stored.committed.offset)));
+        }
         for partition in partitions(topic, world) {
             let committed = groups.iter().map(|group| Some(group.offsets.get(&partition)?.committed.offset));
             let shared = shares
@@ -138,6 +144,14 @@ pub(super) fn positions(service: &ServicePlan, world: &World) -> Positions {
         }
     }
     positions
+}
+
+/// Returns the topics that the instances keep asking for, and that do not exist.
+pub(super) fn missing_topics(conduct: &Conduct, world: &World) -> Vec<Topic> {
+    // A client may ask once or twice whether an optional topic exists.
+    const REPEATED: u64 = 3;
+    let asked = conduct.topics.iter().filter(|(_, usage)| usage.requests >= REPEATED);
+    asked.map(|(topic, _)| *topic).filter(|topic| partitions(*topic, world).next().is_none()).collect()
 }
 
 /// Returns the topics of a service with a partition that has no leader. Only the next leader shows what is lost.

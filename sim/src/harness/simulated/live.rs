@@ -11,11 +11,12 @@ use crate::harness::checks::SessionVerdict;
 use crate::harness::cluster::{
     Activity, Advanced, Cluster, Decision, Health, Input, Output, Replication, Stepped,
 };
-use crate::harness::history::{Observations, Positions, ServiceHistory};
+use crate::harness::history::{ClusterHistory, Observations, Positions, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::host::Clock;
 use kafka::ids::Topic;
 use kafka::time::Time;
+use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::problem::Problem;
@@ -114,6 +115,7 @@ impl Cluster for Simulated<'_> {
         let effects = run.world().effects_on_messages();
         Activity {
             file_steps_ended: run.file_steps_ended(),
+            round: run.feed().map(|feed| feed.round()),
             feed_ends: run.feed().map(|feed| feed.ends()),
             is_feed_written: run.feed().is_some_and(|feed| feed.is_done()),
             incidents: &run.world().incidents,
@@ -122,9 +124,15 @@ impl Cluster for Simulated<'_> {
             is_starting: instances.unconnected().next().is_some(),
             timeouts: run.world().client_timeouts,
             disturbed_messages: effects.messages + self.session.front.denials,
+            delay_of_messages: effects.delay,
+            lasting_errors_end: run.world().request_faults.lasting_errors_end(),
             has_waiting_fault: effects.waiting > 0,
             server_faults_end: run.world().system.faults_end,
         }
+    }
+
+    fn timeouts(&self) -> ClientTimeouts {
+        self.session.world().client_timeouts
     }
 
     fn health(&self) -> Health {
@@ -145,6 +153,10 @@ impl Cluster for Simulated<'_> {
 
     fn service_history(&self) -> ServiceHistory {
         self.session.service_history().expect("the cluster has a service")
+    }
+
+    fn history(&self) -> ClusterHistory {
+        self.session.snapshot().history()
     }
 
     fn has_unreported_records(&self) -> bool {
@@ -168,11 +180,6 @@ impl Cluster for Simulated<'_> {
 
     fn has_authorizer(&self) -> bool {
         self.session.world().nodes.brokers().any(|(_, broker)| broker.security_config().has_authorizer)
-    }
-
-    fn accepts_known_joiner(&self) -> bool {
-        let nodes = &self.session.world().nodes;
-        nodes.broker_nodes().all(|(_, node)| nodes.slot(node).era.rules.known_joiner.is_accepted())
     }
 
     fn can_lose_broker(&self) -> bool {

@@ -2,20 +2,31 @@
 
 use super::system_observer::SystemObserver;
 use super::tail::Tail;
-use crate::harness::cluster::SystemEvent;
+use crate::harness::cluster::{ServiceEvent, SystemEvent};
 use crate::harness::history::baseline::{Baseline, add_part};
-use crate::harness::history::conduct::Trouble;
+use crate::harness::history::conduct::{Conduct, TopicUse, Trouble};
+use crate::harness::history::controls::LastRound;
+use crate::harness::history::printed_errors::is_error;
 use crate::harness::history::{Log, Observations};
 use crate::harness::plan::ServicePlan;
+use crate::harness::processes::PRINTS;
 use kafka::ids::Topic;
+use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Hit;
+use simulator::base::programs::system::{Hit, Round};
 use simulator::observers::checkers::external::ApplicationReport;
+use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::World;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+/// How the refusal of a request begins if Kafka would have served that request.
+const UNSERVED: &str = "Trial does not serve";
+
+/// The most topics whose use is noted.
+const MOST_TOPICS: usize = 10_000;
 
 pub(super) struct ServiceObserver {
     /// A history shares this for as long as it is needed.
@@ -28,6 +39,45 @@ pub(super) struct ServiceObserver {
 /// Returns the topics whose records are observed.
 pub(super) fn topics_of(service: &ServicePlan) -> BTreeSet<Topic> {
     service.inputs().into_iter().chain(service.outputs()).collect()
+}
+
+fn note_commit(
+    instance: InstanceId,
+    group: &Arc<str>,
+    partitions: &[OffsetCommitPartition],
+    conduct: &mut Conduct,
+) {
+    for one in partitions {
+        conduct.add_commit(instance, group, (one.partition, one.offset));
+    }
+}
+
+fn note_topics(request: &Request, conduct: &mut Conduct) {
+    let mut note = |topic: Topic, change: fn(&mut TopicUse)| {
+        if conduct.topics.len() < MOST_TOPICS || conduct.topics.contains_key(&topic) {
+            change(conduct.topics.entry(topic).or_default());
+        }
+    };
+    match request {
+        Request::CompleteMetadata(metadata) => {
+            for topic in metadata.by_name.topics.iter().flatten() {
+                note(*topic, |usage| usage.requests += 1);
+            }
+        }
+        Request::Produce(produce) => {
+            for (partition, _) in &produce.partitions {
+                note(partition.topic, |usage| {
+                    usage.requests += 1;
+                    usage.is_written = true;
+                });
+            }
+        }
+        _ => {
+            for one in request.as_fetch().into_iter().flat_map(|fetch| &fetch.partitions) {
+                note(one.partition.topic, |usage| usage.is_fetched = true);
+            }
+        }
+    }
 }
 
 impl ServiceObserver {
@@ -54,13 +104,52 @@ impl ServiceObserver {
     }
 
     pub fn on_request(&mut self, instance: InstanceId, request: &Request) {
-        let work = self.observed().conduct.work.entry(instance).or_default();
+        let conduct = &mut self.observed().conduct;
+        note_topics(request, conduct);
+        let work = conduct.work.entry(instance).or_default();
         match request {
             // The workers of Kafka Connect form a group that has no offsets.
             Request::JoinGroup(join) => work.is_member |= &*join.protocol_type == "consumer",
             Request::ConsumerGroupHeartbeat(_) => work.is_member = true,
-            Request::OffsetCommit(_) | Request::TxnOffsetCommit(_) => work.has_committed = true,
+            Request::OffsetCommit(commit) => {
+                note_commit(instance, &commit.group, &commit.partitions, conduct)
+            }
+            Request::TxnOffsetCommit(commit) => {
+                note_commit(instance, &commit.group.group, &commit.partitions, conduct)
+            }
             Request::Produce(_) => work.has_produced = true,
+            _ => {}
+        }
+    }
+
+    /// Notes why Trial has closed a connection instead of answering a request.
+    pub fn on_refusal(&mut self, refusal: &str) {
+        if refusal.starts_with(UNSERVED) {
+            self.observed().conduct.unserved.get_or_insert_with(|| refusal.to_owned());
+        }
+    }
+
+    /// Notes what an event says about the controls of the run.
+    pub fn on_event(&mut self, event: &ServiceEvent, now: Time) {
+        let Observations { controls, conduct, logs, .. } = self.observed();
+        match event {
+            ServiceEvent::Remark { instance, text } => {
+                if let Some(line) = text.strip_prefix(PRINTS).filter(|line| is_error(line)) {
+                    conduct.printed_error = Some((*instance, line.to_owned()));
+                }
+            }
+            ServiceEvent::WithoutServices(passed) => controls.without_services = passed.clone(),
+            ServiceEvent::Feeds(Round::Main) => controls.has_warmed_up = true,
+            ServiceEvent::Feeds(Round::Last) => {
+                let calls = logs.iter().filter(|(dataset, _)| matches!(dataset, Dataset::Calls(_)));
+                let earlier_calls = calls.map(|(feed, log)| (*feed, log.entries.len())).collect();
+                controls.last_round = Some(LastRound { began: now, earlier_calls });
+            }
+            ServiceEvent::Hindered(is_hindered) => controls.calm.set_hindered(*is_hindered, now),
+            ServiceEvent::LongestStall { millis } => {
+                controls.longest_stall = Some(Micros(millis.saturating_mul(1000)))
+            }
+            ServiceEvent::Advanced(stall) => controls.stall = Some(stall.clone()),
             _ => {}
         }
     }

@@ -92,9 +92,14 @@ impl<'a> Session<'a> {
     pub fn service_history(&self) -> Option<ServiceHistory> {
         let plan = self.service.as_ref()?;
         let world = self.world();
+        let observed = self.observations()?;
+        // A test may ask for a missing topic on purpose.
+        let missing_topics =
+            if plan.is_fed() { inspect::missing_topics(&observed.conduct, world) } else { Vec::new() };
         Some(ServiceHistory {
             plan: plan.clone(),
-            observed: Arc::clone(self.observations()?),
+            observed: Arc::clone(observed),
+            missing_topics,
             positions: inspect::positions(plan, world),
             unavailable: inspect::unavailable_topics(plan, world),
             ending: self.ending.clone(),
@@ -113,6 +118,9 @@ impl<'a> Session<'a> {
 
     fn on_service_event(&mut self, event: ServiceEvent) {
         let world = self.run.world_mut();
+        if let Some(service) = &mut self.front.service {
+            service.on_event(&event, world.now());
+        }
         match event {
             ServiceEvent::Listens { instance, ports } => self.front.set_ports(instance, ports),
             ServiceEvent::Connects { instance, connection } => self.front.on_connecting(connection, instance),
@@ -128,6 +136,14 @@ impl<'a> Session<'a> {
             ServiceEvent::Remark { instance, text } => world.remark_on_instance(instance, &text),
             ServiceEvent::Stalls { instance, millis } => world.remark_on_instance(instance, &stall(millis)),
             ServiceEvent::System(event) => self.on_system_event(event),
+            ServiceEvent::WithoutServices(_)
+            | ServiceEvent::Hindered(_)
+            | ServiceEvent::LongestStall { .. }
+            | ServiceEvent::Advanced(_) => {}
+            ServiceEvent::Feeds(round) => {
+                self.run.begin_round(round);
+                self.proceed();
+            }
             ServiceEvent::FeedEnds => {
                 let span = self.run.end_feed();
                 if let Some(service) = &mut self.front.service {
@@ -153,7 +169,7 @@ impl<'a> Session<'a> {
                 self.front.outputs.push_back(Output::Decided { connection: transfer.connection, fault });
             }
             SystemEvent::Calls { id, .. } => world.hash_of_service(id.as_bytes()),
-            SystemEvent::Called { failure, .. } | SystemEvent::Checked { failure } => {
+            SystemEvent::Called { failure, .. } | SystemEvent::Checked { failure, .. } => {
                 world.hash_of_service(&[u8::from(failure.is_some())]);
             }
             SystemEvent::Stored { lines, .. } => {
@@ -161,6 +177,7 @@ impl<'a> Session<'a> {
                     world.hash_of_service(id.as_bytes());
                 }
             }
+            SystemEvent::Logged { .. } => {}
             SystemEvent::Stubbed { request, .. } => world.hash_of_service(request.ids.concat().as_bytes()),
         }
         // Only a stage can end the wait of a step.

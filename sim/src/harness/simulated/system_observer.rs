@@ -1,7 +1,7 @@
 //! Adds what the server reports about a system to the observations of a session.
 
 use crate::harness::cluster::SystemEvent;
-use crate::harness::history::system::{Item, ServerExchange};
+use crate::harness::history::system::{Arrival, Item, ServerExchange};
 use crate::harness::history::{Entry, Lane, Log, Observations, Position, State};
 use bytes::Bytes;
 use kafka::time::Time;
@@ -44,9 +44,18 @@ fn append(log: &mut Log, dataset: Dataset, Item { ids, text }: Item, state: Stat
     }
     let position = Position { lane: Lane::Whole(dataset), rank };
     let value = text.map(Bytes::from);
-    for id in ids {
-        log.entries.push(Entry { value: value.clone(), ..Entry::outside_kafka(id, position, state, at) });
+    for (place_in_item, id) in (0..).zip(ids) {
+        let entry = Entry::outside_kafka(id, position, state, at);
+        log.entries.push(Entry { value: value.clone(), place_in_item, ..entry });
     }
+}
+
+/// Returns what a store has, whatever the order of its lines is.
+fn contents(entries: &[Entry]) -> Vec<(Option<&str>, Option<&Bytes>)> {
+    let mut contents =
+        Vec::from_iter(entries.iter().map(|entry| (entry.id.as_deref(), entry.value.as_ref())));
+    contents.sort_unstable();
+    contents
 }
 
 impl SystemObserver {
@@ -75,22 +84,32 @@ impl SystemObserver {
                 system.refusals.extend(failure.map(|failure| (feed, failure)));
                 system.changes += 1;
             }
-            SystemEvent::Stored { store, lines } => {
+            SystemEvent::Stored { store, lines, reading, unchanged_at_ms } => {
+                let arrival =
+                    Arrival { earliest: now.min(Time(unchanged_at_ms.saturating_mul(1000))), latest: now };
+                let arrivals = system.arrivals.entry(store).or_default();
+                for id in lines.iter().flat_map(|line| &line.ids) {
+                    arrivals.entry(id.clone()).or_insert(arrival);
+                }
                 let dataset = Dataset::Store(store);
                 let log = logs.entry(dataset).or_default();
-                log.entries.clear();
+                let earlier = std::mem::take(&mut log.entries);
                 for line in lines {
                     append(log, dataset, line, State::Committed, now);
                 }
-                system.read.insert(store);
-                system.changes += 1;
+                let is_first = system.read.insert(store, reading).is_none();
+                system.changes += u64::from(is_first || contents(&earlier) != contents(&log.entries));
             }
             SystemEvent::Stubbed { stub, request } => {
                 system.changes += u64::from(!request.ids.is_empty());
                 let dataset = Dataset::Store(stub);
                 append(logs.entry(dataset).or_default(), dataset, request, State::Committed, now);
             }
-            SystemEvent::Checked { failure } => system.check = Some(failure.map_or(Ok(()), Err)),
+            SystemEvent::Checked { failure, error } => {
+                system.check = Some(failure.map_or(Ok(()), Err));
+                system.check_error = error;
+            }
+            SystemEvent::Logged { server, line } => _ = system.server_errors.insert(server, line),
         }
     }
 

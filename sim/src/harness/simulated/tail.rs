@@ -1,13 +1,15 @@
 //! Follows the committed logs of a service's topics, and adds each record to the history when it is committed.
 
 use super::inspect;
+use crate::gateway::system::listed_ids;
 use crate::harness::history::{Entry, InKafka, Log, Logs, Position, Removal, State};
 use crate::harness::plan::ServicePlan;
 use bytes::Bytes;
-use kafka::ids::{Offset, TopicPartition};
+use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
-use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
+use kafka::log::records::{CONTROL, ControlRecord, Record, TRANSACTIONAL};
 use kafka::time::Time;
+use simulator::base::markers::feed_of;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::simulation::World;
@@ -17,6 +19,34 @@ use std::collections::BTreeMap;
 pub(super) struct Tail {
     service: ServicePlan,
     partitions: BTreeMap<TopicPartition, Partition>,
+    /// `None` unless some fed topic is an output too.
+    fed: Option<Fed>,
+}
+
+/// Tells Trial's records in a fed topic from those of the service, which can write an id only after it has read it.
+struct Fed {
+    /// The CRC of the batch in which each id was first seen. A feed without idempotence may repeat that batch.
+    first_batches: BTreeMap<Box<str>, u32>,
+}
+
+impl Fed {
+    fn has_written(&mut self, id: &str, topic: Topic, crc: u32, service: &ServicePlan) -> bool {
+        let is_fed_here = match &service.system {
+            Some(system) => feed_of(id).and_then(|feed| system.feeds.get(feed)?.topic()) == Some(topic),
+            None => service.fed.contains(&topic),
+        };
+        is_fed_here && *self.first_batches.entry(id.into()).or_insert(crc) == crc
+    }
+}
+
+/// Returns the ids of a record, as often as it lists each.
+fn ids_of(record: &Record, record_id: &RecordId) -> Vec<Box<str>> {
+    if *record_id != RecordId::Marker {
+        return Vec::from_iter(record_id.read(record));
+    }
+    let headers = record.headers.iter().map(|(_, value)| value);
+    let parts = [&record.value, &record.key].into_iter().chain(headers);
+    listed_ids(&parts.filter_map(Option::as_deref).collect::<Vec<_>>())
 }
 
 /// What is in the committed log of one partition now. Each number is an index into the entries of its topic.
@@ -38,7 +68,9 @@ struct Transaction {
 
 impl Tail {
     pub fn new(service: ServicePlan) -> Tail {
-        Tail { service, partitions: BTreeMap::new() }
+        let has_fed_output = service.outputs().any(|topic| service.fed.contains(&topic));
+        let fed = has_fed_output.then(|| Fed { first_batches: BTreeMap::new() });
+        Tail { service, partitions: BTreeMap::new(), fed }
     }
 
     pub fn on_change(
@@ -89,7 +121,7 @@ impl Tail {
         let keeps_value = self.service.compares_values_in(Dataset::Topic(partition.topic));
         let own = self.partitions.entry(partition).or_default();
         for record in batch.records().map_while(Result::ok) {
-            let mut ids: Vec<_> = self.service.record_id.read_each(&record).into_iter().map(Some).collect();
+            let mut ids: Vec<_> = ids_of(&record, &self.service.record_id).into_iter().map(Some).collect();
             if ids.is_empty() {
                 // In a system, a result without a marker is compared by its key.
                 let is_result = keeps_value && self.service.is_system();
@@ -98,7 +130,10 @@ impl Tail {
             // A slice would keep the whole batch in memory after retention has deleted it.
             let key = record.key.as_deref().map(Bytes::copy_from_slice);
             let batch = (header.base_offset, header.crc);
-            for id in ids {
+            for (place_in_item, id) in (0..).zip(ids) {
+                let fed = self.fed.as_mut().zip(id.as_deref());
+                let is_fed = fed
+                    .is_some_and(|(fed, id)| fed.has_written(id, partition.topic, header.crc, &self.service));
                 let index = log.entries.len();
                 own.records.push(index);
                 if is_transactional {
@@ -109,6 +144,8 @@ impl Tail {
                 log.entries.push(Entry {
                     id,
                     position: Position::of_record((partition, record.offset)),
+                    place_in_item,
+                    is_fed,
                     in_kafka: Some(InKafka { batch, replicated_at: at, timestamp: record.timestamp.0 }),
                     state: if is_transactional { State::Open } else { State::Committed },
                     at,
@@ -170,15 +207,13 @@ mod tests {
     #[test]
     fn a_lost_marker_reopens_its_transaction_and_later_records_are_lost() {
         let partition = TopicPartition::new("out", 0);
-        let entry = |offset| Entry {
-            id: None,
-            position: Position::of_record((partition, Offset(offset))),
-            in_kafka: None,
-            state: State::Open,
-            at: Time::ZERO,
-            key: None,
-            value: None,
-            removed_early: None,
+        let entry = |offset| {
+            Entry::outside_kafka(
+                None,
+                Position::of_record((partition, Offset(offset))),
+                State::Open,
+                Time::ZERO,
+            )
         };
         let mut log = Log { entries: vec![entry(0), entry(2)], ..Log::default() };
         let mut own = Partition { records: vec![0, 1], open: [(7, vec![0])].into(), ended: Vec::new() };

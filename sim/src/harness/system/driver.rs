@@ -6,6 +6,7 @@ use super::readiness::{Progress, Readiness};
 use super::servers::Servers;
 use super::turn::{Halt, Turn};
 use crate::gateway::Gateway;
+use crate::gateway::security::Users;
 use crate::gateway::system::{Passing, Stubbed};
 use crate::harness::cluster::{Cluster, SystemEvent};
 use crate::harness::history::Ending;
@@ -14,7 +15,7 @@ use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::{Companion, Service, System};
 use crate::harness::processes::{Instances, Jobs, Program};
 use crate::host::{Clock, ConnectionId, ProcessEvent, ProcessId};
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::programs::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use simulator::scenarios::problem::Problem;
@@ -23,12 +24,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use tracing::debug;
 
+/// How long a run without the services waits for output after its feed.
+const WAIT_WITHOUT_SERVICES: Micros = Micros(2_000_000);
+
 /// How much of a system a run needs.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Scope {
     Whole,
     /// The run ends after the last entry of `with` that runs once for all seeds.
     Once,
+    /// All other parts run, the feeds send for their time, and the stores and the check run once.
+    WithoutServices,
 }
 
 /// What the phases of a run need to know of its system.
@@ -79,6 +85,9 @@ enum Start<'a> {
     /// These services are not ready yet.
     Services(Vec<(&'a Service, Readiness)>),
     Stores,
+    /// Without the services: the time at which the stores are read, and then the end of that.
+    Output(Time),
+    LastProbe,
     Nothing,
 }
 
@@ -111,7 +120,7 @@ impl<'a> Driver<'a> {
             scope,
             start: Start::Step,
             servers: Servers::new(&system.with[..entries]),
-            feeds: Vec::new(),
+            feeds: Feed::all(system, &plan),
             probes: Probes::new(system),
             orders: Vec::new(),
             refusals: BTreeMap::new(),
@@ -155,7 +164,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Returns what the cluster must learn of some bytes, unless their caller is neither an instance nor a feed.
-    pub fn transfer(&self, passing: Passing, instances: &Instances<'_>) -> Option<Transfer> {
+    pub fn transfer(&self, passing: Passing, instances: &Instances<'_>, users: &Users) -> Option<Transfer> {
         let Passing { connection, server, caller, callee, seen } = passing;
         let instance = instances.of_process(caller).map(Caller::Instance);
         Some(Transfer {
@@ -166,7 +175,7 @@ impl<'a> Driver<'a> {
             direction: seen.direction,
             is_first: seen.is_first,
             is_http: seen.is_http,
-            subject: seen.subject,
+            subject: seen.subject.map(|subject| users.hidden_in(&subject).into_owned()),
             ids: seen.ids,
         })
     }
@@ -175,6 +184,11 @@ impl<'a> Driver<'a> {
         let is_compared = self.plan.compares_values_in(Dataset::Store(stub));
         let text = is_compared.then(|| gateway.security.users.hidden_in(&body).into_owned());
         SystemEvent::Stubbed { stub, request: Item { ids, text } }
+    }
+
+    /// Returns an event for the last error that each server has printed since the feed began.
+    pub fn errors_of_servers(&self, gateway: &Gateway<'_>) -> Vec<SystemEvent> {
+        self.parts.servers.errors(&self.jobs, gateway)
     }
 
     /// Gives the bytes that wait on a connection their fault.
@@ -206,6 +220,7 @@ impl<'a> Driver<'a> {
             now: cluster.now(),
             plan: &self.plan,
             observed: cluster.observations(),
+            timeouts: cluster.timeouts(),
             gateway,
             jobs: &mut self.jobs,
             events: Vec::new(),
@@ -248,7 +263,11 @@ impl Parts<'_> {
     fn carry_out(&mut self, order: SystemOrder, turn: &mut Turn<'_, '_>) {
         match order {
             SystemOrder::Prepare => self.start = Start::Servers,
-            SystemOrder::Feed => self.feeds = Feed::begin_all(self.system, turn.plan, turn.now),
+            SystemOrder::Feed(round) => {
+                for feed in &mut self.feeds {
+                    feed.begin(round, turn.plan, turn.now);
+                }
+            }
             SystemOrder::Outage { server, outage: Outage::Killed, until } => {
                 self.servers.kill(server, until, turn)
             }
@@ -281,6 +300,15 @@ impl Parts<'_> {
             Start::Servers if self.servers.are_ready() && self.scope == Scope::Once => {
                 return Err(Halt::Ends(Ending::Done));
             }
+            Start::Servers if self.servers.are_ready() && self.scope == Scope::WithoutServices => {
+                turn.events.push(SystemEvent::Reached(Stage::WithoutServices));
+                self.start = Start::Output(turn.now + turn.plan.span + WAIT_WITHOUT_SERVICES);
+            }
+            Start::Output(until) if turn.has_reached(*until) => {
+                self.probes.begin(Probe::WithoutServices);
+                self.start = Start::LastProbe;
+            }
+            Start::LastProbe if !self.probes.is_busy() => return Err(Halt::Ends(Ending::Done)),
             Start::Servers if self.servers.are_ready() => {
                 debug!("the servers are ready, and the set-up commands have ended");
                 turn.events.push(SystemEvent::Reached(Stage::Prepared));
@@ -304,6 +332,7 @@ impl Parts<'_> {
             Start::Stores if !self.probes.is_busy() => {
                 debug!("each service that has a port or a `ready` command is ready");
                 turn.events.push(SystemEvent::Reached(Stage::Listening));
+                self.servers.skip_output(turn.jobs);
                 self.start = Start::Nothing;
                 return Ok(());
             }

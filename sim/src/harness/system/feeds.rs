@@ -1,11 +1,14 @@
 //! The feeds that run a command for each id.
 
 use super::turn::{Halt, Turn};
+use crate::harness::checks::after::is_accepted_again;
 use crate::harness::cluster::SystemEvent;
+use crate::harness::phases::longest_stall;
 use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::{Script, System};
 use crate::harness::processes::{Job, Role};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::system::Round;
 use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::scenarios::verbs::outline::FeedOutline;
 
@@ -18,22 +21,40 @@ const MOST_AT_ONCE: usize = 32;
 /// The number of last lines that are kept of a command that has failed.
 const LAST_LINES: usize = 3;
 
+/// The shortest and the longest pause after a call of the last round, unless refusals make it longer.
+const PAUSES: (Micros, Micros) = (Micros(250_000), Micros(1_000_000));
+
 pub(super) struct Feed<'a> {
     outline: FeedOutline,
     /// The position among all feeds of the system.
     position: usize,
     script: &'a Script,
-    began: Time,
-    /// The number of the next id, and of all ids. Those that are still waiting at the end of the feed are left out.
+    sending: Sending,
+    /// The number of the next id.
     next: u64,
-    count: u64,
     most_at_once: usize,
     running: Vec<(Box<str>, Job)>,
 }
 
+/// How the ids of the current round are sent.
+enum Sending {
+    Nothing,
+    /// At the rate of the feed, from the id `first` on. Those that are still waiting after `span` are left out.
+    AtRate {
+        began: Time,
+        span: Micros,
+        first: u64,
+    },
+    /// One at a time, until the service accepts them again. It may first have to find its dead connections.
+    UntilAccepted {
+        began: Time,
+        next_call: Time,
+    },
+}
+
 impl<'a> Feed<'a> {
-    /// Begins all feeds of a system that have a command.
-    pub fn begin_all(system: &'a System, plan: &ServicePlan, now: Time) -> Vec<Feed<'a>> {
+    /// Returns all feeds of a system that have a command.
+    pub fn all(system: &'a System, plan: &ServicePlan) -> Vec<Feed<'a>> {
         let mut all = Vec::new();
         for (position, outline) in plan.system.iter().flat_map(|system| &system.feeds).enumerate() {
             let Some(script) = system.feeds.get(&outline.name) else { continue };
@@ -44,9 +65,8 @@ impl<'a> Feed<'a> {
                 outline: outline.clone(),
                 position,
                 script,
-                began: now,
+                sending: Sending::Nothing,
                 next: 0,
-                count: outline.pace().count_in(plan.span),
                 most_at_once: if is_ordered { 1 } else { MOST_AT_ONCE },
                 running: Vec::new(),
             });
@@ -54,12 +74,22 @@ impl<'a> Feed<'a> {
         all
     }
 
+    pub fn begin(&mut self, round: Round, plan: &ServicePlan, now: Time) {
+        let at_rate = |span| Sending::AtRate { began: now, span, first: self.next };
+        self.sending = match round {
+            Round::WarmUp => at_rate(plan.warm_up.unwrap_or(plan.span)),
+            Round::Main => at_rate(plan.span),
+            Round::Last => Sending::UntilAccepted { began: now, next_call: now },
+        };
+    }
+
     pub fn is_done(&self) -> bool {
-        self.next == self.count && self.running.is_empty()
+        matches!(self.sending, Sending::Nothing) && self.running.is_empty()
     }
 
     pub fn proceed(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
         let feed = self.outline.name;
+        let was_running = !self.running.is_empty();
         self.running.retain(|(id, job)| {
             let Some(result) = turn.result(job) else { return true };
             let mut failure = result.err();
@@ -69,22 +99,71 @@ impl<'a> Feed<'a> {
             turn.events.push(SystemEvent::Called { feed, id: id.clone(), failure });
             false
         });
-        if turn.now >= self.began + turn.plan.span {
-            self.count = self.next;
+        match self.sending {
+            Sending::Nothing => Ok(()),
+            Sending::AtRate { began, span, first } => self.send_at_rate(began, span, first, turn),
+            Sending::UntilAccepted { .. } if !self.running.is_empty() => Ok(()),
+            Sending::UntilAccepted { began, .. } if was_running => {
+                // Each call costs a process, so they become rarer.
+                let usual = self.outline.pace().time_of(1).clamp(PAUSES.0, PAUSES.1);
+                let next_call = turn.now + usual.max(Micros(turn.now.since(began).0 / 4));
+                self.sending = Sending::UntilAccepted { began, next_call };
+                // The next turn finds the result in the observations.
+                turn.due = turn.now;
+                Ok(())
+            }
+            Sending::UntilAccepted { began, next_call } => self.send_until_accepted(began, next_call, turn),
         }
-        while self.next < self.count
-            && self.running.len() < self.most_at_once
-            && turn.has_reached(self.began + self.outline.pace().time_of(self.next))
-        {
-            let id = self.outline.id(self.position, self.next);
-            let date = turn.gateway.host.date();
-            let values =
-                vec![("{id}", id.clone()), ("{number}", self.next.to_string()), ("{now}", date.to_string())];
-            let job = turn.start(Role::Feed(feed), self.script, values, Some(LONGEST_CALL))?;
-            turn.events.push(SystemEvent::Calls { feed, id: id.as_str().into() });
-            self.running.push((id.into(), job));
-            self.next += 1;
+    }
+
+    fn send_at_rate(
+        &mut self,
+        began: Time,
+        span: Micros,
+        first: u64,
+        turn: &mut Turn<'_, '_>,
+    ) -> Result<(), Halt> {
+        let pace = self.outline.pace();
+        while turn.now < began + span && self.next - first < pace.count_in(span) {
+            let is_due = turn.has_reached(began + pace.time_of(self.next - first));
+            if !is_due || self.running.len() >= self.most_at_once {
+                return Ok(());
+            }
+            self.call(turn)?;
         }
+        self.sending = Sending::Nothing;
+        Ok(())
+    }
+
+    fn send_until_accepted(
+        &mut self,
+        began: Time,
+        next_call: Time,
+        turn: &mut Turn<'_, '_>,
+    ) -> Result<(), Halt> {
+        let ends = began + longest_stall(turn.plan, &turn.timeouts, turn.gateway.host.clock());
+        let calls = &turn.observed.logs[&Dataset::Calls(self.outline.name)].entries;
+        let last = calls.last().filter(|call| call.at >= began);
+        // A service that has just recovered gets the calls that show it, also after its time.
+        let is_too_late = last.is_some_and(|call| call.at >= ends && !call.is_committed());
+        if is_too_late || is_accepted_again(self.outline.name, turn.plan, turn.observed) {
+            self.sending = Sending::Nothing;
+        } else if turn.has_reached(next_call.min(ends)) {
+            self.call(turn)?;
+        }
+        Ok(())
+    }
+
+    fn call(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
+        let feed = self.outline.name;
+        let id = self.outline.id(self.position, self.next);
+        let date = turn.gateway.host.date();
+        let values =
+            vec![("{id}", id.clone()), ("{number}", self.next.to_string()), ("{now}", date.to_string())];
+        let job = turn.start(Role::Feed(feed), self.script, values, Some(LONGEST_CALL))?;
+        turn.events.push(SystemEvent::Calls { feed, id: id.as_str().into() });
+        self.running.push((id.into(), job));
+        self.next += 1;
         Ok(())
     }
 }

@@ -1,26 +1,27 @@
 //! Runs the commands of the stores, and then the check.
 
+use super::store_output::{MOST_BYTES, MOST_LINES, StoreOutput};
 use super::turn::{Halt, Turn};
-use crate::harness::checks::accepted;
+use crate::harness::checks::{accepted, sent};
 use crate::harness::cluster::SystemEvent;
-use crate::harness::history::system::{CommandFailure, Item};
+use crate::harness::history::system::{CommandFailure, Item, Reading};
 use crate::harness::plan::system::{Script, System};
 use crate::harness::processes::{Job, Role};
 use kafka::time::{Micros, Time};
-use simulator::base::markers::markers_in;
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::Dataset;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Read;
 
-/// The entries of the run's directory with the accepted ids, and with what a store has printed.
+/// The entries of the run's directory with the accepted ids, with what a store has printed, and with what the check has
+/// written to standard error.
 const ACCEPTED: &str = "accepted";
 const PRINTED: &str = "store";
+const ERRORS: &str = "errors";
 
-/// The most bytes and lines that a store may print.
-const MOST_BYTES: u64 = 32 << 20;
-const MOST_LINES: usize = 1_000_000;
+/// The unit of `ulimit -f`, in bytes.
+const BLOCK: u64 = 512;
 
 /// How often the command of a store may fail in a row, and the time between its attempts.
 const MOST_ATTEMPTS: u32 = 3;
@@ -31,8 +32,12 @@ const RETRY_DELAY: Micros = Micros(1_000_000);
 pub(crate) enum Probe {
     /// No store may have an id before the feed. Its table need not exist yet.
     BeforeFeed,
+    /// A warm-up waits for the first ids. The table still need not exist.
+    Early,
     Stores,
     StoresAndCheck,
+    /// The run has no services, which may be what creates a table.
+    WithoutServices,
 }
 
 pub(super) struct Probes<'a> {
@@ -41,15 +46,19 @@ pub(super) struct Probes<'a> {
     /// The commands of the current round that have not succeeded yet.
     left: VecDeque<(Role, &'a Script)>,
     job: Option<Job>,
+    job_began: Time,
     failed_attempts: u32,
     next_attempt: Time,
-    last_lines: BTreeMap<PartName, Vec<Item>>,
+    /// The number of lines that each store has printed before the feed, and what it has printed last.
+    lines_before_feed: BTreeMap<PartName, usize>,
+    last_output: BTreeMap<PartName, (Vec<Item>, Reading)>,
+    /// When the last command of each store that has succeeded was started.
+    read_at: BTreeMap<PartName, Time>,
 }
 
-/// Returns a script whose standard output goes to a file, apart from its errors.
-fn redirected(script: &Script) -> Script {
-    let Script::Shell { text, environment } = script else { unreachable!("a store is in a system file") };
-    Script::Shell { text: format!("exec >\"$TRIAL_STORE\"; {text}"), environment: environment.clone() }
+fn text_of(script: &Script) -> &str {
+    let Script::Shell { text, .. } = script else { unreachable!("a store or a check is in a system file") };
+    text
 }
 
 fn cannot_use(entry: &str) -> impl FnOnce(std::io::Error) -> Problem {
@@ -65,9 +74,12 @@ impl<'a> Probes<'a> {
             probe: Probe::BeforeFeed,
             left: VecDeque::new(),
             job: None,
+            job_began: Time::ZERO,
             failed_attempts: 0,
             next_attempt: Time::ZERO,
-            last_lines: BTreeMap::new(),
+            lines_before_feed: BTreeMap::new(),
+            last_output: BTreeMap::new(),
+            read_at: BTreeMap::new(),
         }
     }
 
@@ -79,7 +91,11 @@ impl<'a> Probes<'a> {
         assert!(!self.is_busy(), "one round runs at a time");
         self.probe = probe;
         self.left.extend(self.system.stores.iter().map(|(name, script)| (Role::Store(*name), script)));
-        let check = self.system.check.as_ref().filter(|_| probe == Probe::StoresAndCheck);
+        let check = self
+            .system
+            .check
+            .as_ref()
+            .filter(|_| matches!(probe, Probe::StoresAndCheck | Probe::WithoutServices));
         self.left.extend(check.map(|script| (Role::Check, script)));
     }
 
@@ -87,16 +103,22 @@ impl<'a> Probes<'a> {
         while let Some(&(role, script)) = self.left.front() {
             let Some(job) = &self.job else {
                 if turn.has_reached(self.next_attempt) {
-                    self.job = Some(Probes::start(role, script, turn)?);
+                    self.job = Some(self.start(role, script, turn)?);
+                    self.job_began = turn.now;
                 }
                 return Ok(());
             };
             let Some(result) = turn.result(job) else { return Ok(()) };
             let job = self.job.take().expect("a job has ended");
             match (role, result) {
-                (Role::Store(store), Ok(())) => self.on_read(store, &job, turn)?,
-                (Role::Store(_), Err(_)) if self.probe == Probe::BeforeFeed => {}
-                (Role::Store(_), Err(failure)) => {
+                (Role::Store(store), Ok(())) => self.on_read(store, script, &job, turn)?,
+                (Role::Store(store), Err(failure)) => {
+                    // The limit on the size of its output ends a command with a signal.
+                    Probes::output_of(store, turn)?;
+                    if !matches!(self.probe, Probe::Stores | Probe::StoresAndCheck) {
+                        self.left.pop_front();
+                        continue;
+                    }
                     self.failed_attempts += 1;
                     if self.failed_attempts == MOST_ATTEMPTS {
                         self.left.clear();
@@ -105,7 +127,7 @@ impl<'a> Probes<'a> {
                     self.next_attempt = turn.now + RETRY_DELAY;
                     continue;
                 }
-                (_, result) => turn.events.push(SystemEvent::Checked { failure: result.err() }),
+                (_, result) => Probes::on_checked(result, &job, turn)?,
             }
             self.failed_attempts = 0;
             self.left.pop_front();
@@ -113,63 +135,93 @@ impl<'a> Probes<'a> {
         Ok(())
     }
 
-    fn start(role: Role, script: &Script, turn: &mut Turn<'_, '_>) -> Result<Job, Problem> {
+    fn start(&self, role: Role, script: &Script, turn: &mut Turn<'_, '_>) -> Result<Job, Problem> {
         let program = turn.jobs.program;
+        // Without the services, an API accepts no id, and any comparison with an empty list would pass.
+        let listed = if self.probe == Probe::WithoutServices { sent } else { accepted };
         let ids: String =
-            accepted(turn.plan, &turn.observed.logs).into_iter().flat_map(|id| [id, "\n"]).collect();
+            listed(turn.plan, &turn.observed.logs).into_iter().flat_map(|id| [id, "\n"]).collect();
         std::fs::write(program.data().path().join(ACCEPTED), ids).map_err(cannot_use(ACCEPTED))?;
         let mut values = vec![("{accepted}", program.seen_path(ACCEPTED, turn.gateway.host))];
         let limit = Some(turn.plan.catch_up);
-        if role == Role::Check {
-            return turn.start(role, script, values, limit);
-        }
-        values.push(("{store}", program.seen_path(PRINTED, turn.gateway.host)));
-        turn.start(role, &redirected(script), values, limit)
+        let (placeholder, entry, prefix) = if role == Role::Check {
+            ("{errors}", ERRORS, "exec 2>\"$TRIAL_ERRORS\"; ".to_owned())
+        } else {
+            // In virtual time, a command that prints without end would not even reach its time limit.
+            let blocks = MOST_BYTES / BLOCK + 1;
+            (
+                "{store}",
+                PRINTED,
+                format!("ulimit -c 0; ulimit -f {blocks} 2>/dev/null; exec >\"$TRIAL_STORE\"; "),
+            )
+        };
+        // A shell that cannot parse its first line does not execute the prefix.
+        std::fs::write(program.data().path().join(entry), "").map_err(cannot_use(entry))?;
+        values.push((placeholder, program.seen_path(entry, turn.gateway.host)));
+        turn.start(role, &script.after(&prefix), values, limit)
     }
 
-    fn on_read(&mut self, store: PartName, job: &Job, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
-        let broken = |predicate: String| CommandFailure {
-            message: format!("the store {store} {predicate}"),
-            output: Vec::new(),
-        };
+    fn on_checked(
+        result: Result<(), CommandFailure>,
+        job: &Job,
+        turn: &mut Turn<'_, '_>,
+    ) -> Result<(), Problem> {
+        let path = turn.jobs.program.data().path().join(ERRORS);
+        let error = turn.jobs.add_output(job, &path, turn.gateway).map_err(cannot_use(ERRORS))?;
+        turn.events.push(match result {
+            Ok(()) => SystemEvent::Checked { failure: None, error },
+            Err(failure) => {
+                let failure = CommandFailure { output: turn.jobs.output(job, turn.gateway), ..failure };
+                SystemEvent::Checked { failure: Some(failure), error: None }
+            }
+        });
+        Ok(())
+    }
+
+    fn output_of(store: PartName, turn: &Turn<'_, '_>) -> Result<StoreOutput, Halt> {
         let mut bytes = Vec::new();
         let file = std::fs::File::open(turn.jobs.program.data().path().join(PRINTED));
         file.and_then(|file| file.take(MOST_BYTES + 1).read_to_end(&mut bytes))
             .map_err(cannot_use(PRINTED))?;
-        let lines =
-            bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty());
-        if bytes.len() as u64 > MOST_BYTES || lines.clone().count() > MOST_LINES {
-            return Err(broken(format!(
-                "has printed more than {} MiB or {MOST_LINES} lines",
-                MOST_BYTES >> 20
-            ))
-            .into());
-        }
-        let is_compared = turn.plan.compares_values_in(Dataset::Store(store));
-        let text = |line| turn.gateway.security.users.hidden_in(&String::from_utf8_lossy(line)).into_owned();
-        let lines: Vec<Item> = lines
-            .map(|line| Item { ids: markers_in(&[line]), text: is_compared.then(|| text(line)) })
-            .collect();
+        StoreOutput::of(bytes).ok_or_else(|| {
+            broken(store, &format!("has printed more than {} MiB or {MOST_LINES} lines", MOST_BYTES >> 20))
+        })
+    }
+
+    fn on_read(
+        &mut self,
+        store: PartName,
+        script: &Script,
+        job: &Job,
+        turn: &mut Turn<'_, '_>,
+    ) -> Result<(), Halt> {
+        let output = Probes::output_of(store, turn)?;
+        let users = &turn.gateway.security.users;
+        let lines = output.items(turn.plan.compares_values_in(Dataset::Store(store)), users);
         if self.probe == Probe::BeforeFeed {
-            if lines.iter().all(|line| line.ids.is_empty()) {
-                return Ok(());
+            if lines.iter().any(|line| !line.ids.is_empty()) {
+                let predicate =
+                    "has ids before the feed has begun, so it has another run's data; keep it in {dir}";
+                return Err(broken(store, predicate));
             }
-            return Err(broken(
-                "has ids before the feed has begun, so it has another run's data; keep it in {dir}"
-                    .to_owned(),
-            )
-            .into());
+            self.lines_before_feed.insert(store, lines.len());
+            return Ok(());
         }
-        if self.last_lines.get(&store) != Some(&lines) {
-            // A pipeline succeeds although its first command has failed.
-            if let Some(error) = turn.jobs.output(job, turn.gateway).pop().filter(|_| lines.is_empty()) {
-                turn.warnings.push(format!(
-                    "the store {store} has succeeded without a line, but with this error: {error}"
-                ));
-            }
-            self.last_lines.insert(store, lines.clone());
-            turn.events.push(SystemEvent::Stored { store, lines });
+        let lines_before_feed = self.lines_before_feed.get(&store).copied().unwrap_or(0);
+        let reading =
+            output.reading(text_of(script), turn.jobs.output(job, turn.gateway), lines_before_feed, users);
+        let printed = (lines, reading);
+        let unchanged_at = self.read_at.insert(store, self.job_began).unwrap_or(Time::ZERO);
+        if self.last_output.get(&store) != Some(&printed) {
+            self.last_output.insert(store, printed.clone());
+            let (lines, reading) = printed;
+            let unchanged_at_ms = unchanged_at.since(Time::ZERO).millis();
+            turn.events.push(SystemEvent::Stored { store, lines, reading, unchanged_at_ms });
         }
         Ok(())
     }
+}
+
+fn broken(store: PartName, predicate: &str) -> Halt {
+    CommandFailure { message: format!("the store {store} {predicate}"), output: Vec::new() }.into()
 }

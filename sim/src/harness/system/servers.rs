@@ -3,8 +3,10 @@
 use super::readiness::{Progress, Readiness};
 use super::turn::{Halt, Turn};
 use crate::gateway::{Gateway, Message};
+use crate::harness::cluster::SystemEvent;
+use crate::harness::history::printed_errors::is_error;
 use crate::harness::plan::system::{Companion, Daemon};
-use crate::harness::processes::{Job, Role};
+use crate::harness::processes::{Job, Jobs, Role};
 use crate::host::Signal;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
@@ -134,6 +136,26 @@ impl<'a> Servers<'a> {
             }
             State::Up(job) => turn.jobs.kill(&job, turn.gateway.host),
         }
+    }
+
+    /// Leaves what the servers have printed so far out of [`Servers::errors`]. Their starts have errors of their own.
+    pub fn skip_output(&mut self, jobs: &Jobs<'_>) {
+        for server in &mut self.started {
+            if let State::Up(job) = &mut server.state {
+                jobs.skip_output(job);
+            }
+        }
+    }
+
+    /// Returns an event for the last error that each server has printed.
+    pub fn errors(&self, jobs: &Jobs<'_>, gateway: &Gateway<'_>) -> Vec<SystemEvent> {
+        let mut events = Vec::new();
+        for server in &self.started {
+            let State::Up(job) = &server.state else { continue };
+            let line = jobs.output(job, gateway).into_iter().rfind(|line| is_error(line));
+            events.extend(line.map(|line| SystemEvent::Logged { server: server.name, line }));
+        }
+        events
     }
 
     /// Stops the servers gracefully, the last one first. The cluster has ended, and answers nobody meanwhile.

@@ -8,6 +8,7 @@ use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::Script;
 use crate::harness::processes::{Job, Jobs, Role};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::scenarios::problem::Problem;
 
 /// Why a run cannot go on.
@@ -33,6 +34,7 @@ pub(super) struct Turn<'turn, 'a> {
     pub now: Time,
     pub plan: &'turn ServicePlan,
     pub observed: &'turn Observations,
+    pub timeouts: ClientTimeouts,
     pub gateway: &'turn mut Gateway<'a>,
     pub jobs: &'turn mut Jobs<'a>,
     /// What the cluster must learn.

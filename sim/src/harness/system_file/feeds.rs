@@ -34,7 +34,7 @@ pub(super) fn read(
     let rate = rate.map(f64::from).or(feed.rate).unwrap_or(usual);
     if let Some(run) = &feed.run {
         node.allow("a feed with a command", &["run", "env", "rate"])?;
-        return Ok((FeedOutline { name, rate, records: None }, Some(node.script("run", run, &feed.env)?)));
+        return Ok((FeedOutline { name, rate, records: None }, Some(node.judged_script(run, &feed.env)?)));
     }
     let mut records = FedRecords {
         topic: feed.topic.clone().unwrap_or_else(|| name.to_string()),

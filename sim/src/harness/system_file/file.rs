@@ -67,6 +67,9 @@ pub(super) struct Companion {
     /// The stub's answer for each route, such as `POST /charges`. Default: `{}` for every request.
     #[serde(default)]
     pub answers: Table<TextOr<Answer>>,
+    /// The part of a request by which the stub recognizes a retry: `header:NAME` or `json:FIELD`. Default:
+    /// `header:Idempotency-Key`.
+    pub idempotency_key: Option<String>,
     /// The port of a Schema Registry.
     pub registry: Option<u16>,
     /// The file with the first schema of each subject. The schemas get the ids 1, 2 and so on.

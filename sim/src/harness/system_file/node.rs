@@ -69,23 +69,15 @@ impl<'a> Node<'a> {
     pub fn variables(self, own: &Environment) -> Result<Vec<(String, String)>, Problem> {
         let mut all = self.environment.to_vec();
         for (name, value) in &own.0 {
-            let node = self.at("env").at(name);
+            // Finding a key takes a pass over all of them, so that is done only for an error.
+            let node = || self.at("env").at(name);
             if name.is_empty() || name.contains(['=', '\0']) {
-                return Err(node.problem("the name of a variable cannot be empty, or contain `=`"));
+                return Err(node().problem("the name of a variable cannot be empty, or contain `=`"));
             }
-            node.check_text(&value.0)?;
+            check_text(&value.0).map_err(|what| node().problem(what))?;
             all.push((name.clone(), value.0.clone()));
         }
         Ok(all)
-    }
-
-    fn check_text(self, text: &str) -> Result<(), Problem> {
-        if text.contains('\0') || text.len() > LONGEST_TEXT {
-            return Err(
-                self.problem(format!("expected a text of at most {LONGEST_TEXT} bytes, without a zero byte"))
-            );
-        }
-        Ok(())
     }
 
     /// Returns the command `text`, which this entry has under `key`.
@@ -93,7 +85,21 @@ impl<'a> Node<'a> {
         if text.trim().is_empty() {
             return Err(self.at(key).problem("the command is empty"));
         }
-        self.at(key).check_text(text)?;
+        check_text(text).map_err(|what| self.at(key).problem(what))?;
         Ok(Script::Shell { text: text.to_owned(), environment: self.variables(own)? })
     }
+
+    /// Like [`Node::script`] for the key `run`, if the exit code of the command is a part of the verdict. Such a command
+    /// ends at the first line that fails, as in the files of CI services.
+    pub fn judged_script(self, text: &str, own: &Environment) -> Result<Script, Problem> {
+        let script = self.script("run", text, own)?;
+        Ok(if text.trim().contains('\n') { script.after("set -e; ") } else { script })
+    }
+}
+
+fn check_text(text: &str) -> Result<(), String> {
+    if text.contains('\0') || text.len() > LONGEST_TEXT {
+        return Err(format!("expected a text of at most {LONGEST_TEXT} bytes, without a zero byte"));
+    }
+    Ok(())
 }

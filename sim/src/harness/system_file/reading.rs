@@ -169,7 +169,7 @@ impl ReadSystem {
             let node = root.at("stores").at(key);
             let name = self.dataset_name(key, node)?;
             self.outline.stores.push(name);
-            self.system.stores.push((name, node.script("run", &entry.run, &entry.env)?));
+            self.system.stores.push((name, node.judged_script(&entry.run, &entry.env)?));
         }
         for (index, name) in file.topics.iter().enumerate() {
             topic_named(name).map_err(|what| root.at("topics").item(index).problem(what))?;
@@ -180,32 +180,56 @@ impl ReadSystem {
 
     fn add_judgements(&mut self, file: &SystemFile, root: Node<'_>) -> Result<(), Problem> {
         for (index, text) in file.expect.iter().enumerate() {
-            let node = root.at("expect").item(index);
-            let expectation: Expectation = text.parse().map_err(|what| node.problem(what))?;
-            // A misspelt store would be an empty topic, for which `never` holds.
-            let outputs = self.outline.resolve(expectation.clone()).outputs;
-            if expectation.guarantee == Guarantee::Never
-                && let Some((name, store)) =
-                    outputs.into_iter().find_map(|output| Some((output, self.store_like(output)?)))
-            {
-                let help = format!("did you mean `{store}`? If it is a topic, add it to `topics`");
-                return Err(node.problem(format!("there is no store `{name}`")).help(help));
-            }
-            self.expect.push(expectation);
+            self.expect.push(text.parse().map_err(|what| root.at("expect").item(index).problem(what))?);
+        }
+        if let Some((index, what, help)) = self.misspelt_store() {
+            return Err(root.at("expect").item(index).problem(what).help(help));
         }
         if let Some(TextOr(check)) = &file.check {
-            self.system.check = Some(root.at("check").script("run", &check.run, &check.env)?);
+            self.system.check = Some(root.at("check").judged_script(&check.run, &check.env)?);
             self.outline.checked = true;
         }
         Ok(())
     }
 
-    /// Returns the store or stub whose name is similar to that of a topic which only `expect` names.
-    fn store_like(&self, dataset: Dataset) -> Option<&'static str> {
-        let Dataset::Topic(topic) = dataset else { return None };
-        let stores = self.outline.datasets().into_iter().filter(|own| matches!(own, Dataset::Store(_)));
-        near(topic.name(), stores.map(Dataset::name))
-            .filter(|_| self.outline.topics.iter().all(|own| own != topic.name()))
+    /// Replaces the expectations of the file by those of `--expect`.
+    ///
+    /// # Errors
+    /// If one of them seems to misspell a store.
+    pub fn replace_expectations(&mut self, expect: &[Expectation]) -> Result<(), Problem> {
+        self.expect = expect.to_vec();
+        match self.misspelt_store() {
+            Some((_, what, help)) => Err(Problem::new(format!("`--expect`: {what}")).help(help)),
+            None => Ok(()),
+        }
+    }
+
+    /// A misspelt store would be an empty topic, for which `never` holds. Returns the position of such an expectation,
+    /// what is wrong with it, and advice.
+    fn misspelt_store(&self) -> Option<(usize, String, String)> {
+        let all: Vec<Expectation> = self.expect.iter().map(|one| self.outline.resolve(one.clone())).collect();
+        let stores: Vec<Dataset> =
+            self.outline.datasets().into_iter().filter(|own| matches!(own, Dataset::Store(_))).collect();
+        let is_unused =
+            |store: &&Dataset| all.iter().flat_map(Expectation::datasets).all(|used| used != **store);
+        for (index, expectation) in
+            all.iter().enumerate().filter(|(_, one)| one.guarantee == Guarantee::Never)
+        {
+            for output in &expectation.outputs {
+                let name = output.name();
+                if !matches!(output, Dataset::Topic(_)) || self.outline.topics.iter().any(|own| own == name) {
+                    continue;
+                }
+                let mut unused = stores.iter().filter(is_unused).map(|store| store.name());
+                let similar = near(name, stores.iter().map(|store| store.name()))
+                    .or_else(|| unused.find(|store| name.contains(store) || store.contains(name)));
+                if let Some(store) = similar {
+                    let help = format!("did you mean `{store}`? If it is a topic, add it to `topics`");
+                    return Some((index, format!("there is no store `{name}`"), help));
+                }
+            }
+        }
+        None
     }
 
     /// # Errors

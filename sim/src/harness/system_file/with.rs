@@ -2,7 +2,7 @@
 
 use super::file::{self, Answer, TextOr};
 use super::node::Node;
-use crate::gateway::system::{FixedAnswer, LARGEST_SCHEMA, Registry, Schema, Served, Stub};
+use crate::gateway::system::{FixedAnswer, IdempotencyKey, LARGEST_SCHEMA, Registry, Schema, Served, Stub};
 use crate::harness::plan::system::{Companion, Daemon};
 use hyper::StatusCode;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
@@ -32,14 +32,19 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
             }))
         }
         (None, Some(port), None) => {
-            node.allow("a stub", &["stub", "answers"])?;
+            node.allow("a stub", &["stub", "answers", "idempotency_key"])?;
             let mut answers = Vec::new();
             for (route, TextOr(answer)) in &entry.answers.0 {
                 let node = node.at("answers").at(route);
                 answers
                     .push((route.parse().map_err(|what| node.problem(what))?, fixed_answer(answer, node)?));
             }
-            Ok(Companion::Served { port: node.port("stub", port)?, served: Served::Stub(Stub::new(answers)) })
+            let key = entry.idempotency_key.as_deref().map(str::parse::<IdempotencyKey>).transpose();
+            let key = key.map_err(|what| node.at("idempotency_key").problem(what))?.unwrap_or_default();
+            Ok(Companion::Served {
+                port: node.port("stub", port)?,
+                served: Served::Stub(Stub::new(answers, key)),
+            })
         }
         (None, None, Some(port)) => {
             node.allow("a registry", &["registry", "schemas"])?;

@@ -1,6 +1,8 @@
 //! Tests `trial serve` from outside: faults on real connections, the control API, and bad input.
 
 mod chaos;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod controls;
 mod lists;
 mod resets;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]

@@ -5,7 +5,7 @@ use serde_json::Value;
 use std::path::Path;
 
 /// Runs the service in `mode` with the random faults of its own process and requests.
-fn searched(folder: &Path, mode: &str, options: &[&str]) -> Ran {
+pub fn searched(folder: &Path, mode: &str, options: &[&str]) -> Ran {
     std::fs::write(folder.join("cluster.json"), format!(r#"{{{CLUSTER}, "steps": []}}"#)).unwrap();
     let own = std::env::current_exe().unwrap();
     let before =

@@ -67,7 +67,9 @@ fn service() {
                     file.sync_data().unwrap();
                 }
             }
-            assert_eq!(client.commit("billing", "orders", end), 0);
+            if mode != "stops-committing" || is_first_process {
+                assert_eq!(client.commit("billing", "orders", end), 0);
+            }
             position = end;
         }
         pause();

@@ -14,6 +14,7 @@ from contextlib import suppress
 
 MODE = os.environ["MODE"]
 DB, STUB, API = 21001, 21002, 21003
+FAILURES: list[str] = []
 
 
 def call(port: int, request: str) -> str:
@@ -36,6 +37,9 @@ def store(line: str) -> str:
 
 def handle(request: str) -> str:
     order = request.split()[1]
+    if MODE == "never-reconnects" and (FAILURES or not call(DB, "INSERT " + order)):
+        FAILURES.append(order)
+        return "HTTP/1.1 500 Internal Server Error\r\n\r\n"
     while not call(DB, "INSERT " + order) and MODE != "swallows":
         time.sleep(0.5)
     key = "" if MODE == "no-key" else f"Idempotency-Key: {order}\r\n"

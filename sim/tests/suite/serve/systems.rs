@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-const SYSTEM: &str = r#"
+pub const SYSTEM: &str = r#"
 with:
   db: { run: $PYTHON system.py db, port: 21001, killable: true }
   gateway: { stub: 21002, answers: { POST /charges/*: "{}" } }
@@ -19,19 +19,19 @@ stores:
 expect: [posts:rows:exactly-once, posts:gateway:exactly-once]
 "#;
 
-/// A system whose feed writes straight to its store.
-const DIRECT: &str = r#"
+/// A system whose service only links its store to the file that its feed writes.
+pub const DIRECT: &str = r#"
 services:
-  idle: { run: $PYTHON system.py api, port: 21003 }
+  idle: { run: "ln -s inbox {dir}/rows; $PYTHON system.py api", port: 21003 }
 feed:
-  writes: { run: "echo {number} {id} >> {dir}/rows", rate: 1 }
+  writes: { run: "echo {number} {id} >> {dir}/inbox", rate: 1 }
 stores:
   rows: cat {dir}/rows
 expect: [writes:rows:exactly-once]
 "#;
 
 /// Writes a system, in a folder whose name a shell would misread, and a scenario with `faults`.
-fn prepare(folder: &Path, system: &str, faults: &str) {
+pub fn prepare(folder: &Path, system: &str, faults: &str) {
     // `python3` may be a slow wrapper script.
     static PYTHON: LazyLock<String> = LazyLock::new(|| {
         let found = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
@@ -49,14 +49,14 @@ fn prepare(folder: &Path, system: &str, faults: &str) {
     .unwrap();
 }
 
-fn run(folder: &Path, mode: &str, options: &str) -> Ran {
+pub fn run(folder: &Path, mode: &str, options: &str) -> Ran {
     let usual = ["test", "--system", "it's $a/shop.yaml", "--catch-up", "8s"];
     trial(folder, mode, &usual.into_iter().chain(options.split(' ')).collect::<Vec<_>>())
 }
 
-const WRITTEN: &str = "faults.json --for 3s --seed 1 --chaos none";
+pub const WRITTEN: &str = "faults.json --for 3s --seed 1 --chaos none";
 
-fn tested(system: &str, mode: &str, faults: &str) -> Ran {
+pub fn tested(system: &str, mode: &str, faults: &str) -> Ran {
     let folder = tempfile::tempdir().unwrap();
     prepare(folder.path(), system, faults);
     run(folder.path(), mode, WRITTEN)
@@ -187,7 +187,7 @@ fn what_fails_beside_the_services_is_named_and_nothing_is_judged() {
             ["the store rows has ids before the feed", "{dir}"],
         ),
         (
-            DIRECT.replace(">> {dir}/rows", "| tr 0-9 x; touch {dir}/rows; false"),
+            DIRECT.replace(">> {dir}/inbox", "| tr 0-9 x; touch {dir}/inbox; false"),
             ["has never succeeded", "| x xxxxxxxx"],
         ),
     ];
@@ -199,17 +199,15 @@ fn what_fails_beside_the_services_is_named_and_nothing_is_judged() {
 }
 
 #[test]
-fn a_service_may_be_silent_before_the_feed_and_a_store_may_hide_its_error() {
-    let silent = DIRECT.replace("$PYTHON system.py api, port: 21003", "sleep 999");
-    tested(&silent, "right", "").has(0, &["exactly-once kept for 3 records"]);
-    let hidden = DIRECT.replace("cat {dir}/rows", "cat {dir}/other | sort").replace("exactly-once", "never");
-    tested(&hidden, "right", "").has(0, &["the store rows has succeeded without a line", "No such file"]);
+fn a_service_may_be_silent_before_the_feed() {
+    let silent = DIRECT.replace("$PYTHON system.py api\", port: 21003", "sleep 999\"");
+    tested(&silent, "right", "").has(0, &["exactly-once kept for 4 records"]);
 }
 
 #[test]
 fn the_check_gets_the_accepted_ids_and_may_pass_late() {
     let check = |command: &str| {
-        DIRECT.replace(">> {dir}/rows", ">> {dir}/rows; test {number} != 1") + "check: " + command
+        DIRECT.replace(">> {dir}/inbox", ">> {dir}/inbox; test {number} != 1") + "check: " + command
     };
     tested(&check("test $(grep -cf $TRIAL_ACCEPTED {dir}/rows) = 2"), "right", "")
         .has(0, &["the check passed", "2 of 3 accepted"]);

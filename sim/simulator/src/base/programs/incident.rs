@@ -77,6 +77,11 @@ pub enum What {
 }
 
 impl What {
+    /// Returns false for what an instance does by itself, and for its start.
+    pub fn is_fault(&self) -> bool {
+        !matches!(self, What::Started | What::Exited(_))
+    }
+
     /// Returns whether the process of an instance has ended.
     pub fn is_ending(&self) -> bool {
         matches!(

@@ -16,6 +16,20 @@ pub enum Stage {
     Prepared,
     /// Also the services that have a port listen on it.
     Listening,
+    /// The servers are ready, and the feed begins without any service, to show whether the test can fail.
+    WithoutServices,
+}
+
+/// A time in which the feeds send. The numbers of their ids continue from one to the next.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Round {
+    /// Before the faults, until the service has shown that it works.
+    WarmUp,
+    /// The time of the faults.
+    Main,
+    /// A few ids after the faults, which show that the service still works.
+    Last,
 }
 
 /// The way in which a server is unavailable.
@@ -30,8 +44,8 @@ pub enum Outage {
 pub enum SystemOrder {
     /// Start the servers, and run the set-up commands.
     Prepare,
-    /// Begin to run the commands of the feeds.
-    Feed,
+    /// Run the commands of the feeds.
+    Feed(Round),
     Outage {
         server: PartName,
         outage: Outage,

@@ -44,6 +44,8 @@ pub struct Effects {
     pub waiting: usize,
     /// The number of messages that all faults have found.
     pub messages: u64,
+    /// The sum of the times by which the faults have delayed messages of Kafka.
+    pub delay: Micros,
 }
 
 impl Effects {
@@ -51,6 +53,9 @@ impl Effects {
         self.added += 1;
         self.applied += usize::from(rule.taken > 0);
         self.messages += u64::from(rule.taken);
+        if let MessageFate::Delay(late) = rule.fate {
+            self.delay = Micros(self.delay.0.saturating_add(late.0.saturating_mul(rule.taken.into())));
+        }
     }
 }
 

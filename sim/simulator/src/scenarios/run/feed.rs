@@ -6,6 +6,7 @@
 use super::Runner;
 use super::feed_records::Series;
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
+use crate::base::programs::system::Round;
 use crate::scenarios::step::Service;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Topic, TopicPartition};
@@ -14,11 +15,19 @@ use kafka::time::{Micros, Time};
 /// How often the transactional producer is checked while it has work.
 const CHECK_INTERVAL: Micros = Micros(50_000);
 
+/// The last round lasts for this time, or until each feed has sent this many records. As many have every key of
+/// `--feed`, and very probably reach each of three partitions.
+const LAST_ROUND: Micros = Micros(5_000_000);
+const MOST_IN_LAST_ROUND: u64 = 10;
+
 pub struct Feed {
-    /// Each series, with the number of its records that were sent.
-    series: Vec<(Series, u64)>,
+    series: Vec<Sending>,
+    round: Round,
+    /// When the round has begun, and how long it lasts.
     began: Time,
     span: Micros,
+    /// How long the main round is to last.
+    main_span: Micros,
     /// No record is sent before this time.
     paused_until: Time,
     /// The percentage of the records that are aborted.
@@ -28,6 +37,14 @@ pub struct Feed {
     /// The number of records whose producer has reported no result yet.
     unanswered: u64,
     aborter: Option<Aborter>,
+}
+
+/// One series, and how far it has come.
+struct Sending {
+    series: Series,
+    /// The number of records that were sent before the current round, and in it.
+    earlier: u64,
+    sent: u64,
 }
 
 struct Aborter {
@@ -49,14 +66,20 @@ enum State {
 }
 
 impl Feed {
-    pub fn new(service: &Service, run: &Runner<'_>) -> Feed {
+    /// Begins the first round, which is the main one unless there is a `warm_up` of this duration.
+    pub fn new(service: &Service, warm_up: Option<Micros>, run: &Runner<'_>) -> Feed {
         let nodes = &run.world.nodes;
         let aborted = u64::from(service.aborted.unwrap_or(0));
         let aborter = nodes.find(ABORTING_FEEDER).filter(|_| aborted > 0);
         Feed {
-            series: Series::all_of(service).into_iter().map(|series| (series, 0)).collect(),
+            series: Series::all_of(service)
+                .into_iter()
+                .map(|series| Sending { series, earlier: 0, sent: 0 })
+                .collect(),
+            round: if warm_up.is_some() { Round::WarmUp } else { Round::Main },
             began: nodes.now,
-            span: service.span(),
+            span: warm_up.unwrap_or(service.span()),
+            main_span: service.span(),
             paused_until: Time::ZERO,
             aborted,
             producer: nodes.find(FEEDER),
@@ -65,7 +88,21 @@ impl Feed {
         }
     }
 
-    /// Returns when the last record is sent.
+    pub fn round(&self) -> Round {
+        self.round
+    }
+
+    /// Ends the current round, and begins a later one.
+    pub(in crate::scenarios) fn begin(&mut self, round: Round, now: Time) {
+        self.round = round;
+        self.began = now;
+        self.span = if round == Round::Last { LAST_ROUND } else { self.main_span };
+        for sending in &mut self.series {
+            sending.earlier += std::mem::take(&mut sending.sent);
+        }
+    }
+
+    /// Returns when the last record of the round is sent.
     pub fn ends(&self) -> Time {
         self.began + self.span
     }
@@ -91,13 +128,11 @@ impl Feed {
 
     /// Returns the time of the next record, and the position of its series.
     fn next_record(&self) -> Option<(Time, usize)> {
-        let unfinished = self
-            .series
-            .iter()
-            .enumerate()
-            .filter(|(_, (series, sent))| *sent < series.rate.count_in(self.span));
+        let most = if self.round == Round::Last { MOST_IN_LAST_ROUND } else { u64::MAX };
+        let is_unfinished = |one: &Sending| one.sent < one.series.rate.count_in(self.span).min(most);
+        let unfinished = self.series.iter().enumerate().filter(|(_, one)| is_unfinished(one));
         let times =
-            unfinished.map(|(position, (series, sent))| (self.began + series.rate.time_of(*sent), position));
+            unfinished.map(|(position, one)| (self.began + one.series.rate.time_of(one.sent), position));
         times.min().map(|(at, position)| (at.max(self.paused_until), position))
     }
 
@@ -117,9 +152,10 @@ impl Feed {
             && at <= run.world.now()
         {
             let producer = self.producer.expect("a fed topic has its producer");
-            let (series, sent) = &mut self.series[position];
-            let record = series.record(*sent, run.world.wall_clock(producer));
-            let is_aborted = (*sent + 1) * self.aborted / 100 > *sent * self.aborted / 100;
+            let Sending { series, earlier, sent } = &mut self.series[position];
+            let number = *earlier + *sent;
+            let record = series.record(number, run.world.wall_clock(producer));
+            let is_aborted = (number + 1) * self.aborted / 100 > number * self.aborted / 100;
             *sent += 1;
             match self.aborter.as_mut().filter(|_| is_aborted) {
                 Some(aborter) => aborter.waiting.push((series.topic, record)),

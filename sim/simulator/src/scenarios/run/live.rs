@@ -10,6 +10,7 @@ use super::stages::Task;
 use super::step_effects::{StepEffects, StepPlace};
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
 use crate::base::nodes::CLIENT_PREFIX;
+use crate::base::programs::system::Round;
 use crate::engine::net::link::LOOPBACK_LATENCY;
 use crate::observers::trace::entry::Voice;
 use crate::observers::trace::layout::abbreviated;
@@ -307,6 +308,14 @@ impl<'a> LiveRun<'a> {
         Some(self.runner.live().feed.as_mut()?.end(now))
     }
 
+    /// Begins a further round of the feed, if that has begun.
+    pub fn begin_round(&mut self, round: Round) {
+        self.waits_until = None;
+        if let Some(service) = self.runner.ready.scenario().service() {
+            service.begin_round(round, &mut self.runner);
+        }
+    }
+
     /// Returns the brokers that a step has killed for good.
     pub fn lost_brokers(&self) -> &[NodeId] {
         &self.live().lost_brokers
@@ -366,17 +375,21 @@ impl<'a> Runner<'a> {
         }
     }
 
-    pub(in crate::scenarios) fn start_feed(&mut self, feed: Feed) {
-        self.live().feed = Some(feed);
+    pub(in crate::scenarios) fn feed(&self) -> Option<&Feed> {
+        self.live.as_ref()?.feed.as_ref()
+    }
+
+    pub(in crate::scenarios) fn feed_mut(&mut self) -> &mut Option<Feed> {
+        &mut self.live().feed
     }
 
     pub(in crate::scenarios) fn has_records_to_feed(&self) -> bool {
-        self.live.as_ref().and_then(|live| live.feed.as_ref()).is_some_and(Feed::has_records)
+        self.feed().is_some_and(Feed::has_records)
     }
 
     pub(in crate::scenarios) fn pause_feed(&mut self, span: Micros) {
         let until = self.world.now() + span;
-        if let Some(feed) = &mut self.live().feed {
+        if let Some(feed) = self.feed_mut() {
             feed.pause_until(until);
         }
     }

@@ -37,6 +37,9 @@ pub struct Respond {
     /// If true, the broker executes the request, and only its response is replaced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub executed: bool,
+    /// If true, only a request to which Kafka could give the error gets it. Its version and its fields decide that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub if_possible: bool,
     /// The client that sends the request. Default: any client.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Role>,
@@ -283,7 +286,12 @@ impl Verb<Respond> for verb::Respond {
             partition: respond.partition.map(i32::from),
             span: respond.span.map(|span| span.0),
         };
-        respond.filter().wait((&what, action), respond.count, run, at)
+        respond.filter().wait((&what, action), respond.count, run, at)?;
+        if respond.if_possible {
+            let (_, rule) = run.message_rules.last().expect("the step has added its rule");
+            run.world.request_faults.make_selective(*rule);
+        }
+        Ok(())
     }
 
     fn needs(respond: &Respond, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {

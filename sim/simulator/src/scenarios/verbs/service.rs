@@ -5,7 +5,7 @@ use super::outline::Outline;
 use super::{Verb, verb};
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
 use crate::base::programs::instance::{InstanceId, MOST_INSTANCES};
-use crate::base::programs::system::{Stage, SystemOrder};
+use crate::base::programs::system::{Round, Stage, SystemOrder};
 use crate::observers::checkers::external::{RecordId, field_of};
 use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::worlds::Cluster;
@@ -37,6 +37,9 @@ pub const HIGHEST_RATE: u32 = 10_000;
 /// The most records that one run is fed.
 const MOST_RECORDS: u64 = 5_000_000;
 
+/// The most records of a warm-up. With those, the number of a record still fits into the shortest id.
+const MOST_IN_WARM_UP: u64 = MOST_RECORDS / 2;
+
 /// The most bytes of all values that one run is fed.
 const MOST_BYTES: u64 = 1 << 30;
 
@@ -65,6 +68,10 @@ pub struct Service {
     /// How long records are written. Default: 60 s.
     #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
     pub span: Option<Span>,
+    /// With this key, `for` and the later steps begin only when the service has shown that it works. Until then,
+    /// records are written for at most this time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warm_up: Option<Span>,
     /// The values of the records, which are used in turn. `{id}` and `{number}` stand for those of the record.
     #[serde(default, skip_serializing_if = "is_empty")]
     pub values: Many<String>,
@@ -207,13 +214,13 @@ impl Service {
         self.span.map_or(Micros(60_000_000), |span| span.0)
     }
 
-    /// Returns the number of records in all feeds, and the bytes of their templates.
-    fn load(&self) -> (u64, u64) {
-        let mut records = self.span().millis() * u64::from(self.rate()) / 1000 * self.feed.0.len() as u64;
+    /// Returns the number of records that all feeds write in `span`, and the bytes of their templates.
+    fn load(&self, span: Micros) -> (u64, u64) {
+        let mut records = span.millis() * u64::from(self.rate()) / 1000 * self.feed.0.len() as u64;
         let lengths = self.values.0.iter().map(String::len).sum::<usize>() as u64;
         let mut bytes = records.saturating_mul(lengths) / self.values.0.len().max(1) as u64;
         for feed in self.system.iter().flat_map(|system| &system.feeds) {
-            let count = feed.pace().count_in(self.span());
+            let count = feed.pace().count_in(span);
             records += count;
             bytes += count * feed.records.as_ref().map_or(0, |records| records.mean_length() as u64);
         }
@@ -333,6 +340,7 @@ impl Service {
         let shaping = [
             ("rate", self.rate.is_some()),
             ("for", self.span.is_some()),
+            ("warm_up", self.warm_up.is_some()),
             ("values", !self.values.0.is_empty()),
             ("aborted", self.aborted.is_some()),
         ];
@@ -345,7 +353,12 @@ impl Service {
         ensure("for", SPANS.contains(&self.span()), &spans)?;
         ensure("catch_up", SPANS.contains(&self.catch_up()), &spans)?;
         ensure("aborted", self.aborted.unwrap_or(0) <= 90, "expected a percentage from 0 to 90")?;
-        let (records, bytes) = self.load();
+        if let Some(Span(warm_up)) = self.warm_up {
+            ensure("warm_up", SPANS.contains(&warm_up), &spans)?;
+            let too_many = format!("more than {MOST_IN_WARM_UP} records would be written");
+            ensure("warm_up", self.load(warm_up).0 <= MOST_IN_WARM_UP, &too_many)?;
+        }
+        let (records, bytes) = self.load(self.span());
         let too_many = format!("{records} records would be written, and the limit is {MOST_RECORDS}");
         ensure("for", records <= MOST_RECORDS, &too_many)?;
         let too_long = format!("a value is longer than the limit of {LONGEST_VALUE} bytes");
@@ -366,6 +379,9 @@ impl Service {
     /// Returns whether the faults and the feed can begin: every instance has connected, and every fed partition is
     /// being fetched. Once one instance has connected, the rest is awaited only for a limited time.
     fn has_connected(&self, run: &Runner<'_>) -> bool {
+        if run.world.system.lacks_services() {
+            return true;
+        }
         let Some(first_request) = run.world.instances.first_request else { return false };
         if self.system.is_some() && run.world.system.stage < Stage::Listening {
             return false;
@@ -386,6 +402,40 @@ impl Service {
         let unconnected = instances.unconnected().next().filter(|_| !self.is_test());
         let unconnected = unconnected.map(|instance| format!("{instance} has not connected"));
         unconnected.or(unread.map(|partition| format!("no instance has fetched {partition}")))
+    }
+
+    /// Begins the first round of the feed.
+    fn begin_feed(&self, run: &mut Runner<'_>) {
+        let warm_up = self.warm_up.filter(|_| !run.world.system.lacks_services());
+        let feed = Feed::new(self, warm_up.map(|span| span.0), run);
+        self.announce(feed.round(), run);
+        *run.feed_mut() = Some(feed);
+    }
+
+    /// Begins a further round of the feed, if that has begun.
+    pub(in crate::scenarios) fn begin_round(&self, round: Round, run: &mut Runner<'_>) {
+        let now = run.world.now();
+        if let Some(feed) = run.feed_mut() {
+            feed.begin(round, now);
+            self.announce(round, run);
+        }
+    }
+
+    /// Tells the story, and the commands of a system's feeds, that a round begins.
+    fn announce(&self, round: Round, run: &mut Runner<'_>) {
+        let whom = match self.system {
+            Some(_) => "the system".to_owned(),
+            None => format!("{} with {} records a second", self.feed.0.join(", "), self.rate()),
+        };
+        let how_long = match round {
+            Round::WarmUp => "until the service works".to_owned(),
+            Round::Main => format!("for {}", Span(self.span())),
+            Round::Last => "once more, after the faults".to_owned(),
+        };
+        run.heading(&format!("feed {whom} {how_long}"));
+        if self.system.is_some() {
+            run.world.system.order(SystemOrder::Feed(round));
+        }
     }
 }
 
@@ -451,7 +501,9 @@ impl Verb<Box<Service>> for verb::Service {
                 run.world.system.stage >= Stage::Prepared
             });
             run.then(move |run, _| {
-                run.world.start_instances(instances);
+                if !run.world.system.lacks_services() {
+                    run.world.start_instances(instances);
+                }
                 Ok(())
             });
         } else {
@@ -461,6 +513,7 @@ impl Verb<Box<Service>> for verb::Service {
         run.then_check_until("the service has connected".to_owned(), without_limit, move |run| {
             own.has_connected(run)
         });
+        let has_warm_up = service.warm_up.is_some();
         let service = Service::clone(service);
         run.then(move |run, _| {
             if let Some(missing) = service.missing(run) {
@@ -468,22 +521,15 @@ impl Verb<Box<Service>> for verb::Service {
                 run.world.recorder.say(Voice::Says, &text);
             }
             if service.is_fed() {
-                let span = Span(service.span());
-                if service.system.is_some() {
-                    run.heading(&format!("feed the system for {span}"));
-                    run.world.system.order(SystemOrder::Feed);
-                } else {
-                    let topics = service.feed.0.join(", ");
-                    run.heading(&format!(
-                        "feed {topics} with {} records a second for {span}",
-                        service.rate()
-                    ));
-                }
-                let feed = Feed::new(&service, run);
-                run.start_feed(feed);
+                service.begin_feed(run);
             }
             Ok(())
         });
+        if has_warm_up {
+            run.then_check_until("the service works".to_owned(), without_limit, |run| {
+                run.feed().is_some_and(|feed| feed.round() != Round::WarmUp)
+            });
+        }
         Ok(())
     }
 }

@@ -40,7 +40,7 @@ pub struct Run {
     pub service: ServiceHistory,
     pub cluster: ClusterHistory,
     /// The time of the last record. Each record is committed one second after the previous one.
-    now: Time,
+    pub now: Time,
 }
 
 fn audit() -> Audit {
@@ -75,6 +75,7 @@ impl Run {
             system: None,
             fed: vec![Topic::new("orders")],
             span: Micros(4_000_000),
+            warm_up: None,
             expectations: vec![format!("orders:{expected}").parse().unwrap()],
             record_id: RecordId::Key,
             catch_up: Micros(120_000_000),
@@ -87,7 +88,8 @@ impl Run {
             .map(|topic| (Dataset::Topic(Topic::new(topic)), Log::default()));
         let mut observed = Observations { logs: logs.into(), ..Observations::default() };
         let received = Some((second(1), second(4)));
-        let work = Work { is_member: true, received, has_produced: true, has_committed: true };
+        let work =
+            Work { is_member: true, received, has_produced: true, has_committed: true, ..Work::default() };
         observed.conduct.work.insert(INSTANCE, work);
         let service = ServiceHistory {
             plan,
@@ -96,6 +98,7 @@ impl Run {
             unavailable: BTreeMap::new(),
             ending: Some(Ending::Done),
             rebalancing: Vec::new(),
+            missing_topics: Vec::new(),
         };
         let cluster = ClusterHistory {
             era: Era::parse("4.3").unwrap(),
@@ -141,6 +144,8 @@ impl Run {
             log.entries.push(Entry {
                 id: Some(id.into()),
                 position: Position::of_record((partition, offset)),
+                place_in_item: 0,
+                is_fed: false,
                 in_kafka: Some(InKafka {
                     batch: (offset, 0),
                     replicated_at: at,

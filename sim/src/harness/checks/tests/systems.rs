@@ -2,7 +2,7 @@
 
 use super::run::{ALL, AT_LEAST_ONCE, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
-use crate::harness::history::system::CommandFailure;
+use crate::harness::history::system::{CommandFailure, Reading};
 use crate::harness::history::{Ending, Entry, Lane, Log, Position, State};
 use simulator::base::programs::incident::What;
 use simulator::base::programs::instance::Exit;
@@ -11,7 +11,7 @@ use simulator::scenarios::verbs::expectation::Dataset;
 use simulator::scenarios::verbs::outline::{FeedOutline, Outline};
 use std::sync::Arc;
 
-fn posts() -> Dataset {
+pub fn posts() -> Dataset {
     Dataset::Calls("posts".parse().unwrap())
 }
 
@@ -19,12 +19,12 @@ fn rows() -> Dataset {
     Dataset::Store("rows".parse().unwrap())
 }
 
-fn failure() -> CommandFailure {
+pub fn failure() -> CommandFailure {
     CommandFailure { message: "it failed".to_owned(), output: Vec::new() }
 }
 
 /// Returns a run in which `posts` has had `a` and `b` accepted, and has failed for `c`.
-fn system(expectation: &str) -> Run {
+pub fn system(expectation: &str) -> Run {
     let outline = Outline {
         feeds: vec![FeedOutline { name: "posts".parse().unwrap(), rate: 1.0, records: None }],
         stores: vec!["rows".parse().unwrap()],
@@ -32,7 +32,7 @@ fn system(expectation: &str) -> Run {
     };
     let mut run = Run::of(AT_LEAST_ONCE);
     run.service.plan.expectations = vec![outline.resolve(expectation.parse().unwrap())];
-    run.observed().system.read.extend(&outline.stores);
+    run.observed().system.read.insert(outline.stores[0], Reading::default());
     run.observed().logs.insert(rows(), Log::default());
     run.service.plan.system = Some(Arc::new(outline));
     run.has(posts(), State::Committed, "a b").has(posts(), State::Unconfirmed, "c")
@@ -40,29 +40,30 @@ fn system(expectation: &str) -> Run {
 
 impl Run {
     /// Appends a line or a call for each word. `+` joins the ids of one line.
-    fn has(mut self, dataset: Dataset, state: State, words: &str) -> Run {
+    pub fn has(mut self, dataset: Dataset, state: State, words: &str) -> Run {
         let log = self.observed().logs.entry(dataset).or_default();
         for word in words.split_whitespace() {
             let position = Position { lane: Lane::Whole(dataset), rank: log.entries.len() as i64 };
-            for id in word.split('+').map(|id| Some(id.into())) {
-                let at = second(position.rank as u64);
-                log.entries.push(Entry::outside_kafka(id, position, state, at));
+            for (place_in_item, id) in (0..).zip(word.split('+')) {
+                let entry =
+                    Entry::outside_kafka(Some(id.into()), position, state, second(position.rank as u64));
+                log.entries.push(Entry { place_in_item, ..entry });
             }
         }
         self
     }
 
-    fn stores(self, lines: &str) -> Run {
+    pub fn stores(self, lines: &str) -> Run {
         self.has(rows(), State::Committed, lines)
     }
 
-    fn checks(mut self, result: Option<Result<(), CommandFailure>>) -> Run {
+    pub fn checks(mut self, result: Option<Result<(), CommandFailure>>) -> Run {
         Arc::make_mut(self.service.plan.system.as_mut().unwrap()).checked = true;
         self.observed().system.check = result;
         self
     }
 
-    fn kinds(&self) -> Vec<Kind> {
+    pub fn kinds(&self) -> Vec<Kind> {
         self.verdict().failures.iter().map(|failure| failure.kind).collect()
     }
 }
@@ -73,9 +74,9 @@ fn a_correct_system_passes() {
         ("stores each accepted id", system("posts:rows:exactly-once").stores("b a")),
         ("also stores an id whose command has failed", system("posts:rows:exactly-once").stores("a b c")),
         ("stores several ids in one line", system("orders:rows:exactly-once").stores("a+b c+d")),
-        ("keeps the order", system("orders:rows:in-order").stores("a c+b d a")),
+        ("keeps the order", system("orders:rows:in-order").stores("a b+c d a")),
         ("announces each row", system("rows:invoices:at-least-once").stores("a b").writes("b a a")),
-        ("keeps a feed out of a store", system("posts:rows:never").stores("d")),
+        ("keeps a feed out of a store", system("posts:rows:never")),
         ("passes its check", system("posts:rows:at-least-once").stores("a b").checks(Some(Ok(())))),
         (
             "lacks a row whose record Kafka has lost on the way",
@@ -102,8 +103,7 @@ fn a_wrong_system_fails() {
             system("posts:rows:exactly-once").stores("a b c c"),
             Kind::Duplicated,
         ),
-        ("stops for good", system("rows:invoices:at-least-once").stores("a b c d").writes("a"), Kind::Behind),
-        ("prints one line", system("posts:rows:exactly-once").stores("a+b"), Kind::NotJudged),
+        ("stops for good", system("rows:invoices:at-least-once").stores("a b c d").writes("a"), Kind::Lost),
         ("changes the order", system("orders:rows:in-order").stores("b a c d"), Kind::OutOfOrder),
         (
             "does not announce a row",
@@ -148,13 +148,7 @@ fn a_check_alone_must_have_run() {
 }
 
 #[test]
-fn a_feed_that_is_refused_until_the_end_and_an_exit_without_cause_are_remarks() {
-    let with_refusals = |count: usize| {
-        let mut run = system("posts:rows:at-least-once").stores("a b").fails_on("refused");
-        run.observed().system.refusals.insert("posts".parse().unwrap(), failure());
-        run.has(posts(), State::Unconfirmed, &"x ".repeat(count)).kinds().len()
-    };
-    assert_eq!([5, 40].map(with_refusals), [0, 1]);
+fn an_exit_after_a_lost_reply_has_a_cause() {
     let lost = What::Disturbed {
         caller: Caller::Instance(INSTANCE),
         server: "db".parse().unwrap(),

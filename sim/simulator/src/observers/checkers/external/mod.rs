@@ -31,7 +31,7 @@ pub use fail_on::FailOn;
 pub use judged::Judgement;
 pub use log_records::{RecordState, log_records};
 pub use record_id::RecordId;
-pub(crate) use record_id::field_of;
+pub use record_id::field_of;
 #[cfg(feature = "cli")]
 pub use reports::ApplicationReport;
 pub use reused_sequences::DroppedBatch;

@@ -1,0 +1,178 @@
+//! Names what keeps a system from working even without faults. Usually that is a mistake in the test's own set-up.
+
+use super::baseline::named;
+use super::before::Lack;
+use super::flow::Flow;
+use crate::harness::history::conduct::{TopicUse, Trouble};
+use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
+use kafka::coordinator::is_internal;
+use kafka::ids::Topic;
+use simulator::base::programs::system::Caller;
+use simulator::observers::trace::layout::{abbreviated, few};
+use simulator::scenarios::verbs::expectation::Dataset;
+
+/// The most characters of a printed line in a cause.
+const LONGEST_LINE: usize = 200;
+
+/// Returns a clause about the topics that the service keeps asking for, and that do not exist.
+pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
+    let names: Vec<&str> = service.missing_topics.iter().map(|topic| topic.name()).collect();
+    let (subject, predicate, object) = match names.len() {
+        0 => return None,
+        1 => ("topic", "does", "it"),
+        _ => ("topics", "do", "them"),
+    };
+    let place = if service.plan.is_system() { "`topics` of the system file" } else { "a scenario file" };
+    Some(format!(
+        "the service keeps asking for the {subject} {}, which {predicate} not exist (add {object} to {place})",
+        few(&names, ", ")
+    ))
+}
+
+/// Returns a clause for each likely cause of a lack, the most certain first.
+pub(super) fn of_lack(lack: &Lack<'_>, service: &ServiceHistory, cluster: &ClusterHistory) -> Vec<String> {
+    let mut causes = Vec::new();
+    if let Lack::Output(flow) = lack {
+        causes.extend(failed_store(flow, service));
+        causes.extend(unread_input(flow, service));
+    }
+    causes.extend(missing_topics(service));
+    causes.extend(http_error(service));
+    match lack {
+        Lack::Output(flow) => {
+            causes.extend(uncommitted_output(flow, service));
+            causes.extend(output_without_ids(flow, service));
+            causes.extend(other_topics(flow, service));
+            causes.extend(errors(service, cluster));
+        }
+        Lack::Acceptance(feed) => {
+            causes.extend(errors(service, cluster));
+            causes.extend(last_refusal(*feed, service));
+        }
+    }
+    causes
+}
+
+/// Returns a clause for each error that Kafka has given, or that a server or an instance has printed.
+pub(super) fn errors(service: &ServiceHistory, cluster: &ClusterHistory) -> Vec<String> {
+    let observed = &service.observed;
+    let mut clauses = Vec::from_iter(kafka_error(service, cluster));
+    for (server, line) in &observed.system.server_errors {
+        clauses.push(format!("the server {server} prints {}", quoted(line)));
+    }
+    if let Some((instance, line)) = &observed.conduct.printed_error {
+        clauses.push(format!("{instance} prints {}", quoted(line)));
+    }
+    clauses
+}
+
+fn quoted(line: &str) -> String {
+    format!("\"{}\"", abbreviated(line.trim(), LONGEST_LINE))
+}
+
+fn last_refusal(feed: Dataset, service: &ServiceHistory) -> Option<String> {
+    let Dataset::Calls(name) = feed else { return None };
+    let failure = service.observed.system.refusals.get(&name)?;
+    let printed =
+        failure.output.last().map_or(String::new(), |line| format!(", and printed {}", quoted(line)));
+    Some(format!("{}{printed}", failure.message))
+}
+
+/// Returns why the command of a store shows nothing, if it prints only an error.
+pub(super) fn store_error(dataset: Dataset, service: &ServiceHistory) -> Option<String> {
+    let Dataset::Store(store) = dataset else { return None };
+    let error = service.observed.system.read.get(&store)?.error.as_ref()?;
+    Some(format!("the store {store} prints only the error {}", quoted(error)))
+}
+
+fn failed_store(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    store_error(flow.expectation.outputs[0], service)
+}
+
+/// Returns the topics with some use that neither a feed nor an expectation names.
+pub(super) fn unnamed_topics(service: &ServiceHistory, has_use: fn(&TopicUse) -> bool) -> Vec<&'static str> {
+    let is_unnamed = |topic: Topic| {
+        !service.observed.logs.contains_key(&Dataset::Topic(topic)) && !is_internal(topic.name())
+    };
+    let used =
+        service.observed.conduct.topics.iter().filter(|(topic, usage)| has_use(usage) && is_unnamed(**topic));
+    used.map(|(topic, _)| topic.name()).collect()
+}
+
+fn unread_input(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let input = flow.expectation.input.topic()?;
+    let conduct = &service.observed.conduct;
+    if conduct.topics.get(&input).is_some_and(|usage| usage.is_fetched)
+        || service.positions.has_commits(input)
+    {
+        let has_received = conduct.work.values().any(|work| work.received.is_some());
+        return (!has_received).then(|| format!("no instance has received a record of {input}"));
+    }
+    let others = unnamed_topics(service, |usage| !usage.is_written);
+    let instead =
+        if others.is_empty() { String::new() } else { format!(", but asks for {}", few(&others, ", ")) };
+    Some(format!("the service does not read {input}{instead}"))
+}
+
+fn other_topics(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let others = unnamed_topics(service, |usage| usage.is_written);
+    (flow.arrived == 0 && !others.is_empty())
+        .then(|| format!("the service writes to {}, which no expectation names", few(&others, ", ")))
+}
+
+fn uncommitted_output(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let output = flow.expectation.outputs[0];
+    let mut written = entries_of(output, &service.observed.logs).filter(|entry| !entry.is_fed).peekable();
+    let has_any = written.peek().is_some();
+    (has_any && written.all(|entry| matches!(entry.state, State::Open | State::Aborted)))
+        .then(|| format!("the service writes to {output} in transactions, but has committed none"))
+}
+
+fn output_without_ids(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let output = flow.expectation.outputs[0];
+    if service.added_to(output) == 0 {
+        return None;
+    }
+    if service.plan.is_system() {
+        let input = flow.expectation.input;
+        return Some(format!(
+            "{output} is not empty, but has no id of {input} (Base64 and compression hide an id)"
+        ));
+    }
+    let ids: Vec<String> =
+        flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
+    Some(format!(
+        "{output} has records, but they have {} in their {} (see --record-id)",
+        few(&ids, ", "),
+        service.plan.record_id
+    ))
+}
+
+/// Returns the last HTTP error of a server or a service that has given no other answer. The error that an instance gets
+/// may be the reason for the one that it gives.
+fn http_error(service: &ServiceHistory) -> Option<String> {
+    let exchanges = || service.observed.system.exchanges.iter().filter(|exchange| exchange.status.is_some());
+    let mut servers = Vec::from_iter(exchanges().map(|exchange| exchange.server));
+    servers.sort_unstable();
+    servers.dedup();
+    servers.retain(|server| exchanges().filter(|one| one.server == *server).all(|one| one.has_http_error()));
+    let refused = exchanges().filter(|exchange| servers.contains(&exchange.server));
+    let last =
+        refused.max_by_key(|exchange| (matches!(exchange.caller, Caller::Instance(_)), exchange.at))?;
+    let mut request = last.subject.clone().unwrap_or_else(|| "each request".to_owned());
+    for id in &last.sent {
+        request = request.replace(&**id, "{id}");
+    }
+    Some(format!("{} answers {request} with {}", last.server, last.status.as_ref()?))
+}
+
+/// Returns the last error of Kafka that a client does not retry, and that is no part of a usual start.
+fn kafka_error(service: &ServiceHistory, cluster: &ClusterHistory) -> Option<String> {
+    let mut troubles = service.observed.conduct.troubles.iter().rev();
+    troubles.find_map(|series| match series.trouble {
+        Trouble::Error { api, error } if series.trouble.is_fatal() => {
+            Some(format!("{} gets {} for {api}", series.instance, error.name(&cluster.era)))
+        }
+        _ => None,
+    })
+}
