@@ -12,7 +12,7 @@ use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::gateway::system::Registry;
 use crate::harness::checks::SessionVerdict;
-use crate::harness::faults::{Chaos, Generator, Omitted, Profile};
+use crate::harness::faults::{Chaos, Generator, Omitted, Profile, never_injected};
 use crate::harness::history::ClusterHistory;
 use crate::harness::plan::{ServicePlan, Setup, date_of, with_service};
 use crate::harness::serve::Serving;
@@ -176,6 +176,7 @@ pub fn serve(arguments: &ServeArguments, out: &mut Out) -> Result<CommandOutcome
         Chaos { profile, with: BTreeSet::new(), without: arguments.without.iter().copied().collect() };
     chaos.check(&[])?;
     out.warnings(&chaos.warnings(false));
+    out.warnings(&never_injected(&chaos));
     let faults = Generator::new(&chaos, &setup, &ready, Clock::Real)?;
     let repeat = faults.as_ref().map(|_| arguments.line_that_repeats(profile, &setup, &security));
     let mut registry = Registry::default();

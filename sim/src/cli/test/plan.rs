@@ -5,7 +5,7 @@ use crate::cli::out::Out;
 use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
-use crate::harness::faults::{Chaos, Generator, Optional, Profile};
+use crate::harness::faults::{Chaos, Generator, Optional, Profile, never_injected};
 use crate::harness::plan::system::System;
 use crate::harness::plan::{RemarkKind, ServicePlan, TestPlan, date_of, with_service};
 use crate::harness::search::{SeedSearch, Seeds, Status};
@@ -110,6 +110,7 @@ pub(super) fn search<'a>(
     };
     chaos.check(&Vec::from_iter(service.system.iter().flat_map(|outline| outline.with_ports())))?;
     out.warnings(&chaos.warnings(service.is_fed()));
+    out.warnings(&never_injected(&chaos));
     // A profile that does not fit the cluster is refused before any seed runs.
     Generator::new(&chaos, &setup, &ready, clock)?;
     let is_all_in_file = file.scenario.service() == Some(&step)

@@ -7,7 +7,7 @@ use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::security::command_words;
 use crate::formats::shell::quoted;
-use crate::harness::checks::remarks::in_seconds;
+use crate::harness::checks::stalls::in_seconds;
 use crate::harness::checks::{Judged, SeedOutcome};
 use crate::harness::explain::coverage;
 use crate::harness::faults::Optional;

@@ -2,17 +2,13 @@
 
 use super::baseline::named;
 use super::before::Lack;
+use super::clues::{quoted, store_error, unnamed_topics};
 use super::flow::Flow;
-use crate::harness::history::conduct::{TopicUse, Trouble};
+use crate::harness::history::conduct::Trouble;
 use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
-use kafka::coordinator::is_internal;
-use kafka::ids::Topic;
 use simulator::base::programs::system::Caller;
-use simulator::observers::trace::layout::{abbreviated, few};
+use simulator::observers::trace::layout::few;
 use simulator::scenarios::verbs::expectation::Dataset;
-
-/// The most characters of a printed line in a cause.
-const LONGEST_LINE: usize = 200;
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.
 pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
@@ -66,10 +62,6 @@ pub(super) fn errors(service: &ServiceHistory, cluster: &ClusterHistory) -> Vec<
     clauses
 }
 
-fn quoted(line: &str) -> String {
-    format!("\"{}\"", abbreviated(line.trim(), LONGEST_LINE))
-}
-
 fn last_refusal(feed: Dataset, service: &ServiceHistory) -> Option<String> {
     let Dataset::Calls(name) = feed else { return None };
     let failure = service.observed.system.refusals.get(&name)?;
@@ -78,25 +70,8 @@ fn last_refusal(feed: Dataset, service: &ServiceHistory) -> Option<String> {
     Some(format!("{}{printed}", failure.message))
 }
 
-/// Returns why the command of a store shows nothing, if it prints only an error.
-pub(super) fn store_error(dataset: Dataset, service: &ServiceHistory) -> Option<String> {
-    let Dataset::Store(store) = dataset else { return None };
-    let error = service.observed.system.read.get(&store)?.error.as_ref()?;
-    Some(format!("the store {store} prints only the error {}", quoted(error)))
-}
-
 fn failed_store(flow: &Flow, service: &ServiceHistory) -> Option<String> {
     store_error(flow.expectation.outputs[0], service)
-}
-
-/// Returns the topics with some use that neither a feed nor an expectation names.
-pub(super) fn unnamed_topics(service: &ServiceHistory, has_use: fn(&TopicUse) -> bool) -> Vec<&'static str> {
-    let is_unnamed = |topic: Topic| {
-        !service.observed.logs.contains_key(&Dataset::Topic(topic)) && !is_internal(topic.name())
-    };
-    let used =
-        service.observed.conduct.topics.iter().filter(|(topic, usage)| has_use(usage) && is_unnamed(**topic));
-    used.map(|(topic, _)| topic.name()).collect()
 }
 
 fn unread_input(flow: &Flow, service: &ServiceHistory) -> Option<String> {

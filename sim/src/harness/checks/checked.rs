@@ -1,5 +1,6 @@
 //! The result of one entry of `expect`.
 
+use super::clues::store_error;
 use super::flow::Flow;
 use crate::harness::history::{Check, ServiceHistory};
 use serde::{Serialize, Serializer};
@@ -75,7 +76,7 @@ pub(super) fn without_violation(flow: &Flow, excused: u64, pending: u64, service
         Check::NotJudged(match flow.expectation.input {
             Dataset::Calls(feed) => format!("the command of {feed} has never succeeded"),
             input @ Dataset::Store(store) => {
-                super::causes::store_error(input, service).unwrap_or_else(|| format!("{store} has no id"))
+                store_error(input, service).unwrap_or_else(|| format!("{store} has no id"))
             }
             input => format!("{input} has no committed record with an id"),
         })

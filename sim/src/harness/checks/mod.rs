@@ -6,7 +6,7 @@
 //! | `order`, `never`, `unfed` | their order, their absence, and the outputs without an input |
 //! | `baseline`, `parts` | the same records, beside two runs without faults |
 //! | `excuse` | whether Kafka may have caused a finding |
-//! | `before`, `causes` | whether the system works without faults, and why not |
+//! | `before`, `causes`, `clues` | whether the system works without faults, and why not |
 //! | `after`, `commits` | whether it works after them |
 //! | `service`, `system`, `stalls`, `failure`, `remarks` | the service |
 //! | `verdict`, `summary` | one cluster |
@@ -17,6 +17,7 @@ pub(super) mod baseline;
 pub(super) mod before;
 mod causes;
 mod checked;
+mod clues;
 pub(super) mod commits;
 mod excuse;
 pub(crate) mod failure;

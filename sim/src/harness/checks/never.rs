@@ -1,6 +1,6 @@
 //! Decides whether Trial could have seen a violation of `never`. An output that it cannot read has no id either.
 
-use super::causes::{store_error, unnamed_topics};
+use super::clues::{store_error, unnamed_topics};
 use super::records::Records;
 use crate::harness::history::{ServiceHistory, entries_of};
 use simulator::base::programs::system::Caller;

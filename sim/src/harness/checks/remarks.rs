@@ -5,7 +5,7 @@ use super::before::FIRST_COMMIT;
 use super::commits::Lag;
 use super::finding::{Breach, Delay};
 use super::flow::Flow;
-use super::stalls::{Stall, refusals};
+use super::stalls::{Stall, in_seconds, refusals};
 use crate::harness::history::conduct::{Conduct, Series, Trouble};
 use crate::harness::history::{ClusterHistory, ServiceHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
@@ -41,11 +41,6 @@ pub(crate) struct Remark {
     /// The instance whose output may show the cause.
     #[serde(skip)]
     pub instance: Option<InstanceId>,
-}
-
-/// Returns a duration as in `12.4 s`.
-pub(crate) fn in_seconds(span: Micros) -> String {
-    format!("{}.{} s", span.millis() / 1000, span.millis() / 100 % 10)
 }
 
 pub(super) fn longest_delay(flows: &[Flow]) -> Option<&Delay> {

@@ -1,7 +1,6 @@
 //! Finds the times in which a service made no progress, although it could work.
 
 use super::flow::Flow;
-use super::remarks::in_seconds;
 use crate::harness::history::{Entry, ServiceHistory, entries_of};
 use kafka::collections::SharedSort;
 use kafka::time::{Micros, Time};
@@ -124,4 +123,9 @@ pub(super) fn refusals(feed: PartName, service: &ServiceHistory) -> Vec<Refusals
         }
     }
     all
+}
+
+/// Returns a duration as in `12.4 s`.
+pub(crate) fn in_seconds(span: Micros) -> String {
+    format!("{}.{} s", span.millis() / 1000, span.millis() / 100 % 10)
 }

@@ -1,6 +1,6 @@
 //! What only the verdict about a system has: the result of its `check`, and how many ids its feeds got accepted.
 
-use super::causes::store_error;
+use super::clues::store_error;
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
 use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};

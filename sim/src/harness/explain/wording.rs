@@ -2,7 +2,7 @@
 
 use super::shape::{Answer, Party, Shape};
 use crate::harness::checks::named;
-use crate::harness::checks::remarks::in_seconds;
+use crate::harness::checks::stalls::in_seconds;
 use crate::harness::history::ClusterHistory;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Produced, Traffic};
 use kafka::error::ErrorCode;

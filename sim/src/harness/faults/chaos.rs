@@ -1,6 +1,5 @@
 //! Which random faults a run may have: the profile of `--chaos`, with `--with` and without `--without`.
 
-use super::errors::is_injected;
 use super::profile::Profile;
 use kafka::error::ErrorCode;
 use simulator::base::part_name::PartName;
@@ -178,13 +177,6 @@ impl Chaos {
         if self.profile == Profile::None && !self.without.is_empty() {
             warnings
                 .push("warning: `--without` has no effect, because the run has no random faults".to_owned());
-        }
-        for omitted in &self.without {
-            if matches!(omitted, Omitted::Error(name) if !is_injected(name)) {
-                warnings.push(format!(
-                    "warning: `--without {omitted}` has no effect, because Trial never injects it"
-                ));
-            }
         }
         for kind in &self.with {
             let needs = match kind {

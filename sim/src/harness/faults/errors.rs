@@ -306,9 +306,17 @@ impl Error {
     }
 }
 
-/// Returns whether some random fault injects the error with this name.
-pub(super) fn is_injected(name: &str) -> bool {
-    ERRORS.iter().any(|error| error.name == name)
+/// Returns a warning for each error of `--without` that no random fault injects.
+pub(crate) fn never_injected(chaos: &Chaos) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for omitted in &chaos.without {
+        if matches!(omitted, Omitted::Error(name) if ERRORS.iter().all(|error| error.name != *name)) {
+            warnings.push(format!(
+                "warning: `--without {omitted}` has no effect, because Trial never injects it"
+            ));
+        }
+    }
+    warnings
 }
 
 /// Returns an error that any request of an API can get without being executed, and that clients retry.

@@ -25,6 +25,7 @@ mod tests;
 mod theme;
 
 pub(crate) use chaos::{Chaos, Omitted, Optional};
+pub(crate) use errors::never_injected;
 pub(crate) use generator::Generator;
 pub(super) use injector::{Injector, Opportunity, Service};
 pub(crate) use profile::Profile;

@@ -1,24 +1,12 @@
 //! How long the harness waits for a service before it gives up.
 
 use crate::harness::history::Ending;
-use crate::harness::plan::ServicePlan;
 use crate::host::{Clock, Host};
-use kafka::time::{Micros, Time};
-use simulator::base::programs::client_timeouts::ClientTimeouts;
+use kafka::time::Time;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::{Exit, InstanceId};
 use std::collections::BTreeMap;
 use std::time::Duration;
-
-/// The longest default timeout of a client: `max.poll.interval.ms`, `metadata.max.age.ms`, and Connect's
-/// `scheduled.rebalance.max.delay.ms`.
-const LONGEST_DEFAULT_TIMEOUT: Micros = Micros(300_000_000);
-
-/// The time that a service has to go on after a timeout has ended its wait.
-const AFTER_TIMEOUT: Micros = Micros(60_000_000);
-
-/// The longest timeout of a client that is awaited. Kafka Streams once asked for 24 days.
-const LONGEST_TIMEOUT: Micros = Micros(1_800_000_000);
 
 /// How long a test may wait without any timeout, and how long it may run. In virtual time it would otherwise keep a
 /// processor busy forever.
@@ -27,16 +15,6 @@ const LONGEST_TEST: Duration = Duration::from_secs(25 * 3600);
 
 /// The crashes of one instance, without a fault and without progress, after which the service is given up.
 pub(super) const CRASHES_IN_A_ROW: u32 = 5;
-
-/// Returns how long a service may make no progress before it counts as stuck.
-pub(crate) fn longest_stall(service: &ServicePlan, timeouts: &ClientTimeouts, clock: Clock) -> Micros {
-    // In real time the user would have to wait for the timeouts.
-    if service.has_deadline || clock == Clock::Real {
-        return service.catch_up;
-    }
-    let longest = timeouts.session.max(timeouts.rebalance).max(timeouts.transaction);
-    longest.clamp(LONGEST_DEFAULT_TIMEOUT, LONGEST_TIMEOUT) + AFTER_TIMEOUT
-}
 
 /// Returns why a test is given up, if it is. While `calls` of the control API are open, it may be waiting for those.
 pub(crate) fn endless(host: &dyn Host, calls: usize) -> Option<Ending> {

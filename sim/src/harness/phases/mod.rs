@@ -13,5 +13,5 @@ mod warm_up;
 mod watch;
 
 pub(super) use conductor::{Action, Busy, Conductor};
-pub(super) use limits::{endless, longest_stall};
+pub(super) use limits::endless;
 pub(super) use recovery::{Recovered, Recovery, Wait};

@@ -1,13 +1,13 @@
 //! Watches a fed service in all phases: whether it could work, and whether it makes progress.
 
 use super::backlog::Backlog;
-use super::limits::{CRASHES_IN_A_ROW, kept_crashing, longest_stall};
+use super::limits::{CRASHES_IN_A_ROW, kept_crashing};
 use super::storm::Storm;
 use crate::harness::checks::stalls::UNREMARKABLE_STALL;
 use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
 use crate::harness::faults::Service;
 use crate::harness::history::Ending;
-use crate::harness::plan::ServicePlan;
+use crate::harness::plan::{ServicePlan, longest_stall};
 use crate::host::Clock;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};

@@ -2,6 +2,7 @@
 
 mod service;
 mod setup;
+mod stall;
 mod strictness;
 pub(crate) mod system;
 
@@ -9,6 +10,7 @@ pub(crate) mod system;
 pub(crate) use service::Role;
 pub(crate) use service::{ServicePlan, WrittenFaults};
 pub(crate) use setup::{Setup, brokers_of, date_of, strictness_of, with_service};
+pub(super) use stall::longest_stall;
 pub(crate) use strictness::{RemarkKind, Strictness};
 
 use crate::gateway::security::Security;

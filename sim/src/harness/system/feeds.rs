@@ -3,9 +3,8 @@
 use super::turn::{Halt, Turn};
 use crate::harness::checks::after::is_accepted_again;
 use crate::harness::cluster::SystemEvent;
-use crate::harness::phases::longest_stall;
-use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::{Script, System};
+use crate::harness::plan::{ServicePlan, longest_stall};
 use crate::harness::processes::{Job, Role};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::system::Round;

@@ -89,8 +89,8 @@ impl<'a> Node<'a> {
         Ok(Script::Shell { text: text.to_owned(), environment: self.variables(own)? })
     }
 
-    /// Like [`Node::script`] for the key `run`, if the exit code of the command is a part of the verdict. Such a command
-    /// ends at the first line that fails, as in the files of CI services.
+    /// Like [`Node::script`] for the key `run`, if the exit code of the command is a part of the verdict. Such a
+    /// command ends at the first line that fails, as in the files of CI services.
     pub fn judged_script(self, text: &str, own: &Environment) -> Result<Script, Problem> {
         let script = self.script("run", text, own)?;
         Ok(if text.trim().contains('\n') { script.after("set -e; ") } else { script })

@@ -46,7 +46,7 @@ fn a_test_that_passes_without_the_services_is_named() {
     let cases = [
         (DIRECT.replace("cat {dir}/rows", "cat {dir}/inbox"), 1, "kept even without the services"),
         (SYSTEM.replace("cat {dir}/rows", "cat {accepted}"), 1, "kept even without the services"),
-        (format!("{DIRECT}check: test -d {{dir}}"), 0, "not tested: the check"),
+        (format!("{DIRECT}check: test -d {{dir}}"), 0, "not tested: whether the check can fail"),
         (
             DIRECT.replace("cat {dir}/rows", "cat {dir}/other | sort").replace("exactly-once", "never"),
             1,
@@ -84,9 +84,9 @@ fn each_line_of_a_check_counts_and_its_passwords_are_hidden() {
 #[test]
 fn a_failure_is_printed_although_it_cannot_be_saved() {
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("found"), "").unwrap();
-    services::tested(folder.path(), ("skips", "at-least-once"), "", &[])
-        .has(2, &["order-3 never reached invoices", "found cannot be written"]);
+    // The directory can be written when the search begins, and is a file when the seed ends.
+    prepare(folder.path(), &format!("{DIRECT}check: touch ../found; false"), "");
+    run(folder.path(), "right", WRITTEN).has(2, &["the check failed", "found cannot be written"]);
 }
 
 #[test]

@@ -150,11 +150,15 @@ fn the_requests_that_do_not_carry_the_record_are_explained_too() {
             ran.has(0, &["1 exit of an instance"]);
         },
         &|folder| {
-            let ran = tested(folder, ("stuck", "at-least-once"), "", &[]);
+            let ran = tested(folder, ("gets-stuck", "at-least-once"), "", &[]);
             ran.has(1, &["instance 1 has sent", "times since", "and got no error"]);
         },
         &|folder| {
-            let ran = searched(folder, "storms", &["--for", "2s", "--seed", "0", "--no-shrink"]);
+            let ran = searched(
+                folder,
+                "storms-later",
+                &["--for", "2s", "--seed", "0", "--no-shrink", "--with", "first_start"],
+            );
             ran.has(
                 1,
                 &["for 30s", "in a storm of retries", "has sent Produce", "got UNKNOWN_TOPIC_OR_PARTITION"],

@@ -24,7 +24,7 @@ fn service() {
     let pause = || std::thread::sleep(Duration::from_millis(50));
     let marker = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("started");
     let is_first_process = std::fs::File::create_new(marker).is_ok();
-    let is_stuck = mode == "stuck" || mode == "stuck-until-restart" && is_first_process;
+    let gets_stuck = mode == "gets-stuck" || mode == "stuck-until-restart" && is_first_process;
     let mut position = loop {
         client.call(10, 0, &string("billing"));
         match client.committed("billing", "orders") {
@@ -43,7 +43,7 @@ fn service() {
         position = client.end_offset("orders");
     }
     loop {
-        if mode == "storms" {
+        if mode == "storms" || mode == "storms-later" && position > 0 {
             client.fetch("orders", position);
             for _ in 0..10 {
                 client.produce("missing", -1, "order");
@@ -52,7 +52,13 @@ fn service() {
             continue;
         }
         let end = client.end_offset("orders");
-        client.fetch("orders", position);
+        let fetched = client.fetch("orders", position);
+        if mode == "copies" && end > position {
+            let path = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("rows");
+            let mut rows = std::fs::File::options().append(true).open(path).unwrap();
+            std::io::Write::write_all(&mut rows, &fetched).unwrap();
+        }
+        let is_stuck = mode == "stuck" || gets_stuck && position > 0;
         if end > position && !is_stuck {
             if mode == "commits-first" {
                 assert_eq!(client.commit("billing", "orders", end), 0);
@@ -161,7 +167,7 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
             assert_eq!((ran.code, &seed["seed"], &seed["ok"]), (0, &1.into(), &true.into()), "{seed}");
             assert!(seed["hash"].is_string() && seed["virtual_ms"].is_u64());
             let service = &seed["verdict"]["service"];
-            assert_eq!((&service["expectations"][0]["arrived"], &service["exits"]), (&20.into(), &1.into()));
+            assert_eq!((&service["expectations"][0]["arrived"], &service["exits"]), (&30.into(), &1.into()));
         },
         &|folder| {
             let ran = tested(folder, ("ignores-errors", "at-least-once"), DENY, &[]);
@@ -183,17 +189,14 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
             assert!(!ran.output.contains("the mistake"), "{}", ran.output);
         },
         &|folder| {
-            let ran = tested(folder, ("stuck", "at-least-once"), "", &[]);
-            ran.has(
-                1,
-                &["the service stays behind", "order-0 has not reached invoices", "the output of instance 1"],
-            );
+            let ran = tested(folder, ("gets-stuck", "at-least-once"), "", &[]);
+            ran.has(1, &["the service stays behind", "has not reached invoices", "the output of instance 1"]);
         },
         &|folder| {
             let faults = r#", {"pause_instance": {"for": "500ms", "before": "Produce"}}, {"run_for": "1s"}, {"stop_instance": {}}"#;
-            tested(folder, ("right", "in-order"), faults, &[]).has(0, &["in-order kept for 20 records"]);
+            tested(folder, ("right", "in-order"), faults, &[]).has(0, &["in-order kept for 30 records"]);
             tested(folder, ("right", "in-order"), faults, &["--clock", "real"])
-                .has(0, &["kept for 20 records"]);
+                .has(0, &["kept for 30 records"]);
         },
     ]);
 }
@@ -204,7 +207,7 @@ fn a_filter_is_compared_with_its_runs_without_faults() {
     together(&[
         &|folder| {
             let ran = tested(folder, ("skips", "at-least-as-without-faults"), REPEAT, &[]);
-            ran.has(0, &["kept for 20 records (19 in invoices)", "duplicated in invoices"]);
+            ran.has(0, &["kept for 30 records (29 in invoices)", "duplicated in invoices"]);
         },
         &|folder| {
             let ran = tested(folder, ("skips", "same-as-without-faults"), REPEAT, &[]);
@@ -227,11 +230,11 @@ fn the_whole_run_is_judged() {
         &|folder| {
             let early_kill = r#", {"run_for": "5s"}, {"kill_instance": {}}"#;
             let ran = tested(folder, ("stuck-until-restart", "at-least-once"), early_kill, &[]);
-            ran.has(0, &["kept for 20 records", "longest delay"]);
+            ran.has(0, &["kept for 30 records", "longest delay"]);
         },
         &|folder| {
             let ran = tested(folder, ("right", "exactly-once"), &deletion_of("invoices"), &[]);
-            ran.has(0, &["kept for 20 records"]);
+            ran.has(0, &["kept for 30 records"]);
         },
         &|folder| {
             let ran = tested(folder, ("skips", "at-least-once"), &deletion_of("orders"), &[]);

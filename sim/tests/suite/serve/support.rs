@@ -183,11 +183,11 @@ impl<S: Read + Write> Client<S> {
     }
 
     /// Fetches from partition 0 of a topic, without waiting for records.
-    pub fn fetch(&mut self, topic: &str, offset: i64) {
+    pub fn fetch(&mut self, topic: &str, offset: i64) -> bytes::Bytes {
         let most_bytes = (1i32 << 20).to_be_bytes().to_vec();
         let limits = [vec![255; 4], vec![0; 8], most_bytes.clone(), vec![0]].concat();
         let body = [limits, first_partition(topic), offset.to_be_bytes().to_vec(), most_bytes].concat();
-        self.call(1, 4, &body).unwrap();
+        self.call(1, 4, &body).unwrap()
     }
 
     /// Writes one record to partition 0 of a topic with Produce v3. Returns the error code and the offset.

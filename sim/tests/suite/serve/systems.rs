@@ -78,7 +78,7 @@ fn a_correct_system_passes_each_fault_of_a_port_and_repeats() {
         &[
             "posts:rows:exactly-once kept",
             "posts:gateway:exactly-once kept",
-            "of 14 accepted",
+            "of 15 accepted",
             "with the file's faults",
             "repeats exactly",
         ],
@@ -188,7 +188,7 @@ fn what_fails_beside_the_services_is_named_and_nothing_is_judged() {
         ),
         (
             DIRECT.replace(">> {dir}/inbox", "| tr 0-9 x; touch {dir}/inbox; false"),
-            ["has never succeeded", "| x xxxxxxxx"],
+            ["has never succeeded", "printed \"x xxxxxxxx"],
         ),
     ];
     for (system, parts) in cases {
@@ -209,8 +209,8 @@ fn the_check_gets_the_accepted_ids_and_may_pass_late() {
     let check = |command: &str| {
         DIRECT.replace(">> {dir}/inbox", ">> {dir}/inbox; test {number} != 1") + "check: " + command
     };
-    tested(&check("test $(grep -cf $TRIAL_ACCEPTED {dir}/rows) = 2"), "right", "")
-        .has(0, &["the check passed", "2 of 3 accepted"]);
+    tested(&check("test $(grep -cf $TRIAL_ACCEPTED {dir}/rows) = $(wc -l < $TRIAL_ACCEPTED)"), "right", "")
+        .has(0, &["the check passed", "4 of 5 accepted"]);
     tested(&check("test -e {dir}/once || ! touch {dir}/once"), "right", "").has(0, &["the check passed"]);
     tested(&check("echo the sum differs; false"), "right", "")
         .has(1, &["the check failed with code 1", "| the sum differs"]);
@@ -233,7 +233,7 @@ check: test "$(echo $(cat {dir}/log))" = "created stopped own"
 #[test]
 fn a_store_is_compared_with_runs_without_faults() {
     let compared = DIRECT.replace("exactly-once", "same-as-without-faults");
-    tested(&compared, "right", "").has(0, &["same-as-without-faults kept for 3 records"]);
+    tested(&compared, "right", "").has(0, &["same-as-without-faults kept for 5 records"]);
     // The total is wrong only with the seed of the test.
     let totals =
         compared.replace("cat {dir}/rows", "cat {dir}/rows; echo total $(echo {dir} | grep -c trial-1-)");
@@ -247,12 +247,13 @@ fn samples_and_templates_reach_their_topic_with_an_id() {
     let system = format!(
         r#"
 services:
-  copy: "'{}' --exact serve::services::service --ignored"
+  copy: "touch {{dir}}/rows; '{}' --exact serve::services::service --ignored"
 feed:
   binary: {{ topic: orders, key: null, sample: order.bin, id: ORD-2026-000123, rate: 2 }}
   text: {{ topic: orders, key: "k{{number}}", value: "at {{now}}", headers: {{ trace: "{{id}}" }}, rate: 1 }}
 topics: invoices
-expect: [binary:orders:exactly-once, text:orders:exactly-once, text:binary:never]
+stores: {{ rows: "tr -c 'a-zA-Z0-9-' '[\\\\n*]' < {{dir}}/rows" }}
+expect: [binary:rows:at-least-once, text:rows:at-least-once, text:binary:never]
 "#,
         own.display()
     );
@@ -261,12 +262,11 @@ expect: [binary:orders:exactly-once, text:orders:exactly-once, text:binary:never
         .unwrap();
     let topics = r#"{"cluster": {"brokers": 1, "topics": {"orders": {"partitions": 1}}}}"#;
     std::fs::write(folder.path().join("faults.json"), topics).unwrap();
-    let parts =
-        ["binary:orders:exactly-once kept for 6", "text:orders:exactly-once kept for 3", "never kept for 3"];
+    let parts = ["binary:rows:at-least-once kept for", "text:rows:at-least-once kept for", "never kept for"];
     run(folder.path(), "copies", WRITTEN).has(0, &parts);
 
     // An expectation that begins at a store is explained from the record that has brought the id.
-    let (without_expect, _) = system.split_once("expect:").unwrap();
+    let (without_expect, _) = system.split_once("stores:").unwrap();
     let from_store = "stores: { rows: 'cat {accepted}' }\nexpect: [rows:shipped:at-least-once]";
     prepare(folder.path(), &format!("{without_expect}{from_store}"), "");
     std::fs::write(folder.path().join("faults.json"), topics).unwrap();

@@ -138,7 +138,7 @@ fn a_service_that_does_not_work_without_faults_is_not_judged_and_gets_its_cause(
         ),
         (
             "needs a request that Trial does not serve",
-            is_unserved(Run::of(AT_LEAST_ONCE).writes("a d")),
+            is_unserved(copier().writes("a d")),
             "not judged: Trial does not serve X",
             is_unserved(Run::of(AT_LEAST_ONCE).writes(ALL)),
         ),
@@ -263,7 +263,11 @@ fn a_test_that_cannot_fail_is_not_judged() {
         }
         run.appends(("orders", 0), State::Committed, replies).commits(8)
     };
-    let never = || system("posts:rows:never");
+    let never = || {
+        let orders = Dataset::Topic(Topic::new("orders"));
+        system("posts:rows:never")
+            .changed(|run| run.observed().logs.get_mut(&orders).unwrap().entries.clear())
+    };
     let error = Reading { error: Some("NOAUTH".to_owned()), ..Reading::default() };
     let sorted = Reading { is_sorted_by_id: true, ..Reading::default() };
     let in_order = || system("orders:rows:in-order").stores(ALL);

@@ -181,7 +181,12 @@ fn a_run_that_shows_nothing_is_not_judged() {
     let mut without_memory = Run::of(AT_LEAST_ONCE).writes("a b");
     without_memory.observed().was_memory_full = true;
     assert_failures(vec![
-        ("writes nothing in order", Run::of(IN_ORDER), Kind::NotJudged, "no record has reached invoices"),
+        (
+            "writes nothing in order",
+            Run::of(IN_ORDER),
+            Kind::NotJudged,
+            "no record of orders has reached invoices",
+        ),
         (
             "counts an input that has expired",
             Run::of(SAME).beside(["sum=1 sum=4", "sum=4"]).removes(0, Removal::Deletion).writes("sum=3"),
