@@ -1,5 +1,6 @@
 //! The verdict about the user's service, for a session whose scenario has a `service` step.
 
+use super::baseline::named;
 use super::before::Lack;
 use super::checked::{Checked, KEPT_WITHOUT_SERVICES, without_violation};
 use super::commits::Lag;
@@ -11,7 +12,7 @@ use super::records::Records;
 use super::remarks::{self, Remark};
 use super::stalls::{Stall, Stalls};
 use super::system::SystemVerdict;
-use super::{after, causes, named, never};
+use super::{after, causes, never};
 use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;

@@ -161,7 +161,7 @@ fn the_requests_that_do_not_carry_the_record_are_explained_too() {
             );
             ran.has(
                 1,
-                &["for 30s", "in a storm of retries", "has sent Produce", "got UNKNOWN_TOPIC_OR_PARTITION"],
+                &["for 30s", "in a storm of retries", "has sent Produce", "got INVALID_REQUIRED_ACKS"],
             );
         },
         &|folder| {

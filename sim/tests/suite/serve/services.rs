@@ -46,7 +46,10 @@ fn service() {
         if mode == "storms" || mode == "storms-later" && position > 0 {
             client.fetch("orders", position);
             for _ in 0..10 {
-                client.produce("missing", -1, "order");
+                match mode.as_str() {
+                    "storms" => client.produce("missing", -1, "order"),
+                    _ => client.produce("invoices", 2, "order"),
+                };
             }
             pause();
             continue;

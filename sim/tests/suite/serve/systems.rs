@@ -210,7 +210,7 @@ fn the_check_gets_the_accepted_ids_and_may_pass_late() {
         DIRECT.replace(">> {dir}/inbox", ">> {dir}/inbox; test {number} != 1") + "check: " + command
     };
     tested(&check("test $(grep -cf $TRIAL_ACCEPTED {dir}/rows) = $(wc -l < $TRIAL_ACCEPTED)"), "right", "")
-        .has(0, &["the check passed", "4 of 5 accepted"]);
+        .has(0, &["the check passed", "3 of 4 accepted"]);
     tested(&check("test -e {dir}/once || ! touch {dir}/once"), "right", "").has(0, &["the check passed"]);
     tested(&check("echo the sum differs; false"), "right", "")
         .has(1, &["the check failed with code 1", "| the sum differs"]);
@@ -260,8 +260,8 @@ expect: [binary:rows:at-least-once, text:rows:at-least-once, text:binary:never]
     prepare(folder.path(), &system, "");
     std::fs::write(folder.path().join("it's $a/order.bin"), b"\0\0\0\0\x01\x1eORD-2026-000123\xc8\x01")
         .unwrap();
-    let topics = r#"{"cluster": {"brokers": 1, "topics": {"orders": {"partitions": 1}}}}"#;
-    std::fs::write(folder.path().join("faults.json"), topics).unwrap();
+    let topics = r#""cluster": {"brokers": 1, "topics": {"orders": {"partitions": 1}}}"#;
+    std::fs::write(folder.path().join("faults.json"), format!("{{{topics}}}")).unwrap();
     let parts = ["binary:rows:at-least-once kept for", "text:rows:at-least-once kept for", "never kept for"];
     run(folder.path(), "copies", WRITTEN).has(0, &parts);
 
@@ -269,7 +269,8 @@ expect: [binary:rows:at-least-once, text:rows:at-least-once, text:binary:never]
     let (without_expect, _) = system.split_once("stores:").unwrap();
     let from_store = "stores: { rows: 'cat {accepted}' }\nexpect: [rows:shipped:at-least-once]";
     prepare(folder.path(), &format!("{without_expect}{from_store}"), "");
-    std::fs::write(folder.path().join("faults.json"), topics).unwrap();
+    let steps = r#""steps": [{"run_for": "2s"}, {"kill_instance": {}}]"#;
+    std::fs::write(folder.path().join("faults.json"), format!("{{{topics}, {steps}}}")).unwrap();
     run(folder.path(), "copies", WRITTEN)
         .has(1, &["never reached shipped", "fetches orders-0", "commits offset"]);
 }
