@@ -36,6 +36,83 @@ def test_the_verdict_fails_only_its_own_test(pytester):
     result.stdout.fnmatch_lines(['*"order-1": reported as acknowledged*'])
 
 
+@pytest.mark.parametrize("scope", ["function", "session"])
+def test_a_loss_that_a_teardown_reports_fails_the_test(pytester, scope):
+    pytester.makepyfile(f"""
+        import pytest
+
+        @pytest.fixture(scope="{scope}")
+        def clusters():
+            clusters = []
+            yield clusters
+            clusters[0].report(acknowledged=["order-1"])
+
+        def test_loses(clusters, trial):
+            clusters.append(trial)
+    """)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(['*"order-1": reported as acknowledged*'])
+
+
+def test_only_the_verdict_after_the_teardown_counts(pytester):
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture
+        def forgetful(trial):
+            yield trial
+            trial.reset()
+
+        def test_expects_a_loss(forgetful):
+            forgetful.report(acknowledged=["order-1"])
+            assert not forgetful.verdict()["ok"]
+    """)
+    pytester.runpytest().assert_outcomes(passed=1)
+
+
+def test_the_verdict_respects_other_outcomes(pytester):
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture(autouse=True)
+        def losing(trial):
+            yield
+            trial.report(acknowledged=["order-1"])
+
+        @pytest.mark.xfail(strict=True)
+        def test_known_loss():
+            pass
+
+        def test_skips():
+            pytest.skip()
+
+        def test_fails():
+            raise ValueError("its own failure")
+    """)
+    result = pytester.runpytest()
+    result.assert_outcomes(xfailed=1, skipped=1, failed=1)
+    result.stdout.fnmatch_lines(["E*its own failure"])
+
+
+def test_the_verdict_is_an_error_if_another_plugin_may_run_the_test(pytester):
+    pytester.makeconftest("def pytest_runtest_protocol(): return None")
+    pytester.makepyfile("""
+        import pytest
+
+        @pytest.fixture
+        def losing(trial):
+            yield
+            trial.report(acknowledged=["order-1"])
+
+        def test_loses(losing):
+            pass
+    """)
+    result = pytester.runpytest()
+    result.assert_outcomes(passed=1, errors=1)
+    result.stdout.fnmatch_lines(['*"order-1": reported as acknowledged*'])
+
+
 def test_errors_name_their_cause(trial, monkeypatch, tmp_path):
     with pytest.raises(TrialError, match="did you mean `kill`"):
         trial.steps({"kil": "broker-0"})
