@@ -84,6 +84,30 @@ func TestJoinsAndResets(t *testing.T) {
 	}
 }
 
+func TestAnotherProcessCannotJoinDuringATest(t *testing.T) {
+	if os.Getenv("FAILING_TEST") == "" {
+		startOuter(t)
+		Start(t, Options{})
+	}
+	output := failingOutput(t, func(t *testing.T) { Start(t, Options{}) })
+	if want := fmt.Sprintf("in use by a test in process %d", os.Getpid()); !strings.Contains(output, want) {
+		t.Errorf("the output lacks %q:\n%s", want, output)
+	}
+}
+
+func TestJoinsAfterAnotherProcessWasKilled(t *testing.T) {
+	if os.Getenv("FAILING_TEST") == "" {
+		startOuter(t)
+	}
+	failingOutput(t, func(t *testing.T) {
+		Start(t, Options{}).Steps(`[{"create_topic": {"topic": "orders"}}]`)
+		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	})
+	if topics := Start(t, Options{}).State().Topics; len(topics) != 0 {
+		t.Errorf("topics = %+v, want none", topics)
+	}
+}
+
 func TestSkipsTwisted(t *testing.T) {
 	binary, err := findBinary()
 	if err != nil {

@@ -50,7 +50,16 @@ func joinServer(arguments []string) (*server, error) {
 	if !joinedCluster.TryLock() {
 		return nil, errors.New("the joined cluster is in use: call Start once in a test, and pass -parallel 1")
 	}
-	return &server{bootstrapServers, os.Getenv("TRIAL_CONTROL"), joinedCluster.Unlock}, nil
+	controlURL := os.Getenv("TRIAL_CONTROL")
+	release, err := claim(controlURL)
+	if err != nil {
+		joinedCluster.Unlock()
+		return nil, err
+	}
+	return &server{bootstrapServers, controlURL, func() {
+		release()
+		joinedCluster.Unlock()
+	}}, nil
 }
 
 func startServer(arguments []string) (*server, error) {

@@ -7,13 +7,14 @@ const { once } = require("node:events");
 const http = require("node:http");
 const process = require("node:process");
 const { text } = require("node:stream/consumers");
+const { claim } = require("./claim.js");
 const { joinServer, startServer } = require("./server.js");
 
 /** @import * as api from "../index.js" */
 
 /** @type {typeof api.withCluster} */
 async function withCluster(test, options) {
-  const cluster = await startCluster(options);
+  const cluster = await openCluster("test", options);
   try {
     if (process.env.TRIAL_CONTROL) await cluster.reset();
     await test(cluster);
@@ -24,10 +25,21 @@ async function withCluster(test, options) {
 }
 
 /** @type {typeof api.startCluster} */
-async function startCluster(options = {}) {
+function startCluster(options) {
+  return openCluster("suite", options);
+}
+
+/**
+ * @param {"test" | "suite"} holder Whether one test uses the cluster, or several.
+ * @param {api.Options} [options]
+ * @returns {Promise<api.Cluster>}
+ */
+async function openCluster(holder, options = {}) {
   const args = serveArguments(options);
   const { TRIAL_CONTROL: joinedUrl, TRIAL_TOKEN: token } = process.env;
   const { bootstrapServers, controlUrl, stop } = joinedUrl ? joinServer(joinedUrl, args) : await startServer(args);
+  /** @type {(() => void) | undefined} */
+  let release;
   /** @type {api.Cluster} */
   const cluster = {
     bootstrapServers,
@@ -47,9 +59,15 @@ async function startCluster(options = {}) {
       if (!ok) throw new AssertionError({ message: summary.join("\n"), operator: "fail" });
     },
     async reset() {
+      // Only a reset claims the cluster, because the instances of a service may all join it to send reports.
+      if (joinedUrl) release ??= claim(controlUrl, holder);
       await call(`${controlUrl}/reset`, token, {});
     },
-    close: stop,
+    async close() {
+      release?.();
+      release = undefined;
+      await stop();
+    },
   };
   return cluster;
 }

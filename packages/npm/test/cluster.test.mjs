@@ -57,6 +57,52 @@ test("joins with a token, resets, and refuses options", async (t) => {
   });
 });
 
+/** Starts a cluster that later calls, and child processes, join. */
+async function startOuter(t) {
+  const outer = await startCluster();
+  t.after(() => outer.close());
+  setEnv(t, "TRIAL_CONTROL", outer.controlUrl);
+  setEnv(t, "BOOTSTRAP_SERVERS", outer.bootstrapServers);
+  return outer;
+}
+
+for (const [name, opening] of [
+  ["withCluster", "trial.withCluster(hold)"],
+  ["startCluster", "trial.startCluster().then((cluster) => cluster.reset().then(() => hold(cluster)))"],
+]) {
+  test(`a joined cluster is refused while another process uses it with ${name}`, { timeout: 30_000 }, async (t) => {
+    const outer = await startOuter(t);
+    const program = `
+      const trial = require("trial-kafka");
+      async function hold(cluster) {
+        await cluster.steps({ create_topic: { topic: "orders" } });
+        console.log("ready");
+        await require("node:events").once(process.stdin, "data");
+      }
+      ${opening};`;
+    const other = spawn(process.execPath, ["-e", program], { cwd });
+    t.after(() => other.kill());
+    await once(other.stdout, "data");
+    await assert.rejects(withCluster(assert.fail), new RegExp(`in use .* process ${other.pid}: .*concurrency=1`));
+    const reporter = await startCluster();
+    await assert.rejects(reporter.reset(), /in use/);
+    assert.ok((await outer.state()).topics.orders);
+
+    other.kill("SIGKILL");
+    await once(other, "exit");
+    await withCluster(async (joined) => assert.deepEqual((await joined.state()).topics, {}));
+  });
+}
+
+test("in one process, only a running test keeps others from a joined cluster", async (t) => {
+  await startOuter(t);
+  const unclosed = await startCluster();
+  t.after(() => unclosed.close());
+  await unclosed.reset();
+  await withCluster(() => assert.rejects(withCluster(assert.fail), /in use/));
+  await assert.doesNotReject(withCluster((cluster) => cluster.reset()));
+});
+
 test("avoids the global agent, which may use a proxy", async (t) => {
   t.mock.method(http.globalAgent, "addRequest", () => assert.fail("the global agent was used"));
   await withCluster(() => {});
