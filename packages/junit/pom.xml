@@ -51,6 +51,12 @@
       <version>3.3.10</version>
       <scope>provided</scope>
     </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
+      <version>3.8.1</version>
+      <scope>provided</scope>
+    </dependency>
     <!-- Spring's annotations refer to these, and javac warns if they are missing. -->
     <dependency>
       <groupId>com.google.code.findbugs</groupId>
@@ -85,6 +91,19 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.3</version>
+        <executions>
+          <!-- Most Spring applications lack Kafka Streams, so the extension must load without it. -->
+          <execution>
+            <id>without-streams</id>
+            <goals>
+              <goal>test</goal>
+            </goals>
+            <configuration>
+              <test>SpringPropertiesTest</test>
+              <classpathDependencyExcludes>org.apache.kafka:kafka-streams</classpathDependencyExcludes>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>

@@ -7,6 +7,8 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.List;
+import java.util.Map;
 import java.util.StringJoiner;
 
 /** The cluster of a {@link TrialKafka} test. Any thread may use it. A failed request throws {@link TrialException}. */
@@ -21,10 +23,13 @@ public final class Cluster {
     private final String bootstrapServers;
     private final URI controlUrl;
     private final String token = System.getenv().getOrDefault("TRIAL_TOKEN", "");
+    private final boolean joined;
+    private volatile Map<String, Integer> partitionsByTopic = Map.of();
 
-    Cluster(String bootstrapServers, String controlUrl) {
+    Cluster(String bootstrapServers, String controlUrl, boolean joined) {
         this.bootstrapServers = bootstrapServers;
         this.controlUrl = URI.create(controlUrl);
+        this.joined = joined;
     }
 
     /** Returns the value for the client setting {@code bootstrap.servers}. */
@@ -69,9 +74,29 @@ public final class Cluster {
         }
     }
 
-    /** Replaces the cluster with a fresh one at the same addresses. */
+    /** Replaces the cluster with a fresh one at the same addresses, which has the annotation's topics. */
     public void reset() {
+        if (joined) {
+            Claims.claim(controlUrl);
+        }
         post("/reset", "{}");
+        createTopics();
+    }
+
+    /** Creates these topics now, and after each reset. */
+    void keepTopics(Map<String, Integer> partitionsByTopic) {
+        this.partitionsByTopic = partitionsByTopic;
+        createTopics();
+    }
+
+    private void createTopics() {
+        partitionsByTopic.forEach((topic, partitions) -> {
+            // The scenario file or another class on a joined cluster may have created the topic.
+            if (!state().path("topics").has(topic)) {
+                var step = Map.of("create_topic", Map.of("topic", topic, "partitions", partitions));
+                steps(JSON.valueToTree(List.of(step)).toString());
+            }
+        });
     }
 
     private JsonNode post(String path, String json) {

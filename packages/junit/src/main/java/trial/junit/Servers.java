@@ -9,19 +9,28 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** Starts or joins servers. They run until the JVM ends, because Spring closes its cached contexts only then. */
 final class Servers {
     private static final Map<TrialKafka, Cluster> CLUSTERS = new HashMap<>();
+    private static final String INITIAL_DELAY = "group.initial.rebalance.delay.ms";
 
     private Servers() {}
 
     /** Returns the cluster with these options, and starts it at the first call. */
     static synchronized Cluster cluster(TrialKafka options) {
-        return CLUSTERS.computeIfAbsent(options, key -> open(serveArguments(key), System.getenv()));
+        return CLUSTERS.computeIfAbsent(options, key -> {
+            Cluster cluster = open(serveArguments(key), System.getenv());
+            Map<String, Integer> partitionsByTopic = new LinkedHashMap<>();
+            Stream.of(key.topics()).forEach(topic -> partitionsByTopic.put(topic, key.partitions()));
+            cluster.keepTopics(partitionsByTopic);
+            return cluster;
+        });
     }
 
     /** Joins the cluster that the environment names, or else starts one. */
@@ -59,7 +68,7 @@ final class Servers {
             throw new TrialException("the options `" + String.join(" ", arguments) + "` have no effect on a joined "
                     + "cluster: pass them to `trial test` or `trial serve`, and set TRIAL_IGNORE_OPTIONS=1");
         }
-        return new Cluster(bootstrapServers, environment.get("TRIAL_CONTROL"));
+        return new Cluster(bootstrapServers, environment.get("TRIAL_CONTROL"), true);
     }
 
     private static Cluster startPackaged(List<String> arguments) throws IOException {
@@ -90,7 +99,36 @@ final class Servers {
         return system + "-" + processor;
     }
 
+    /** Starts a server whose new groups do not wait for members, as with Spring's broker and Testcontainers. */
     private static Cluster start(String binary, List<String> arguments) throws IOException {
+        if (arguments.stream().anyMatch(Servers::setsInitialDelay)) {
+            return serve(binary, arguments);
+        }
+        List<String> withoutDelay = new ArrayList<>(arguments);
+        withoutDelay.add(0, "--set=" + INITIAL_DELAY + "=0");
+        try {
+            return serve(binary, withoutDelay);
+        } catch (TrialException e) {
+            // Releases before 0.11 refuse the setting. Only the server knows the release, which a file may choose.
+            if (e.getMessage().contains(INITIAL_DELAY)) {
+                return serve(binary, arguments);
+            }
+            throw e;
+        }
+    }
+
+    /** Returns whether the argument or its scenario file sets the delay. The default would override a file. */
+    private static boolean setsInitialDelay(String argument) {
+        try {
+            return argument.contains(INITIAL_DELAY)
+                    || argument.endsWith(".json") && Files.readString(Path.of(argument)).contains(INITIAL_DELAY);
+        } catch (IOException e) {
+            // The server reports a scenario file that cannot be read.
+            return false;
+        }
+    }
+
+    private static Cluster serve(String binary, List<String> arguments) throws IOException {
         List<String> command = new ArrayList<>(List.of(binary, "serve"));
         // `trial test` has this default, and reports must work under both commands.
         if (arguments.stream().noneMatch(argument -> argument.startsWith("--record-id"))) {
@@ -106,7 +144,7 @@ final class Servers {
         Thread forwarder = new Thread(() -> output(server).lines().forEach(System.err::println), "trial-output");
         forwarder.setDaemon(true);
         forwarder.start();
-        return new Cluster(bootstrapServers, controlUrl);
+        return new Cluster(bootstrapServers, controlUrl, false);
     }
 
     private static BufferedReader output(Process server) {

@@ -22,16 +22,16 @@ final class TrialExtension implements BeforeEachCallback, AfterEachCallback, Par
     public void beforeEach(ExtensionContext context) {
         TrialKafka options = options(context);
         Cluster cluster = Servers.cluster(options);
-        if (!options.reset()) {
-            return;
-        }
         if (HAS_SPRING_KAFKA && isSpringTest(context)) {
             SpringClients clients = SpringClients.of(context);
-            context.getStore(NAMESPACE).put(STOP_CLIENTS, (Runnable) clients::stop);
-            clients.stop();
-            cluster.reset();
-            clients.start();
-        } else {
+            if (options.reset()) {
+                context.getStore(NAMESPACE).put(STOP_CLIENTS, (Runnable) clients::stop);
+                clients.stop();
+                cluster.reset();
+                clients.start();
+            }
+            clients.awaitAssignments(cluster);
+        } else if (options.reset()) {
             cluster.reset();
         }
     }

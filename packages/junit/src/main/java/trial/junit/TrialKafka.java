@@ -28,8 +28,17 @@ public @interface TrialKafka {
     /** The path of a scenario file with the cluster and its topics. */
     String scenario() default "";
 
-    /** Further arguments of {@code trial serve}. */
+    /**
+     * Further arguments of {@code trial serve}. Unless they or the scenario file set it,
+     * {@code group.initial.rebalance.delay.ms} is 0.
+     */
     String[] arguments() default {};
+
+    /** The topics that each test starts with. Unlike the options above, they also apply to a joined cluster. */
+    String[] topics() default {};
+
+    /** The number of partitions of each of the {@link #topics}. The default is that of {@code @EmbeddedKafka}. */
+    int partitions() default 2;
 
     /** Whether the cluster is reset before each test. Turn this off for clients that outlive a test. */
     boolean reset() default true;

@@ -27,7 +27,7 @@ import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 /** Tests that the clients of a cached Spring context work after each reset. */
 @Timeout(120)
 @SpringJUnitConfig
-@TrialKafka(arguments = {"--set", "group.initial.rebalance.delay.ms=0"})
+@TrialKafka
 class SpringTest {
     @Autowired
     Shop shop;

@@ -1,20 +1,25 @@
 package trial.junit;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.common.config.ConfigResource;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
@@ -23,6 +28,8 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 @Timeout(60)
 @TrialKafka(release = "3.9.1", arguments = {"--brokers", "4"})
 class TrialKafkaTest {
+    private static final String INITIAL_DELAY = "group.initial.rebalance.delay.ms";
+
     @Test
     void optionsDescribeTheCluster(Cluster cluster) {
         assertEquals("3.9.1", cluster.state().at("/brokers/3/release").asText());
@@ -59,10 +66,8 @@ class TrialKafkaTest {
 
     @Test
     void theServerEndsWhenItsOwnerIsKilled() throws Exception {
-        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-        String classPath = System.getProperty("java.class.path");
-        Process owner = new ProcessBuilder(java, "-cp", classPath, Owner.class.getName()).start();
-        Cluster cluster = new Cluster("", owner.inputReader().readLine());
+        Process owner = owner().start();
+        Cluster cluster = new Cluster("", owner.inputReader().readLine(), false);
         cluster.check();
         owner.destroyForcibly().waitFor();
         assertRefused("no valid response", () -> {
@@ -71,6 +76,52 @@ class TrialKafkaTest {
                 Thread.sleep(20);
             }
         });
+    }
+
+    @Test
+    void aJoinedClusterIsRefusedWhileAnotherJvmUsesIt(Cluster outer) throws Exception {
+        var environment =
+                Map.of("TRIAL_CONTROL", outer.controlUrl().toString(), "BOOTSTRAP_SERVERS", outer.bootstrapServers());
+        Cluster joined = Servers.open(List.of(), environment);
+        ProcessBuilder builder = owner();
+        builder.environment().putAll(environment);
+        Process other = builder.start();
+        try {
+            assertEquals(outer.controlUrl().toString(), other.inputReader().readLine());
+            assertRefused("in use by the tests of another JVM", joined::reset);
+        } finally {
+            other.destroyForcibly().waitFor();
+        }
+        outer.steps("[{\"create_topic\": {\"topic\": \"orders\"}}]");
+        joined.reset();
+        assertFalse(outer.state().get("topics").has("orders"));
+    }
+
+    @Test
+    void groupsHaveNoInitialDelayUnlessOneIsSet(Cluster cluster, @TempDir Path directory) throws Exception {
+        assertEquals("0", initialDelay(cluster));
+        assertEquals("7", initialDelay(Servers.open(List.of("--set", INITIAL_DELAY + "=7"), System.getenv())));
+        Path scenario = Files.writeString(directory.resolve("cluster.json"), """
+                {"cluster": {"brokers": 1, "settings": {"%s": 8}}, "steps": []}""".formatted(INITIAL_DELAY));
+        assertEquals("8", initialDelay(Servers.open(List.of(scenario.toString()), System.getenv())));
+    }
+
+    @Test
+    void aReleaseWithoutTheInitialDelayStarts() {
+        Cluster cluster = Servers.open(List.of("--era=0.10.2.2"), System.getenv());
+        assertEquals("0.10.2.2", cluster.state().at("/brokers/0/release").asText());
+    }
+
+    private static String initialDelay(Cluster cluster) throws Exception {
+        var broker = new ConfigResource(ConfigResource.Type.BROKER, "0");
+        try (Admin admin = Admin.create(Map.<String, Object>of("bootstrap.servers", cluster.bootstrapServers()))) {
+            return admin.describeConfigs(List.of(broker)).all().get().get(broker).get(INITIAL_DELAY).value();
+        }
+    }
+
+    private static ProcessBuilder owner() {
+        String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        return new ProcessBuilder(java, "-cp", System.getProperty("java.class.path"), Owner.class.getName());
     }
 
     private static void assertRefused(String expected, Executable action) {
@@ -92,7 +143,9 @@ class TrialKafkaTest {
 
     static class Owner {
         public static void main(String[] arguments) throws IOException {
-            System.out.println(Servers.open(List.of(), System.getenv()).controlUrl());
+            Cluster cluster = Servers.open(List.of(), System.getenv());
+            cluster.reset();
+            System.out.println(cluster.controlUrl());
             System.in.read();
         }
     }
