@@ -1,8 +1,5 @@
-env: { PGHOST: 127.0.0.1, PGPORT: 15432, PGUSER: postgres }
 with:
-  init: { run: "sh postgres.sh init {dir}/pg", once: true }
-  db: { run: "sh postgres.sh run {dir}/pg", port: 15432, ready: pg_isready }
-  tables: { run: psql -v ON_ERROR_STOP=1 -f tables.sql, once: true }
+  db: { postgres: 15432, init: tables.sql }
 services:
   api: { run: python shop.py api, port: 18080, instances: 2 }
   relay: python shop.py relay

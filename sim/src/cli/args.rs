@@ -7,6 +7,7 @@ use super::eras::arguments::ErasArguments;
 use super::explore::arguments::ExploreArguments;
 use super::follow::FollowArguments;
 use super::help::HelpArguments;
+use super::init::InitArguments;
 use super::museum::MuseumArguments;
 use super::new::NewArguments;
 use super::out::When;
@@ -67,6 +68,8 @@ pub enum Command {
     Run(RunArguments),
     /// Test your own service or test suite under random faults, and shrink a failure to a regression test.
     Test(Box<super::test::TestArguments>),
+    /// Create a system file for `trial test` from your project's Compose files and configuration.
+    Init(InitArguments),
     /// Serve a simulated cluster to real Kafka clients, with faults on demand and a verdict at the end.
     Serve(Box<ServeArguments>),
     /// Show a scenario's result in each Kafka release that it lists, or show what changed between releases.

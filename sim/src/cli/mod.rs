@@ -24,6 +24,7 @@ mod files;
 mod follow;
 mod help;
 mod identity;
+mod init;
 mod interrupt;
 pub(crate) mod log;
 mod museum;
@@ -89,6 +90,7 @@ pub fn main() -> ExitCode {
         Command::Run(run) => run::run(run, &mut out),
         Command::Serve(serve) => serve::serve(serve, &mut out),
         Command::Test(test) => test::test(test, &mut out),
+        Command::Init(init) => init::init(init, &mut out),
         Command::Eras(eras) => eras::eras(eras, &mut out),
         Command::Compare(compare) => compare::compare(compare, &mut out),
         Command::Confirm(confirm) => confirm::confirm(confirm, &mut out),

@@ -5,6 +5,7 @@ pub(super) const TASKS: &[(&str, &[(&str, &str)])] = &[
     (
         "Test your programs",
         &[
+            ("init", "Describe your project for `test`, from its Compose files"),
             ("test", "Test a service or a test suite under random faults"),
             ("serve", "Serve a simulated cluster to real Kafka clients"),
         ],

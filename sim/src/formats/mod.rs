@@ -1,8 +1,10 @@
-//! Reads and writes the formats of other programs: Java properties, YAML, tables, and words for a shell.
+//! Reads and writes the formats of other programs: Java properties, variables, YAML, tables, and words for a shell.
 
 pub mod numbers;
 pub mod properties;
 pub mod samples;
 pub mod shell;
+pub mod structure;
 pub mod tables;
+pub mod variables;
 pub mod yaml;

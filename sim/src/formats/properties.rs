@@ -1,6 +1,7 @@
 //! Reads Java properties files, such as `server.properties`, as `java.util.Properties.load` does. They often hold
 //! passwords, so no message quotes a line.
 
+use super::structure::check_flat;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
@@ -89,7 +90,9 @@ pub fn plain_text(source: &Source) -> String {
 
 /// Reads a properties file. As in Java, the last of several entries with one name counts.
 pub fn read(path: &Path) -> Result<Vec<Property>, Problem> {
-    parse(&*source(path, "properties")?)
+    let source = source(path, "properties")?;
+    check_flat(&source).map_err(|problem| problem.help("expected NAME=VALUE on each line"))?;
+    parse(&source)
 }
 
 /// Reads a properties file in which every entry must be a setting.

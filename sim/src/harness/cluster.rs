@@ -419,6 +419,9 @@ pub(crate) enum SystemEvent {
         feed: PartName,
         id: Box<str>,
         failure: Option<CommandFailure>,
+        /// The id that the service has chosen, and that takes the place of Trial's.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        given_id: Option<Box<str>>,
     },
     /// The command of a store has printed other lines than the last time.
     Stored {

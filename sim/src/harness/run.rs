@@ -4,15 +4,17 @@ use super::cluster::ServiceEvent;
 use super::faults::{Feed, Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
 use super::history::controls::WithoutServices;
-use super::history::{Ending, RunHistory};
-use super::plan::{TestPlan, brokers_of};
+use super::history::{ClusterHistory, Ending, Recording, RunHistory};
+use super::plan::{ServicePlan, TestPlan, brokers_of};
 use super::processes::{Output, Program, Template};
 use super::server::{self, Event, Options, Reached, Stopped};
+use super::simulated::InFile;
 use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
 use crate::host::{Clock, Host, VirtualTime, supervised};
 use simulator::scenarios::problem::Problem;
+use std::cell::Cell;
 use std::fs::File;
 use std::sync::Arc;
 use tracing::debug_span;
@@ -20,11 +22,13 @@ use tracing::debug_span;
 /// The size in bytes at which the recording of a run stops.
 const LARGEST_SESSION: u64 = 1 << 30;
 
-/// A run that has ended by itself.
+/// A run that has ended.
 pub(crate) struct FinishedRun {
     pub history: RunHistory,
     /// Has the files to which the history refers: the session, and the whole output of the instances.
     pub program: Program,
+    /// Whether the run has ended when its output was overdue, so that its failure is only suspected.
+    pub is_cut_short: bool,
 }
 
 /// Whether a run in virtual time writes its system calls to a file, so that it can be compared with another.
@@ -38,12 +42,16 @@ pub(crate) enum Calls {
 #[derive(Copy, Clone)]
 pub(crate) struct Control<'a> {
     pub on_turn: &'a dyn Fn(Reached),
+    /// Gets the history of a run whose output is overdue, as if it ended now. Returns whether it does.
+    pub on_overdue: &'a dyn Fn(&RunHistory) -> bool,
     pub is_cancelled: &'a dyn Fn() -> bool,
+    /// Gets what a run has done until it was cancelled.
+    pub on_cancel: &'a dyn Fn(FinishedRun),
 }
 
 impl<'a> Control<'a> {
     pub fn until(is_cancelled: &'a dyn Fn() -> bool) -> Control<'a> {
-        Control { on_turn: &|_| (), is_cancelled }
+        Control { on_turn: &|_| (), on_overdue: &|_| false, is_cancelled, on_cancel: &drop }
     }
 }
 
@@ -140,6 +148,24 @@ pub(crate) fn run_scope(
     let ready = setup.validate()?;
     let program = Program::new(&plan.system, groundwork.template.as_ref(), seed, Output::Captured)?;
     let added_settings = schedule.added_settings(plan)?;
+    let faults = Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?;
+    let is_random = faults.is_some();
+    let history_of = |clusters| RunHistory {
+        clusters,
+        is_random,
+        added_settings: added_settings.clone(),
+        printed: Vec::new(),
+        warnings: Vec::new(),
+        caveats: Vec::new(),
+    };
+    let is_cut_short = Cell::new(false);
+    let on_overdue = |cluster| {
+        // A cluster whose service is fed cannot be reset, so it is the first of its file.
+        let recording: Box<dyn Recording> = Box::new(InFile::new(program.session_file(), 0));
+        let history = history_of(vec![ClusterHistory { recording: Some(recording), ..cluster }]);
+        is_cut_short.set((control.on_overdue)(&history));
+        is_cut_short.get()
+    };
     let options = Options {
         memory: plan.memory,
         record: Some(program.session_file()),
@@ -147,9 +173,10 @@ pub(crate) fn run_scope(
         program: Some(&program),
         scope,
         groundwork: &|| groundwork.events(),
-        faults: Generator::new(&schedule.chaos(), &setup, &ready, plan.clock)?,
+        faults,
         may_end_early: schedule.may_end_early(),
         on_turn: control.on_turn,
+        on_overdue: &on_overdue,
         is_cancelled: control.is_cancelled,
     };
     let mut clusters = Vec::new();
@@ -161,18 +188,20 @@ pub(crate) fn run_scope(
     };
     let mut host = start_host(plan, schedule, seed, &program, calls, control.is_cancelled)?;
     let mut gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
+    gateway.relay.numeric = ServicePlan::of(&ready).expect("a plan has a service").numeric_markers();
     open_ports(&plan.system, &mut gateway)?;
-    if server::serve(gateway, setup, &ready, &options, &mut on_event)? != Stopped::Service {
-        return Ok(None);
-    }
-    let is_random = options.faults.is_some();
+    let stopped = server::serve(gateway, setup, &ready, &options, &mut on_event)?;
     let caveats = host.caveats();
     // This kills the remaining processes, which could otherwise still write to the files.
     drop(host);
     program.hide_passwords(&plan.security.users)?;
-    let history =
-        RunHistory { clusters, is_random, added_settings, printed: program.printed(), warnings, caveats };
-    Ok(Some(FinishedRun { history, program }))
+    let history = RunHistory { printed: program.printed(), warnings, caveats, ..history_of(clusters) };
+    let run = FinishedRun { history, program, is_cut_short: is_cut_short.get() };
+    if stopped == Stopped::Service {
+        return Ok(Some(run));
+    }
+    (control.on_cancel)(run);
+    Ok(None)
 }
 
 fn start_host<'a>(

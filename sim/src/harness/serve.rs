@@ -69,6 +69,7 @@ impl Serving<'_> {
             groundwork: &Vec::new,
             faults: self.faults,
             may_end_early: false,
+            on_overdue: &|_| false,
             on_turn: &|_| (),
             is_cancelled: &|| false,
         };

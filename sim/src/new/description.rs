@@ -108,10 +108,8 @@ impl Description {
         let has_files = !options.server_properties.is_empty() || options.topics.is_some();
         self.cluster["clients"]["producer-1"] = match &options.producer_properties {
             Some(path) => {
-                json!(
-                    importer
-                        .simulated(&input::read_client(path, ConfigKind::Producer)?, ConfigKind::Producer)?
-                )
+                let properties = input::read_client(path, ConfigKind::Producer, &mut importer.notes)?;
+                json!(importer.simulated(&properties, ConfigKind::Producer)?)
             }
             None => {
                 if has_files {
@@ -198,7 +196,7 @@ impl Description {
 }
 
 fn consumer_settings(path: &Path, importer: &mut Importer) -> Result<Settings, Problem> {
-    let mut properties = input::read_client(path, ConfigKind::Consumer)?;
+    let mut properties = input::read_client(path, ConfigKind::Consumer, &mut importer.notes)?;
     properties.retain(|it| !(it.value.is_empty() && matches!(it.name.as_str(), "group.id" | INSTANCE_ID)));
     // Each consumer gets its own instance id anyway, so a placeholder such as the host name also makes it static.
     for property in properties.iter_mut().filter(|it| it.name == INSTANCE_ID && is_placeholder(&it.value)) {

@@ -3,12 +3,15 @@
 //! 1. `input/` reads the user's files into nodes and topics, and `options` has what the command line adds.
 //! 2. `description` combines both, with the modules for the release, the brokers, the controllers and the topics.
 //! 3. `template` adds the steps of a template, and runs the scenario once for its verdict.
+//!
+//! `init/` makes the system file of `trial init` with the same readers.
 
 mod brokers;
 pub mod cluster_size;
 mod controllers;
 pub mod description;
 mod import;
+pub mod init;
 mod input;
 mod notes;
 pub mod options;

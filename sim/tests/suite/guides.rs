@@ -258,6 +258,29 @@ fn test_an_outbox() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL, a JDK and Maven; .ci/examples --all runs it"]
+fn test_spring_boot() {
+    let page = "docs/guides/test-spring-boot.md";
+    let directory = tempfile::tempdir().expect("a directory");
+    let example = pages::root().join("sim/examples/spring/.");
+    assert!(
+        Command::new("cp").arg("-r").arg(example).arg(directory.path()).status().expect("cp runs").success()
+    );
+    let ending =
+        blocks(page).into_iter().find(|block| block.language == "yaml").expect("the page has YAML").code;
+    for Example { command, quoted } in examples(page) {
+        let output = output_of(&command, directory.path());
+        assert_quotes(page, &command, &on_any_machine(&quoted), &on_any_machine(&output));
+        if command == "trial init" {
+            let path = directory.path().join("system.yaml");
+            let draft = std::fs::read_to_string(&path).expect("the draft was written");
+            let (beginning, _) = draft.split_once("feed:").expect("the draft has a feed");
+            std::fs::write(path, format!("{beginning}{ending}")).expect("it can be changed");
+        }
+    }
+}
+
+#[test]
 fn the_guides_quote_the_system_files_that_are_run() {
     let shop = pages::read("sim/examples/systems/shop.yaml");
     assert!(pages::read("docs/guides/test-an-outbox.md").contains(&shop));

@@ -40,6 +40,8 @@ mod guided;
 #[cfg(unix)]
 mod guides;
 mod hints;
+#[cfg(unix)]
+mod init;
 #[path = "../json_files/mod.rs"]
 mod json_files;
 mod kernel;

@@ -3,8 +3,9 @@
 //! It consists of the number of its feed and the number of its record, so no text of a file becomes a part of it. It
 //! usually has the form of a UUID, with only digits, so that a change of case does not hide it. A UUID is also found
 //! without its dashes, and as 16 bytes, which is how database drivers send it. To replace an id of another length in a
-//! binary sample, a marker has the form `q7`, digits, `z`.
+//! binary sample, a marker has the form `q7`, digits, `z`. A feed can also have [numbers](super::numeric_markers).
 
+use super::numeric_markers::{self, MOST_FEEDS, NumericMarkers};
 use kafka::collections::SortedSet;
 use memchr::memmem;
 use std::ops::RangeInclusive;
@@ -14,9 +15,6 @@ pub const UUID_LENGTH: usize = 36;
 
 /// The lengths that a marker can have.
 pub const LENGTHS: RangeInclusive<usize> = 12..=128;
-
-/// The most feeds of a system.
-pub const MOST_FEEDS: usize = 100;
 
 const UUID_PREFIX: &str = "71000000-7100-4000-80";
 const PREFIX_WITHOUT_DASHES: &str = "710000007100400080";
@@ -43,16 +41,25 @@ pub fn marker(feed: usize, number: u64, length: usize) -> String {
     text
 }
 
+/// Returns the number of the feed that has made an id and the number of its record, if that id is a marker.
+fn parts_of(id: &str) -> Option<(usize, u64)> {
+    let Some(rest) = id.strip_prefix(UUID_PREFIX).or_else(|| id.strip_prefix(OTHER_PREFIX)) else {
+        return numeric_markers::parts_of(id.parse().ok()?);
+    };
+    let (feed, number) = rest.split_at_checked(FEED_DIGITS)?;
+    // The longest marker has more digits than a number can hold, and may be one that no feed has made.
+    let number = number.trim_matches(['-', char::from(OTHER_END)]).parse().unwrap_or(u64::MAX);
+    Some((feed.parse().ok()?, number))
+}
+
 /// Returns the number of the feed that has made an id, if that is a marker.
 pub fn feed_of(id: &str) -> Option<usize> {
-    let rest = id.strip_prefix(UUID_PREFIX).or_else(|| id.strip_prefix(OTHER_PREFIX))?;
-    rest.get(..FEED_DIGITS)?.parse().ok()
+    parts_of(id).map(|(feed, _)| feed)
 }
 
 /// Returns the number of the record that has got an id, if that is a marker.
 pub fn number_of(id: &str) -> Option<u64> {
-    let rest = id.strip_prefix(UUID_PREFIX).or_else(|| id.strip_prefix(OTHER_PREFIX))?;
-    rest.get(FEED_DIGITS..)?.trim_matches(['-', char::from(OTHER_END)]).parse().ok()
+    parts_of(id).map(|(_, number)| number)
 }
 
 /// Returns the UUID whose prefix these characters follow, if they are enough digits.
@@ -94,8 +101,8 @@ const FORMS: [(&[u8], Reader); 4] = [
 ];
 
 /// Returns each occurrence of a marker with the position of its first byte, in no particular order.
-pub fn occurrences(bytes: &[u8]) -> Vec<(usize, String)> {
-    let mut found = Vec::new();
+pub fn occurrences(bytes: &[u8], numeric: NumericMarkers) -> Vec<(usize, String)> {
+    let mut found = numeric.occurrences(bytes);
     for (prefix, read) in FORMS {
         for start in memmem::find_iter(bytes, prefix) {
             found.extend(read(&bytes[start + prefix.len()..]).map(|marker| (start, marker)));
@@ -105,10 +112,10 @@ pub fn occurrences(bytes: &[u8]) -> Vec<(usize, String)> {
 }
 
 /// Returns the different markers in some pieces of bytes, in the order of their feeds and numbers.
-pub fn markers_in(pieces: &[&[u8]]) -> Vec<Box<str>> {
+pub fn markers_in(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<str>> {
     let mut found = SortedSet::new();
     for bytes in pieces {
-        found.extend(occurrences(bytes).into_iter().map(|(_, marker)| marker));
+        found.extend(occurrences(bytes, numeric).into_iter().map(|(_, marker)| marker));
     }
     found.into_iter().map(Box::from).collect()
 }

@@ -398,7 +398,7 @@ impl World {
         let mut partitions = Vec::new();
         for (partition, set) in produce.partitions.iter().filter(|(own, _)| Some(own.topic) == *topic) {
             let records = set.entries().iter().flat_map(|batch| batch.records().map_while(Result::ok));
-            let mut ids = records.flat_map(|record| record_id.read_each(&record));
+            let mut ids = records.flat_map(|record| record_id.read_each(partition.topic, &record));
             if ids.any(|own| own == *id.get_or_insert_with(|| own.clone())) {
                 partitions.push(*partition);
             }

@@ -8,7 +8,7 @@ use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Optional, Profile, never_injected};
 use crate::harness::plan::system::System;
 use crate::harness::plan::{RemarkKind, ServicePlan, TestPlan, date_of, with_service};
-use crate::harness::search::{SeedSearch, Seeds, Status};
+use crate::harness::search::{SeedSearch, Seeds, Status, Suspected};
 use crate::harness::system_file as system;
 use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date, Warn, supervised};
@@ -69,7 +69,7 @@ pub(super) fn search<'a>(
     let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
     for secret in system.iter().flat_map(|read| system::secrets_of(&read.system)) {
-        security.users.hide_too(secret);
+        security.users.hide_too(&secret);
     }
     check_fail_on(&service)?;
     let fed = step.feed.0.join(", ");
@@ -143,6 +143,7 @@ pub(super) fn search<'a>(
         name,
         own_scenario: arguments.file.clone().filter(|_| is_all_in_file),
         on_status: print_status(out),
+        on_overdue: print_suspected(out),
         interrupted,
     })
 }
@@ -262,6 +263,19 @@ fn print_status(out: &Out) -> Box<dyn Fn(Status) + Sync> {
             line += "; it waits for the service's remaining output (`--catch-up` limits that wait)";
         }
         out.error(&format!("{line}\n"));
+    })
+}
+
+fn print_suspected(out: &Out) -> Box<dyn Fn(Suspected<'_>) + Sync> {
+    let out = out.for_warnings();
+    Box::new(move |Suspected { seed, report, is_shrunk_first }| {
+        let mut lines = vec![format!("seed {seed} may fail: {}", report.headline)];
+        lines.extend(report.split_lines().0.iter().map(|line| format!("  {line}")));
+        let next = if is_shrunk_first { "shrinks the faults, and then waits" } else { "goes on waiting" };
+        lines.push(format!(
+            "  a client can recover minutes late, so Trial {next} (`--catch-up` limits that wait)"
+        ));
+        out.error(&lines.iter().map(|line| format!("{}\n", harmless(line))).collect::<String>());
     })
 }
 

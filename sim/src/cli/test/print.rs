@@ -129,6 +129,10 @@ impl<'a> Printer<'a> {
                 fault_count(result),
                 result.seed
             )),
+            Progress::NotConfirmed(result) => self.out.error(&format!(
+                "no shrunk run has confirmed that failure, so seed {} runs again, and waits for the whole time\n",
+                result.seed
+            )),
             Progress::Concluded(result) => {
                 self.postponed.remove(&result.seed);
                 let lines = self.conclusion(result);
@@ -155,6 +159,14 @@ impl<'a> Printer<'a> {
 
     pub fn finish(mut self, results: &Results) -> Result<(), Problem> {
         self.write_junit(self.case_of_rest(results))?;
+        for stopped in &results.stopped {
+            let at = stopped.at.millis() / 1000;
+            self.say(&format!("seed {} not judged: stopped at {at} s; {}", stopped.seed, stopped.awaited));
+            self.say(&format!(
+                "  its logs are beside its session: trial view {}",
+                word(&stopped.found.session)
+            ));
+        }
         if results.failed().next().is_none() {
             for line in self.faults_in_short(results) {
                 self.say(&line);

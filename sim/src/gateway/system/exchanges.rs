@@ -2,6 +2,7 @@
 
 use crate::host::{ConnectionId, ProcessId};
 use simulator::base::markers::{LENGTHS, markers_in};
+use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::system::Direction;
 use simulator::observers::trace::layout::abbreviated;
@@ -62,6 +63,7 @@ pub(super) struct Exchanges {
     is_http: bool,
     /// The last bytes in the current direction, in which a marker may have begun.
     tail: Vec<u8>,
+    numeric: NumericMarkers,
 }
 
 /// Returns the method and the path of an HTTP/1 request. Its query may have secrets.
@@ -91,6 +93,10 @@ fn sql_subject(beginning: &[u8]) -> Option<String> {
 }
 
 impl Exchanges {
+    pub fn new(numeric: NumericMarkers) -> Exchanges {
+        Exchanges { numeric: numeric.lenient(), ..Exchanges::default() }
+    }
+
     /// Returns `None` for bytes that only continue a request or a reply.
     pub fn examine(&mut self, direction: Direction, bytes: &[u8]) -> Option<Seen> {
         let is_first = self.last.replace(direction) != Some(direction);
@@ -108,9 +114,9 @@ impl Exchanges {
             subject = http_status(bytes);
         }
         let longest = *LENGTHS.end();
-        let known = markers_in(&[&self.tail]);
+        let known = markers_in(&[&self.tail], self.numeric);
         let joint = [&self.tail[..], &bytes[..bytes.len().min(longest)]].concat();
-        let mut ids = markers_in(&[&joint, bytes]);
+        let mut ids = markers_in(&[&joint, bytes], self.numeric);
         ids.retain(|id| !known.contains(id));
         ids.truncate(MOST_IDS);
         let end = if bytes.len() > longest { bytes } else { &joint };

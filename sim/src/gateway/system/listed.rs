@@ -6,6 +6,7 @@
 //! words of an element and of those around it name its field.
 
 use simulator::base::markers::{feed_of, occurrences};
+use simulator::base::numeric_markers::NumericMarkers;
 use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -20,11 +21,11 @@ type Use<'a> = (&'a str, u64);
 
 /// Returns the ids in the pieces of one item, in the order in which they are listed. An id is listed as often as it is
 /// in any one field.
-pub(crate) fn listed_ids(pieces: &[&[u8]]) -> Vec<Box<str>> {
+pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<str>> {
     let mut ids = Vec::new();
     let mut copies: BTreeMap<Box<str>, usize> = BTreeMap::new();
     for (number, piece) in (0..).zip(pieces) {
-        let mut found = occurrences(piece);
+        let mut found = occurrences(piece, numeric);
         found.sort_unstable();
         let uses = if found.len() > 1 && is_text(piece) {
             Text::new(piece, &found).list(number, 0)
@@ -162,7 +163,7 @@ mod tests {
     fn listed(pieces: &[&str]) -> String {
         let [a, b] = [1, 2].map(|number| marker(0, number, UUID_LENGTH));
         let pieces = Vec::from_iter(pieces.iter().map(|piece| piece.replace('A', &a).replace('B', &b)));
-        let ids = listed_ids(&Vec::from_iter(pieces.iter().map(String::as_bytes)));
+        let ids = listed_ids(&Vec::from_iter(pieces.iter().map(String::as_bytes)), NumericMarkers::default());
         ids.iter().map(|id| if **id == *a { 'A' } else { 'B' }).collect()
     }
 

@@ -6,6 +6,7 @@ use super::served::{Served, Shared};
 use crate::gateway::http::HttpConnection;
 use crate::host::{ConnectionId, Host, ProcessId};
 use bytes::Bytes;
+use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::system::{Direction, ExchangeFault};
 use std::collections::{BTreeMap, VecDeque};
@@ -24,6 +25,8 @@ pub(crate) struct Relay {
     /// The caller's connection for each connection with a server.
     callers: BTreeMap<ConnectionId, ConnectionId>,
     pub(in crate::gateway) notices: VecDeque<Notice>,
+    /// The numbers that are ids. This must be set before the first port is added.
+    pub numeric: NumericMarkers,
 }
 
 struct Port {
@@ -63,7 +66,15 @@ enum Piece {
 }
 
 impl Relay {
-    pub(in crate::gateway) fn add(&mut self, name: PartName, address: SocketAddr, served: Option<Served>) {
+    pub(in crate::gateway) fn add(
+        &mut self,
+        name: PartName,
+        address: SocketAddr,
+        mut served: Option<Served>,
+    ) {
+        if let Some(Served::Stub(stub)) = &mut served {
+            stub.numeric = self.numeric;
+        }
         let served = served.map(|served| Rc::new(Shared::new(name, served)));
         let earlier = self.ports.insert(address.port(), Port { name, address, served, is_refusing: false });
         assert!(earlier.is_none(), "a port is declared once");
@@ -116,7 +127,7 @@ impl Relay {
             port,
             caller,
             upstream,
-            exchanges: Exchanges::default(),
+            exchanges: Exchanges::new(self.numeric),
             queue: VecDeque::new(),
             is_held: false,
             is_half_closed: false,

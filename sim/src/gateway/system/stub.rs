@@ -5,6 +5,7 @@ use crate::gateway::http::response;
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
+use simulator::base::numeric_markers::NumericMarkers;
 use simulator::observers::checkers::external::field_of;
 use simulator::observers::trace::layout::abbreviated;
 use std::collections::BTreeSet;
@@ -74,6 +75,7 @@ pub(crate) struct Stub {
     /// The first route that matches gives the answer.
     answers: Vec<(Route, FixedAnswer)>,
     idempotency_key: IdempotencyKey,
+    pub(super) numeric: NumericMarkers,
     /// The method, the path and the key of each effect so far that had a key.
     keys: BTreeSet<(String, String, Vec<u8>)>,
     /// The method, the target, the ids and the hash of the body of each PUT and DELETE so far.
@@ -145,7 +147,13 @@ impl Stub {
                 FixedAnswer::ok("{}".to_owned()),
             ));
         }
-        Stub { answers, idempotency_key, keys: BTreeSet::new(), replacements: BTreeSet::new() }
+        Stub {
+            answers,
+            idempotency_key,
+            numeric: NumericMarkers::default(),
+            keys: BTreeSet::new(),
+            replacements: BTreeSet::new(),
+        }
     }
 
     /// Returns the response, and the ids of the request if it is an effect.
@@ -158,8 +166,10 @@ impl Stub {
         let path = request.uri().path();
         let target = request.uri().to_string();
         let headers = request.headers().values().map(HeaderValue::as_bytes);
-        let ids =
-            listed_ids(&[request.body(), target.as_bytes()].into_iter().chain(headers).collect::<Vec<_>>());
+        let ids = listed_ids(
+            &[request.body(), target.as_bytes()].into_iter().chain(headers).collect::<Vec<_>>(),
+            self.numeric,
+        );
         let id = ids.iter().min().map_or("", |id| id);
         let Some((_, answer)) = self.answers.iter().find(|(route, _)| route.matches(method, path)) else {
             let general = if id.is_empty() { path.to_owned() } else { path.replace(id, "{id}") };

@@ -49,7 +49,7 @@ pub(super) fn abandoned(records: &Records<'_>, positions: &Positions) -> Option<
 }
 
 fn in_output<'a>(entries: &[&'a Entry], output: Dataset) -> Vec<&'a Entry> {
-    entries.iter().copied().filter(|entry| entry.position.dataset() == output.whole()).collect()
+    entries.iter().copied().filter(|entry| entry.is_in(output)).collect()
 }
 
 /// Returns the last of the entries in each topic.

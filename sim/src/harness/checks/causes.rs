@@ -5,10 +5,12 @@ use super::before::Lack;
 use super::clues::{quoted, store_error, unnamed_topics};
 use super::flow::Flow;
 use crate::harness::history::conduct::Trouble;
+use crate::harness::history::system::ServerExchange;
 use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
 use simulator::base::programs::system::Caller;
 use simulator::observers::trace::layout::few;
 use simulator::scenarios::verbs::expectation::Dataset;
+use std::collections::BTreeSet;
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.
 pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
@@ -37,9 +39,13 @@ pub(super) fn of_lack(lack: &Lack<'_>, service: &ServiceHistory, cluster: &Clust
     match lack {
         Lack::Output(flow) => {
             causes.extend(uncommitted_output(flow, service));
+            causes.extend(unselected_output(flow, service));
             causes.extend(output_without_ids(flow, service));
             causes.extend(other_topics(flow, service));
             causes.extend(errors(service, cluster));
+            if causes.is_empty() && flow.arrived == 0 {
+                causes.extend(last_sign(flow, service));
+            }
         }
         Lack::Acceptance(feed) => {
             causes.extend(errors(service, cluster));
@@ -95,12 +101,48 @@ fn other_topics(flow: &Flow, service: &ServiceHistory) -> Option<String> {
         .then(|| format!("the service writes to {}, which no expectation names", few(&others, ", ")))
 }
 
+/// Says how far the ids have come, for a run in which nothing reports an error.
+fn last_sign(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let input = flow.expectation.input;
+    let entries = Vec::from_iter(entries_of(input, &service.observed.logs));
+    let ids = BTreeSet::from_iter(entries.iter().filter_map(|entry| entry.id.as_ref()));
+    let mut exchanges = service.observed.system.exchanges.iter().rev();
+    let last_send = exchanges
+        .find(|one| matches!(one.caller, Caller::Instance(_)) && one.sent.iter().any(|id| ids.contains(id)));
+    let output = flow.expectation.outputs[0];
+    if let Some(ServerExchange { caller, server, .. }) = last_send {
+        let rest = match output.topic() {
+            Some(topic) => format!("nothing writes to {topic}"),
+            None => format!("{output} does not show them"),
+        };
+        return Some(format!("{caller} sends the ids to {server}, but {rest}"));
+    }
+    let is_committed = input.topic().is_some_and(|topic| service.positions.has_commits(topic))
+        && entries.iter().any(|entry| service.positions.have_passed(entry.position));
+    let action = if is_committed { "commits their offsets" } else { "gets them" };
+    let rest = match output {
+        Dataset::Store(stub) if !service.plan.is_printed(output) => {
+            format!("sends no request with an id to the port of {stub}")
+        }
+        Dataset::Store(_) => "Trial saw no id in its requests to a server".to_owned(),
+        _ => format!("writes nothing to {output}"),
+    };
+    (input.topic().is_some() && !flow.is_between_outputs).then(|| format!("the service {action}, but {rest}"))
+}
+
 fn uncommitted_output(flow: &Flow, service: &ServiceHistory) -> Option<String> {
     let output = flow.expectation.outputs[0];
     let mut written = entries_of(output, &service.observed.logs).filter(|entry| !entry.is_fed).peekable();
     let has_any = written.peek().is_some();
     (has_any && written.all(|entry| matches!(entry.state, State::Open | State::Aborted)))
         .then(|| format!("the service writes to {output} in transactions, but has committed none"))
+}
+
+fn unselected_output(flow: &Flow, service: &ServiceHistory) -> Option<String> {
+    let output @ Dataset::Selected { number, topic, .. } = flow.expectation.outputs[0] else { return None };
+    let conditions = service.plan.system.as_ref()?.selections[number].described();
+    (service.added_to(output) == 0 && service.added_to(output.whole()) > 0)
+        .then(|| format!("the service writes to {topic}, but none of its records has {conditions}"))
 }
 
 fn output_without_ids(flow: &Flow, service: &ServiceHistory) -> Option<String> {
@@ -110,9 +152,17 @@ fn output_without_ids(flow: &Flow, service: &ServiceHistory) -> Option<String> {
     }
     if service.plan.is_system() {
         let input = flow.expectation.input;
-        return Some(format!(
-            "{output} is not empty, but has no id of {input} (Base64 and compression hide an id)"
-        ));
+        let system = service.plan.system.as_ref()?;
+        let hint = match system.ids.get(output.whole().name()) {
+            Some(place) => format!("in its {place}"),
+            None if system.feeds_with_given_ids().next().is_some() => {
+                "(say in `ids` where it has them)".to_owned()
+            }
+            None => {
+                "(Base64 and compression hide an id; for numbers, give the feed `numeric: true`)".to_owned()
+            }
+        };
+        return Some(format!("{output} is not empty, but has no id of {input} {hint}"));
     }
     let ids: Vec<String> =
         flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();

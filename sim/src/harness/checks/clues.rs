@@ -1,10 +1,10 @@
-//! The facts of a history which suggest that Trial reads the wrong output, or cannot read it.
+//! The facts of a history which suggest a mistake in the test itself, such as a wrong name or a store that fails.
 
 use crate::harness::history::ServiceHistory;
 use crate::harness::history::conduct::TopicUse;
 use kafka::coordinator::is_internal;
 use kafka::ids::Topic;
-use simulator::observers::trace::layout::abbreviated;
+use simulator::observers::trace::layout::{abbreviated, few};
 use simulator::scenarios::verbs::expectation::Dataset;
 
 /// The most characters of a printed line in a cause.
@@ -29,4 +29,14 @@ pub(super) fn unnamed_topics(service: &ServiceHistory, has_use: fn(&TopicUse) ->
     let used =
         service.observed.conduct.topics.iter().filter(|(topic, usage)| has_use(usage) && is_unnamed(**topic));
     used.map(|(topic, _)| topic.name()).collect()
+}
+
+/// Returns a warning for each quota whose client id no instance has used.
+pub(super) fn unused_quotas(service: &ServiceHistory) -> Vec<String> {
+    let used = &service.observed.conduct.client_ids;
+    let names = few(&Vec::from_iter(used.iter().map(|id| abbreviated(id, LONGEST_LINE))), ", ");
+    let unused = service.plan.with_quota.iter().filter(|id| !used.is_empty() && !used.contains(id.as_str()));
+    unused
+        .map(|id| format!("warning: the quota of the client id {id} has hit no instance; they use {names}"))
+        .collect()
 }

@@ -7,12 +7,13 @@ use super::stalls::Stall;
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
+use kafka::ids::Topic;
 use kafka::time::Micros;
 use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::trace::layout::counted;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::scenarios::words::Span;
 
 /// The most ids of one list in the JSON form.
@@ -26,6 +27,8 @@ pub(crate) enum Kind {
     AbortedInput,
     /// An id has reached an output that it must never reach.
     Forbidden,
+    /// A service that chooses the ids has given one to two calls.
+    ReusedId,
     Lost,
     /// An output is not the one that the service writes without faults.
     Differs,
@@ -165,6 +168,21 @@ impl ServiceFailure {
                 let message = format!("{stall}; {}", not_yet(waiting[0], flow));
                 return Some(ServiceFailure { message, ..failure });
             }
+        }
+        let has_all_output = |flow: &Flow| {
+            let is_its_input = |topic: Topic| {
+                service.positions.has_commits(topic)
+                    && partition.rsplit_once('-').is_some_and(|(own, _)| own == topic.name())
+            };
+            let guarantee = flow.expectation.guarantee;
+            let owes_each_id = guarantee != Guarantee::Never && !guarantee.needs_baseline();
+            owes_each_id
+                && flow.unreadable.is_none()
+                && flow.expectation.input.topic().is_some_and(is_its_input)
+        };
+        if flows.iter().any(has_all_output) {
+            stall +=
+                &format!("; the output has arrived, but its group has not committed past offset {offset}");
         }
         Some(ServiceFailure::new(Kind::Behind, stall, None))
     }

@@ -273,7 +273,7 @@ impl Flow {
         self.records += 1;
         self.arrived += u64::from(!copies.is_empty());
         for (output, count) in &mut self.arrived_in {
-            *count += u64::from(copies.iter().any(|copy| copy.position.dataset() == output.whole()));
+            *count += u64::from(copies.iter().any(|copy| copy.is_in(*output)));
         }
     }
 

@@ -10,9 +10,10 @@
 //! | `after`, `commits` | whether it works after them |
 //! | `service`, `system`, `stalls`, `failure`, `remarks` | the service |
 //! | `verdict`, `summary` | one cluster |
-//! | `outcome` | the whole run |
+//! | `outcome`, `awaited` | the whole run, and one that was stopped |
 
 pub(super) mod after;
+pub(super) mod awaited;
 pub(super) mod baseline;
 pub(super) mod before;
 mod causes;

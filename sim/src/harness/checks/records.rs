@@ -2,7 +2,7 @@
 
 use crate::harness::history::{Entry, Logs, Positions, Removal, State, entries_of};
 use kafka::ids::TopicPartition;
-use simulator::scenarios::verbs::expectation::Expectation;
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation};
 use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {
@@ -48,11 +48,20 @@ impl<'a> Records<'a> {
     pub fn of(expectation: &Expectation, logs: &'a Logs) -> Records<'a> {
         let mut input: Vec<&Entry> = entries_of(expectation.input, logs).collect();
         // A topic that is input and output has Trial's records, and the service's answers with the same ids.
-        if expectation.outputs.iter().any(|output| output.whole() == expectation.input.whole()) {
+        let is_selection = matches!(expectation.input, Dataset::Selected { .. });
+        if !is_selection
+            && expectation.outputs.iter().any(|output| output.whole() == expectation.input.whole())
+        {
             input.retain(|entry| entry.is_fed);
         }
-        let outputs = expectation.outputs.iter().flat_map(|output| entries_of(*output, logs));
-        let output: Vec<&Entry> = outputs.filter(|entry| !entry.is_fed).collect();
+        let is_input = |entry: &Entry| entry.is_fed || is_selection && entry.is_in(expectation.input);
+        let mut output = Vec::new();
+        for (index, dataset) in expectation.outputs.iter().enumerate() {
+            // Two selections may include the same record, which is still one output.
+            let is_listed =
+                |entry: &Entry| expectation.outputs[..index].iter().any(|earlier| entry.is_in(*earlier));
+            output.extend(entries_of(*dataset, logs).filter(|entry| !is_input(entry) && !is_listed(entry)));
+        }
         Records {
             inputs: by_id(input.iter().copied()),
             outputs: by_id(output.iter().copied()),

@@ -11,8 +11,8 @@ use super::flow::{Flow, Flows, why_unreadable};
 use super::records::Records;
 use super::remarks::{self, Remark};
 use super::stalls::{Stall, Stalls};
-use super::system::SystemVerdict;
-use super::{after, causes, never};
+use super::system::{SystemVerdict, reused_id};
+use super::{after, causes, clues, never};
 use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
@@ -120,7 +120,7 @@ impl ServiceVerdict {
             expectations: Vec::new(),
             exits: if history.plan.is_test() { 0 } else { exits.count() as u64 },
             remarks: Vec::new(),
-            notes: after::notes(history),
+            notes: [after::notes(history), clues::unused_quotas(history)].concat(),
             system: None,
             stall: None,
             has_failed_control: false,
@@ -135,6 +135,7 @@ impl ServiceVerdict {
         if history.plan.is_system() {
             let system = SystemVerdict::of(history, &damage);
             verdict.failures.extend(system.failure(history));
+            verdict.failures.extend(reused_id(history));
             verdict.notes.extend(system.notes(history));
             verdict.system = Some(system);
         }

@@ -1,14 +1,17 @@
 //! What only the verdict about a system has: the result of its `check`, and how many ids its feeds got accepted.
 
+use super::baseline::named;
 use super::clues::store_error;
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
+use super::stalls::in_seconds;
 use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
 use crate::harness::plan::ServicePlan;
+use kafka::time::Time;
 use serde::Serialize;
 use simulator::base::programs::system::Caller;
 use simulator::scenarios::verbs::expectation::Dataset;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct SystemVerdict {
@@ -39,6 +42,25 @@ pub(crate) fn accepted<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
 /// Returns the ids of all feeds, whether or not they were accepted.
 pub(crate) fn sent<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
     plan.feeds().into_iter().flat_map(|feed| ids_of(feed, logs, |_| true)).collect()
+}
+
+/// Returns the failure of a service that has answered two different calls with one id. A lost record would not show.
+pub(super) fn reused_id(history: &ServiceHistory) -> Option<ServiceFailure> {
+    for feed in history.plan.system.as_ref()?.feeds_with_given_ids() {
+        let mut first_calls = BTreeMap::new();
+        for call in
+            entries_of(Dataset::Calls(feed), &history.observed.logs).filter(|call| call.is_committed())
+        {
+            let id = call.id.as_deref().expect("a call has an id");
+            if let Some(first) = first_calls.insert(id, call.at) {
+                let [first, second] = [first, call.at].map(|at| in_seconds(at.since(Time::ZERO)));
+                let message =
+                    format!("two calls of {feed} got the same id {}, at {first} and at {second}", named(id));
+                return Some(ServiceFailure::new(Kind::ReusedId, message, None));
+            }
+        }
+    }
+    None
 }
 
 impl SystemVerdict {

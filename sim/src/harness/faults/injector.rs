@@ -86,6 +86,11 @@ impl<'a> Injector<'a> {
         self.usage.add(request);
     }
 
+    /// Returns the faults that have begun.
+    pub fn faults(&self) -> Vec<Fault> {
+        self.injected.iter().map(|(fault, _)| fault.clone()).collect()
+    }
+
     /// Returns the number of faults that have begun.
     pub fn count(&self) -> usize {
         self.injected.len()

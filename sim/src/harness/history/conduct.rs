@@ -32,6 +32,8 @@ pub(crate) struct Conduct {
     pub errors: u64,
     /// The topics that the instances have named.
     pub topics: BTreeMap<Topic, TopicUse>,
+    /// The first client ids that the instances have used.
+    pub client_ids: BTreeSet<Arc<str>>,
     /// Why Trial has first refused a request that Kafka would have served.
     pub unserved: Option<String>,
     /// The last line of an instance that reads like an error.

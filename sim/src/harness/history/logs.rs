@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::Time;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::verbs::expectation::{Dataset, Selections};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(crate) type Logs = BTreeMap<Dataset, Log>;
 
 /// Returns the entries of a dataset.
 pub(crate) fn entries_of(dataset: Dataset, logs: &Logs) -> impl Iterator<Item = &Entry> {
-    logs[&dataset.whole()].entries.iter().filter(move |entry| dataset.includes(entry.id.as_deref()))
+    logs[&dataset.whole()].entries.iter().filter(move |entry| entry.is_in(dataset))
 }
 
 /// The records of a topic, the lines of a store, the requests to a stub, or the calls of a feed's command.
@@ -94,6 +94,7 @@ pub(crate) struct Entry {
     pub in_kafka: Option<InKafka>,
     /// Whether Trial has written the record. It is set only if some fed topic is an output too.
     pub is_fed: bool,
+    pub selections: Selections,
     pub state: State,
     /// When the entry has got its state. For the line of a store: when it was last read.
     pub at: Time,
@@ -133,12 +134,17 @@ impl Entry {
             place_in_item: 0,
             in_kafka: None,
             is_fed: false,
+            selections: Selections::default(),
             state,
             at,
             key: None,
             value: None,
             removed_early: None,
         }
+    }
+
+    pub fn is_in(&self, dataset: Dataset) -> bool {
+        self.position.dataset() == dataset.whole() && dataset.includes(self.id.as_deref(), self.selections)
     }
 
     pub fn is_committed(&self) -> bool {

@@ -20,4 +20,5 @@ pub(crate) use logs::{
 };
 pub(crate) use run::{
     ClusterHistory, Ending, Fault, Mark, Observations, Printed, Recording, RunHistory, ServiceHistory,
+    has_fault,
 };

@@ -30,7 +30,7 @@ pub(crate) fn is_error(line: &str) -> bool {
     static ERROR: LazyLock<Regex> = LazyLock::new(|| {
         let of_redis = r"^(?:\(error\)|ERR|NOAUTH|NOPERM|WRONGTYPE|WRONGPASS)\s";
         let level = r"\b(?:ERROR|FATAL|PANIC|SEVERE)\b[\s\]:]+[^\s|]";
-        let labelled = r#"(?i:(?:error|exception|fatal|panic)"?(?::|\s\d|\())"#;
+        let labelled = r#"(?i:(?:error|exception|fatal|panic|^usage)"?(?::|\s\d|\())"#;
         let phrase = format!(r"(?i:\b(?:{})\b)", PHRASES.join("|"));
         Regex::new(&[of_redis, level, labelled, &phrase].join("|")).expect("the pattern is valid")
     });

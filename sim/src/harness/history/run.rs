@@ -119,8 +119,21 @@ impl ClusterHistory {
         !self.faults.is_empty()
             || self.applied_faults > 0
             || self.service.as_ref().is_some_and(is_written)
-            || self.incidents.iter().any(|incident| incident.what.is_fault())
+            || has_fault(&self.incidents)
     }
+}
+
+/// Returns whether Trial has disturbed an instance. Ending the session of one that has exited by itself only saves time.
+pub(crate) fn has_fault(incidents: &[Incident]) -> bool {
+    let follows_exit = |expiry: &Incident| {
+        let is_its_exit = |other: &Incident| {
+            matches!(other.what, What::Exited(_))
+                && (other.instance, other.at) == (expiry.instance, expiry.at)
+        };
+        matches!(expiry.what, What::Evicted { .. } | What::TimedOut { .. })
+            && incidents.iter().any(is_its_exit)
+    };
+    incidents.iter().any(|incident| incident.what.is_fault() && !follows_exit(incident))
 }
 
 /// What the command of a `service` step has achieved.

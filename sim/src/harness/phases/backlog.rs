@@ -67,9 +67,7 @@ fn is_owed(entry: &Entry, service: &ServicePlan, observed: &Observations) -> boo
         // A service that updates results of its own shows its progress only by its position.
         baseline.is_some_and(|baseline| has_output(baseline) || baseline.has_updates)
     };
-    let is_own = |one: &&Expectation| {
-        one.input.whole() == entry.position.dataset() && one.input.includes(entry.id.as_deref())
-    };
+    let is_own = |one: &&Expectation| entry.is_in(one.input);
     let mut own = service.expectations.iter().filter(is_own).peekable();
     // The feed of a system is meant to be read, even if only a later dataset is compared.
     own.peek().is_none() && (service.expectations.is_empty() || service.is_system()) || own.any(is_owed_by)

@@ -5,7 +5,7 @@ use crate::harness::checks::commits::Lag;
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::cluster::{Activity, Cluster};
-use crate::harness::history::{Ending, ServiceHistory};
+use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
 use simulator::base::programs::client_timeouts::DEFAULT_SESSION;
@@ -74,12 +74,20 @@ impl Situation<'_> {
         if !matches!(ending, Ending::Done | Ending::OutOfTime { .. }) {
             return false;
         }
-        let mut cluster = self.cluster.history();
-        let service = cluster.service.as_mut().expect("the cluster has a service");
-        service.ending = Some(ending.clone());
-        let service = service.clone();
-        !ServiceVerdict::of(&service, &cluster).has_certain_failure()
+        !verdict_with(ending, self.cluster).has_certain_failure()
     }
+}
+
+/// Returns the history that a cluster would have if its run ended now.
+pub(crate) fn history_with(ending: &Ending, cluster: &dyn Cluster) -> ClusterHistory {
+    let mut history = cluster.history();
+    history.service.as_mut().expect("the cluster has a service").ending = Some(ending.clone());
+    history
+}
+
+pub(super) fn verdict_with(ending: &Ending, cluster: &dyn Cluster) -> ServiceVerdict {
+    let history = history_with(ending, cluster);
+    ServiceVerdict::of(history.service.as_ref().expect("the cluster has a service"), &history)
 }
 
 impl CatchUp {
@@ -163,6 +171,18 @@ impl CatchUp {
             return None;
         }
         crashed_since(self.progressed_at, CRASHES_AT_END).or(Some(Ending::Done))
+    }
+
+    /// Returns how the run would end now, if it is in its long wait, and the service could work for the time `least`
+    /// without making progress.
+    pub fn early_ending(&self, least: Micros, situation: &Situation<'_>) -> Option<Ending> {
+        let now = situation.cluster.now();
+        let since = self.progressed_at.max(self.counts_from);
+        let waited = situation.cluster.observations().controls.calm.between(since, now);
+        let is_long_wait = !situation.service.has_deadline && self.patience == Some(Patience::Unlimited);
+        let waited_ms = Some(now.since(self.counts_from).millis() / 1000 * 1000);
+        (is_long_wait && waited >= least.max(self.longest_pause + self.longest_pause))
+            .then_some(Ending::OutOfTime { is_progressing: false, waited_ms })
     }
 
     /// Returns the time that the service has had, if it gets no more.

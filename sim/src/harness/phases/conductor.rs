@@ -10,9 +10,10 @@
 //! A service that is stuck ends the run in any phase. A command that is a test, or a service without a feed, stays in
 //! the second phase.
 
-use super::catch_up::{CatchUp, Situation};
+use super::catch_up::{CatchUp, Situation, verdict_with};
 use super::last_round::LastRound;
 use super::limits::{CRASHES_IN_A_ROW, kept_crashing, most_exits};
+use super::overdue::Overdue;
 use super::probing::Probing;
 use super::recovery::{Recovered, Recovery, Wait};
 use super::suspicion::Suspicion;
@@ -53,6 +54,7 @@ pub(crate) struct Conductor {
     /// `None` if the feed must last for its whole time, or has been ended.
     suspicion: Option<Suspicion>,
     probing: Probing,
+    overdue: Overdue,
     /// The ending of a service that is stuck or keeps crashing, while the stores are read for the last time.
     given_up: Option<Ending>,
 }
@@ -76,6 +78,8 @@ pub(crate) enum Action {
     Probe(Probe),
     /// The cluster must learn this, and may have to act on it.
     Tell(ServiceEvent),
+    /// The output is overdue. The owner of the run decides whether that ends so, or goes on waiting.
+    MayEnd(Ending),
     End(Ending),
 }
 
@@ -95,6 +99,8 @@ enum Phase {
 /// Why a phase cannot simply go on.
 enum Change {
     Feed(Round),
+    /// The run has waited long enough to be examined as if it had this ending.
+    Examine(Ending),
     End(Ending),
 }
 
@@ -122,6 +128,7 @@ impl Conductor {
             watch: Watch::new(clock),
             state: Service::Working,
             probing: Probing::default(),
+            overdue: Overdue::new(),
             given_up: None,
         }
     }
@@ -163,6 +170,7 @@ impl Conductor {
             self.state = self.watch.state(&self.service, cluster);
             match stuck.map(Change::End).or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
                 Some(Change::End(ending)) => return Some(self.end(ending, &activity, now)),
+                Some(Change::Examine(ending)) => return self.examine(ending, cluster),
                 Some(Change::Feed(round)) => {
                     debug!(?round, "a round of the feed begins");
                     return Some(Action::Tell(ServiceEvent::Feeds(round)));
@@ -230,6 +238,15 @@ impl Conductor {
         Action::Probe(probe)
     }
 
+    /// Returns the round of commands that must precede an ending, or else that ending if the output is overdue.
+    fn examine(&mut self, ending: Ending, cluster: &dyn Cluster) -> Option<Action> {
+        if let Some(probe) = self.probing.before(&ending, &self.service, cluster.now()) {
+            return Some(Action::Probe(probe));
+        }
+        let failure = verdict_with(&ending, cluster).failures.first().map(|failure| failure.kind);
+        self.overdue.examine(failure).then_some(Action::MayEnd(ending))
+    }
+
     /// Returns how the run ends if a server or a store has failed. A store may fail only because of its service.
     pub fn instead_of(&mut self, broken: Ending) -> Ending {
         self.given_up.take().unwrap_or(broken)
@@ -275,6 +292,7 @@ impl Conductor {
                 Warmed::NotYet => {}
                 Warmed::Never(ending) => return Some(Change::End(ending)),
                 Warmed::Yes => {
+                    self.overdue.on_warmed_up(now.since(warm_up.began));
                     self.enter(Phase::Steps);
                     return Some(Change::Feed(Round::Main));
                 }
@@ -295,7 +313,8 @@ impl Conductor {
             Phase::CatchingUp(catch_up, last_round) => {
                 let ending = catch_up.inspect(&situation);
                 if last_round.take_if(|round| round.is_due(&situation, ending.as_ref())).is_none() {
-                    return ending.map(Change::End);
+                    let early = || self.overdue.ending(catch_up, &situation).map(Change::Examine);
+                    return ending.map(Change::End).or_else(early);
                 }
                 catch_up.begin_again(now);
                 return Some(Change::Feed(Round::Last));

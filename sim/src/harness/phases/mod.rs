@@ -5,6 +5,7 @@ mod catch_up;
 mod conductor;
 mod last_round;
 mod limits;
+mod overdue;
 mod probing;
 mod recovery;
 mod storm;
@@ -12,6 +13,7 @@ mod suspicion;
 mod warm_up;
 mod watch;
 
+pub(super) use catch_up::history_with;
 pub(super) use conductor::{Action, Busy, Conductor};
 pub(super) use limits::endless;
 pub(super) use recovery::{Recovered, Recovery, Wait};

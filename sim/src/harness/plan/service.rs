@@ -3,11 +3,14 @@
 use super::strictness::Strictness;
 use kafka::ids::Topic;
 use kafka::time::Micros;
+use simulator::base::numeric_markers::NumericMarkers;
+use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::verbs::id_place::TextPlace;
 use simulator::scenarios::verbs::outline::Outline;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -73,13 +76,21 @@ pub(crate) struct ServicePlan {
     pub patience: Micros,
     pub strictness: Strictness,
     pub written_faults: WrittenFaults,
+    /// The client ids for which a step sets a quota, and which no simulated client has by its name.
+    pub with_quota: Vec<String>,
 }
 
 impl ServicePlan {
     /// Returns `None` for a scenario without a `service` step.
     pub fn of(ready: &ValidScenario) -> Option<ServicePlan> {
         let step = ready.scenario().service()?;
+        let quota_of = |step: &Step| {
+            if let Step::SetQuota(quota) = step.bare() { quota.client_id.clone() } else { None }
+        };
+        let mut with_quota: Vec<String> = ready.scenario().steps.iter().filter_map(quota_of).collect();
+        with_quota.retain(|id| ready.names.clients.iter().all(|client| client.name != *id));
         let plan = ServicePlan {
+            with_quota,
             role: if step.is_test() { Role::Test } else { Role::Service },
             instances: step.instance_ids(),
             system: step.system.clone().map(Arc::new),
@@ -109,6 +120,15 @@ impl ServicePlan {
 
     pub fn is_system(&self) -> bool {
         self.system.is_some()
+    }
+
+    pub fn numeric_markers(&self) -> NumericMarkers {
+        if let RecordId::Marker(ids) = &self.record_id { ids.numeric } else { NumericMarkers::default() }
+    }
+
+    /// Returns where a store, a stub or the command of a feed has ids that Trial has not chosen, if it has those.
+    pub fn place_of_ids(&self, part: PartName) -> Option<TextPlace> {
+        self.system.as_ref()?.place_in(part)
     }
 
     pub fn has_stores(&self) -> bool {

@@ -40,6 +40,14 @@ pub(crate) struct Setup {
 }
 
 impl Setup {
+    /// Returns how the id of a record is found. A session file only says that it is a marker, and its scenario which.
+    pub fn ids_of_records(&self) -> Option<RecordId> {
+        match self.scenario.scenario.service().filter(|service| service.system.is_some()) {
+            Some(service) => Some(service.record_id()),
+            None => self.record_id.clone(),
+        }
+    }
+
     pub fn protocol(&self) -> Protocol {
         Protocol { has_sasl: !self.users.is_empty(), has_tls: self.has_tls }
     }

@@ -35,6 +35,31 @@ impl Script {
     }
 }
 
+/// Returns the value of a variable, in which `$NAME` and `${NAME}` with its own name stand for its `earlier` value.
+pub(crate) fn extended(name: &str, value: &str, earlier: impl FnOnce() -> String) -> String {
+    let mut pieces = vec![String::new()];
+    let mut rest = value;
+    while let Some((before, after)) = rest.split_once('$') {
+        let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+        let plain = after.strip_prefix(name).filter(|next| !next.starts_with(is_in_name));
+        let in_braces = after.strip_prefix('{').and_then(|next| next.strip_prefix(name)?.strip_prefix('}'));
+        let last = pieces.last_mut().expect("there is a piece");
+        *last += before;
+        match plain.or(in_braces) {
+            Some(next) => {
+                pieces.push(String::new());
+                rest = next;
+            }
+            None => {
+                last.push('$');
+                rest = after;
+            }
+        }
+    }
+    *pieces.last_mut().expect("there is a piece") += rest;
+    if pieces.len() == 1 { value.to_owned() } else { pieces.join(&earlier()) }
+}
+
 /// A command that keeps running.
 #[derive(Clone, Debug)]
 pub(crate) struct Daemon {
@@ -116,5 +141,21 @@ impl System {
         }
         ports.extend(self.services.iter().filter_map(|service| service.name.zip(service.daemon.port)));
         ports
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::extended;
+
+    #[test]
+    fn only_its_own_name_is_replaced_in_a_variable() {
+        for (value, wanted) in [
+            ("/a:$PATH", "/a:old"),
+            ("${PATH}x:$PATH/b", "oldx:old/b"),
+            ("$PATHS $HOME ${PATH:-a} pa$$word $", "$PATHS $HOME ${PATH:-a} pa$$word $"),
+        ] {
+            assert_eq!(extended("PATH", value, || "old".to_owned()), wanted);
+        }
     }
 }

@@ -6,6 +6,7 @@ mod jobs;
 mod marks;
 mod output;
 mod program;
+mod quoting;
 mod script;
 mod supervision;
 

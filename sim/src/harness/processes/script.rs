@@ -1,8 +1,9 @@
 //! Turns a script into a command: replaces its placeholders, and gives it the environment with which it connects.
 
+use super::quoting::{Quotes, open_quotes};
 use crate::gateway::Addresses;
 use crate::gateway::security::Security;
-use crate::harness::plan::system::Script;
+use crate::harness::plan::system::{Script, extended};
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
@@ -27,48 +28,9 @@ pub(crate) fn command_for(words: &[OsString], addresses: &Addresses, security: &
     command
 }
 
-/// The quotes within which a place in a shell's text is.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Quotes {
-    None,
-    Single,
-    Double,
-}
-
-/// Returns the quotes that are open at the end of a shell's text.
-fn open_quotes(text: &str) -> Quotes {
-    // Each `$(` begins anew, also within double quotes.
-    let mut outer = Vec::new();
-    let mut quotes = Quotes::None;
-    let mut letters = text.chars().peekable();
-    while let Some(letter) = letters.next() {
-        quotes = match (quotes, letter) {
-            (Quotes::Single, '\'') | (Quotes::Double, '"') => Quotes::None,
-            (Quotes::Single, _) => quotes,
-            (Quotes::None, '\'') => Quotes::Single,
-            (Quotes::None, '"') => Quotes::Double,
-            (_, '\\') => {
-                letters.next();
-                quotes
-            }
-            (Quotes::None, '(') => {
-                outer.push(quotes);
-                Quotes::None
-            }
-            (Quotes::Double, '$') if letters.next_if_eq(&'(').is_some() => {
-                outer.push(quotes);
-                Quotes::None
-            }
-            (Quotes::None, ')') => outer.pop().unwrap_or(Quotes::None),
-            _ => quotes,
-        };
-    }
-    quotes
-}
-
 /// Returns the name of the variable that has the value of a placeholder, as `TRIAL_DIR` for `{dir}`.
 fn variable_of(placeholder: &str) -> String {
-    format!("TRIAL_{}", placeholder.trim_matches(['{', '}']).replace('-', "_").to_ascii_uppercase())
+    format!("TRIAL_{}", placeholder.trim_matches(['{', '}']).replace(['-', ':'], "_").to_ascii_uppercase())
 }
 
 /// Replaces the placeholders in a text, unless they are part of a shell's variable, as in `${dir}`. `insert` gets the
@@ -98,12 +60,13 @@ fn in_word(word: &OsStr, values: &[Value]) -> OsString {
 /// A value with a character that a shell knows is left to its variable, so the shell never reads it as a command.
 fn in_shell_text(text: &str, values: &[Value]) -> String {
     replaced(text, values, |before, (placeholder, value)| {
-        if value.chars().all(|letter| letter.is_ascii_alphanumeric() || "/._-:,".contains(letter)) {
+        if value.chars().all(|letter| letter.is_alphanumeric() || "/._-:,".contains(letter)) {
             return value.clone();
         }
         let variable = variable_of(placeholder);
         match open_quotes(before) {
             Quotes::None => format!("\"${{{variable}}}\""),
+            Quotes::Literal => value.clone(),
             Quotes::Double => format!("${{{variable}}}"),
             Quotes::Single => format!("'\"${{{variable}}}\"'"),
         }
@@ -117,7 +80,10 @@ pub(super) fn command_of(
     addresses: &Addresses,
     security: &Security,
 ) -> Command {
-    let all = [values, &[("{bootstrap}", addresses.bootstrap())]].concat();
+    let bootstrap = addresses.bootstrap();
+    let first_broker = bootstrap.split(',').next().unwrap_or_default().to_owned();
+    let of_cluster = [("{bootstrap}", bootstrap), ("{bootstrap:first}", first_broker)];
+    let all = [values, &of_cluster].concat();
     let (words, own) = match script {
         Script::Words(words) => (words.iter().map(|word| in_word(word, &all)).collect(), &[][..]),
         Script::Shell { text, environment } => {
@@ -125,8 +91,20 @@ pub(super) fn command_of(
         }
     };
     let mut command = command_for(&words, addresses, security);
-    command.envs(values.iter().map(|(placeholder, value)| (variable_of(placeholder), value)));
-    command.envs(own.iter().map(|(name, value)| (name, in_word(value.as_ref(), &all))));
+    command.envs(all.iter().map(|(placeholder, value)| (variable_of(placeholder), value)));
+    for (name, value) in own {
+        let earlier = || {
+            let set =
+                command.get_envs().find(|(other, _)| *other == name.as_str()).and_then(|(_, value)| value);
+            set.map(OsString::from)
+                .or_else(|| std::env::var_os(name))
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned()
+        };
+        let value = extended(name, &replaced(value, &all, |_, (_, own)| own.clone()), earlier);
+        command.env(name, value);
+    }
     command
 }
 
@@ -138,7 +116,14 @@ mod tests {
     #[test]
     fn a_path_stays_one_word_within_any_quotes() {
         let path = r#"/a b/'"$(echo c)`;*\"#;
-        let text = r#"printf '%s\n' {dir}/1 "{dir}/2" '{dir}/3' "$(printf '%s' "{dir}"/4)" \'{dir} "${dir}" {other}"#;
+        let text = r#"printf '%s\n' {dir}/1 "{dir}/2" '{dir}/3' "$(printf '%s' "{dir}"/4)" \'{dir} "${dir}" {other}
+# the service's directory
+cat <<END; cat <<-'END'
+it's {dir}/5
+END
+	"{dir}/6
+	END
+printf '%s\n' $((1 << 2)) a#'{dir}' {dir}/7"#;
         let script = in_shell_text(text, &[("{dir}", path.to_owned())]);
         let output = Command::new("sh")
             .args(["-c", &script])
@@ -146,7 +131,8 @@ mod tests {
             .env("dir", "own")
             .output()
             .unwrap();
-        let expected = format!("{path}/1\n{path}/2\n{path}/3\n{path}/4\n'{path}\nown\n{{other}}\n");
+        let expected = format!("{path}/1\n{path}/2\n{path}/3\n{path}/4\n'{path}\nown\n{{other}}\n")
+            + &format!("it's {path}/5\n\"{path}/6\n4\na#{path}\n{path}/7\n");
         assert_eq!(String::from_utf8(output.stdout).unwrap(), expected);
     }
 }

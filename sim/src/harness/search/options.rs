@@ -1,5 +1,6 @@
 //! What a search is asked to do.
 
+use crate::harness::explain::FailureReport;
 use crate::harness::faults::{Chaos, Feed, Schedule};
 use crate::harness::history::Fault;
 use crate::harness::plan::TestPlan;
@@ -30,6 +31,14 @@ pub(crate) struct Status {
     pub reached: Reached,
 }
 
+/// A failure that the long wait for missing output has not confirmed yet.
+pub(crate) struct Suspected<'a> {
+    pub seed: u64,
+    pub report: &'a FailureReport,
+    /// Whether the faults are shrunk before that wait.
+    pub is_shrunk_first: bool,
+}
+
 pub(crate) struct SeedSearch<'a> {
     pub plan: TestPlan,
     pub chaos: Chaos,
@@ -52,6 +61,8 @@ pub(crate) struct SeedSearch<'a> {
     pub own_scenario: Option<PathBuf>,
     /// Is called now and then for a seed that takes long.
     pub on_status: Box<dyn Fn(Status) + Sync>,
+    /// Is called as soon as the output of a seed is overdue.
+    pub on_overdue: Box<dyn Fn(Suspected<'_>) + Sync>,
     pub interrupted: &'a AtomicBool,
 }
 

@@ -1,4 +1,6 @@
 //! Shrinks the failure of one seed, replaces its scenario file, and saves the run with the remaining faults.
+//!
+//! The runs end as soon as their output is overdue. Only that with the remaining faults has the long wait.
 
 use super::found::{self, Found};
 use super::options::SeedSearch;
@@ -8,8 +10,8 @@ use crate::harness::checks::failure::Kind;
 use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
 use crate::harness::explain::{Explanation, FailureReport};
 use crate::harness::faults::{Feed, Schedule, ordinary};
-use crate::harness::history::Fault;
 use crate::harness::history::coverage::Length;
+use crate::harness::history::{Fault, RunHistory};
 use crate::harness::run::{Calls, Control, FinishedRun, Groundwork, run};
 use crate::search::jobs;
 use simulator::scenarios::problem::Problem;
@@ -20,23 +22,54 @@ const CHECKS: usize = 4;
 /// The folder, below that of a seed's own files, with the session and the logs of its shrunk run.
 const FOLDER: &str = "shrunk";
 
+/// How long the runs wait for missing output.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Wait {
+    /// A run may end when its output is overdue.
+    Short,
+    Whole,
+}
+
 struct Reduction<'a> {
     search: &'a SeedSearch<'a>,
     result: &'a SeedResult,
     groundwork: &'a Groundwork,
+    brokers: Vec<&'a str>,
+    wait: Wait,
     /// The runs that have had the failure, each with its faults.
     failed: Vec<(Vec<Fault>, FinishedRun)>,
     problem: Option<Problem>,
 }
 
+/// The remaining faults of a failure, and a run with them that has had the whole wait.
+pub(super) struct Reduced {
+    shrunk: Shrunk<Fault>,
+    run: FinishedRun,
+    witness: Witness,
+    feed: Feed,
+}
+
+/// The result of shrinking.
+pub(super) enum Attempt {
+    Reduced(Box<Reduced>),
+    /// The output that the remaining faults had made overdue has arrived within the whole wait.
+    NotConfirmed,
+    /// No run has failed, or the search was interrupted.
+    NotRepeated,
+}
+
 /// # Errors
-/// If a cluster or the command does not start, or a file cannot be written.
-pub(super) fn shrink(
+/// If a cluster or the command does not start.
+pub(super) fn reduce(
     search: &SeedSearch<'_>,
     result: &SeedResult,
     groundwork: &Groundwork,
-) -> Result<Shrinking, Problem> {
-    let mut reduction = Reduction { search, result, groundwork, failed: Vec::new(), problem: None };
+    wait: Wait,
+) -> Result<Attempt, Problem> {
+    let ready = search.plan.setup.validate()?;
+    let brokers = ready.names.brokers.iter().map(|broker| broker.name.as_str()).collect();
+    let mut reduction =
+        Reduction { search, result, groundwork, brokers, wait, failed: Vec::new(), problem: None };
     let mut suspects = suspects(result);
     let mut known = Vec::new();
     match result.fails_without_faults {
@@ -53,25 +86,52 @@ pub(super) fn shrink(
     let mut witness = Witness::AsFound;
     // A fault that lasts for minutes cannot be repeated until a run that varies fails.
     if let Some(shrunk) = shrunk.as_mut().filter(|shrunk| shrunk.repetitions == 1) {
-        witness = reduction.prefer_ordinary_faults(shrunk)?;
+        witness = reduction.prefer_ordinary_faults(shrunk);
     }
-    if let Some(problem) = reduction.problem {
-        return Err(problem);
+    let attempt = shrunk.map_or(Attempt::NotRepeated, |shrunk| reduction.confirm(shrunk, witness));
+    reduction.problem.map_or(Ok(attempt), Err)
+}
+
+/// Shrinks a failure that is certain.
+///
+/// # Errors
+/// If a cluster or the command does not start, or a file cannot be written.
+pub(super) fn shrink(
+    search: &SeedSearch<'_>,
+    result: &SeedResult,
+    groundwork: &Groundwork,
+) -> Result<Shrinking, Problem> {
+    let mut attempt = reduce(search, result, groundwork, Wait::Short)?;
+    if matches!(attempt, Attempt::NotConfirmed) {
+        attempt = reduce(search, result, groundwork, Wait::Whole)?;
     }
-    let Some(shrunk) = shrunk else {
-        return Ok(if search.is_interrupted() { Shrinking::Interrupted } else { Shrinking::NotRepeated });
-    };
-    let faults = repeated(&shrunk.faults, shrunk.repetitions);
-    let path =
-        result.found.as_ref().and_then(|found| found.scenario.as_ref()).expect("the scenario was saved");
-    found::write(path, &search.scenario_text(result.seed, &faults, reduction.feed())?)?;
-    let (_, run) =
-        reduction.failed.iter().find(|(own, _)| *own == faults).expect("the remaining faults have failed");
-    let name = path.file_stem().expect("a scenario has a name").to_string_lossy();
-    let found = Found::save(run, None, &search.found.join(FOLDER), &name)?;
-    let report =
-        FailureReport::of(&run.history, &Judged::of(&run.history), result.fails_without_faults == Some(true));
-    Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found, witness })))
+    match attempt {
+        Attempt::Reduced(reduced) => reduced.save(search, result),
+        _ if search.is_interrupted() => Ok(Shrinking::Interrupted),
+        _ => Ok(Shrinking::NotRepeated),
+    }
+}
+
+impl Reduced {
+    /// Replaces the saved scenario of a seed, and saves the shrunk run.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn save(self, search: &SeedSearch<'_>, result: &SeedResult) -> Result<Shrinking, Problem> {
+        let Reduced { shrunk, run, witness, feed } = self;
+        let faults = repeated(&shrunk.faults, shrunk.repetitions);
+        let path =
+            result.found.as_ref().and_then(|found| found.scenario.as_ref()).expect("the scenario was saved");
+        found::write(path, &search.scenario_text(result.seed, &faults, feed)?)?;
+        let name = path.file_stem().expect("a scenario has a name").to_string_lossy();
+        let found = Found::save(&run, None, &search.found.join(FOLDER), &name)?;
+        let report = FailureReport::of(
+            &run.history,
+            &Judged::of(&run.history),
+            result.fails_without_faults == Some(true),
+        );
+        Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found, witness })))
+    }
 }
 
 impl Reduction<'_> {
@@ -84,27 +144,47 @@ impl Reduction<'_> {
         }
     }
 
+    /// Runs the remaining faults with the whole wait, unless that was done.
+    fn confirm(&mut self, shrunk: Shrunk<Fault>, witness: Witness) -> Attempt {
+        let faults = repeated(&shrunk.faults, shrunk.repetitions);
+        self.failed.retain(|(own, run)| *own == faults && !run.is_cut_short);
+        if self.failed.is_empty() {
+            self.wait = Wait::Whole;
+            if self.fail_again(&[faults]).is_none() {
+                return Attempt::NotRepeated;
+            }
+        }
+        let Some((_, run)) = self.failed.drain(..).next() else { return Attempt::NotConfirmed };
+        Attempt::Reduced(Box::new(Reduced { shrunk, run, witness, feed: self.feed() }))
+    }
+
+    fn replacements(&self, faults: &[Fault]) -> Vec<Vec<Fault>> {
+        ordinary::replacements(faults, &self.search.chaos, &self.brokers, self.search.plan.clock)
+    }
+
+    /// Returns whether a list is probably the result if it fails. Its run then has the whole wait at once.
+    fn may_be_last(&self, faults: &[Fault]) -> bool {
+        faults.len() <= 1 && self.result.repeats() == Some(true) && self.replacements(faults).is_empty()
+    }
+
     /// Replaces the authorization errors of a shrunk failure by ordinary faults, if those give the same failure.
-    fn prefer_ordinary_faults(&mut self, shrunk: &mut Shrunk<Fault>) -> Result<Witness, Problem> {
-        let SeedSearch { plan, chaos, .. } = self.search;
+    fn prefer_ordinary_faults(&mut self, shrunk: &mut Shrunk<Fault>) -> Witness {
         // A longer fault causes a long delay by itself.
         if matches!(self.result.outcome, SeedOutcome::Failed(SeedFailure::Service(Kind::Remarked(_)))) {
-            return Ok(Witness::AsFound);
+            return Witness::AsFound;
         }
-        let ready = plan.setup.validate()?;
-        let brokers: Vec<&str> = ready.names.brokers.iter().map(|broker| broker.name.as_str()).collect();
         let mut witness = Witness::AsFound;
-        for faults in ordinary::replacements(&shrunk.faults, chaos, &brokers, plan.clock) {
+        for faults in self.replacements(&shrunk.faults) {
             match self.fail_again(&vec![faults.clone(); shrunk.checks]) {
                 Some(results) if results.iter().all(|has_failed| *has_failed) => {
                     *shrunk = Shrunk { faults, failures: shrunk.checks, ..*shrunk };
-                    return Ok(Witness::Replaced);
+                    return Witness::Replaced;
                 }
                 Some(_) => witness = Witness::Irreplaceable,
-                None => return Ok(Witness::AsFound),
+                None => return Witness::AsFound,
             }
         }
-        Ok(witness)
+        witness
     }
 
     /// Returns for each list of faults whether it gives the same failure, or `None` after an interruption or a problem.
@@ -112,17 +192,15 @@ impl Reduction<'_> {
         let Reduction { search, result, groundwork, .. } = *self;
         let original = Schedule::random(&search.chaos, result.seed);
         let feed = self.feed();
+        let may_end: Vec<bool> =
+            lists.iter().map(|list| self.wait == Wait::Short && !self.may_be_last(list)).collect();
+        let outcome = result.outcome;
         let job = |index: usize| {
             let schedule = original.fixed(&lists[index], feed);
             let is_cancelled = || search.is_interrupted();
-            run(
-                &search.plan,
-                &schedule,
-                result.seed,
-                groundwork,
-                Calls::Untraced,
-                Control::until(&is_cancelled),
-            )
+            let on_overdue = &|history: &RunHistory| may_end[index] && Judged::of(history).outcome == outcome;
+            let control = Control { on_overdue, ..Control::until(&is_cancelled) };
+            run(&search.plan, &schedule, result.seed, groundwork, Calls::Untraced, control)
         };
         let mut all = Vec::new();
         jobs::in_parallel(&search.pool(lists.len()), job, |ran, _| {

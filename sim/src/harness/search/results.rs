@@ -10,6 +10,7 @@ use crate::harness::explain::FailureReport;
 use crate::harness::faults::Feed;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Fault, RunHistory};
+use kafka::time::Time;
 use std::time::Duration;
 
 /// The results of a search so far.
@@ -20,6 +21,16 @@ pub(crate) struct Results {
     pub left: Option<u64>,
     /// The random faults of the seeds that have run.
     pub coverage: Coverage,
+    /// The seeds that a signal has stopped before their verdict.
+    pub stopped: Vec<StoppedSeed>,
+}
+
+pub(crate) struct StoppedSeed {
+    pub seed: u64,
+    pub at: Time,
+    /// A clause that says what the run was waiting for.
+    pub awaited: String,
+    pub found: Found,
 }
 
 impl Results {
@@ -114,6 +125,8 @@ pub(crate) enum Progress<'a> {
     /// No further seed runs, but failures are still to be shrunk.
     SeedsDone(&'a Results),
     Shrinks(&'a SeedResult),
+    /// No shrunk run has confirmed a suspected failure, so its seed runs again with the whole wait.
+    NotConfirmed(&'a SeedResult),
     /// The seed has its [`SeedResult::shrinking`].
     Concluded(&'a SeedResult),
 }

@@ -1,41 +1,48 @@
 //! Runs the seeds of a search side by side, and then shrinks the first failure of each kind.
+//!
+//! A loss is certain only after a long wait. So the first seed whose output is overdue stops the others and is shrunk,
+//! and only its shrunk run waits. If the output then arrives, the search goes on with that seed, and every run waits.
 
 use super::found::{self, Found};
-use super::options::{SeedSearch, Status};
-use super::results::{Progress, Results, SeedResult, Shrinking};
+use super::one_seed::Finished;
+use super::options::SeedSearch;
+use super::reduction::{self, Attempt, Reduced, Wait};
+use super::results::{Progress, Results, Shrinking, StoppedSeed};
 use super::without_faults::WithoutFaults;
-use super::{reduction, repeat};
-use crate::harness::checks::failure::Kind;
-use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
-use crate::harness::explain::FailureReport;
-use crate::harness::faults::{Feed, Schedule};
-use crate::harness::history::RunHistory;
+use crate::harness::checks::awaited::awaited;
 use crate::harness::history::coverage::Coverage;
-use crate::harness::run::{Calls, Control, FinishedRun, run};
-use crate::harness::server::Reached;
-use crate::host::Clock;
+use crate::harness::run::{Control, FinishedRun};
 use crate::host::real::processes::allow_more_files;
 use crate::search::jobs::{self, Jobs};
 use simulator::scenarios::problem::Problem;
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The real time after which a running seed shows how far it has come, and again.
-const STATUS_INTERVAL: Duration = Duration::from_secs(20);
-
 /// The number of jobs that stands for no limit.
 const UNLIMITED: usize = u32::MAX as usize;
 
-/// A seed that a worker thread has run.
-struct Finished {
-    run: FinishedRun,
-    judged: Judged,
-    result: SeedResult,
-}
+/// The folder, below that of the failures, with the files of the seeds that a signal has stopped.
+const FOLDER_OF_STOPPED: &str = "stopped";
+
+const WAS_CUT_SHORT: &str =
+    "this run ended when the output was overdue; the shrunk run has waited for the whole time";
 
 /// Receives the progress of a search. An error ends the search.
 type Listener<'a> = &'a mut dyn FnMut(Progress<'_>) -> Result<(), Problem>;
+
+/// A search that is running.
+struct Searching<'a> {
+    search: &'a SeedSearch<'a>,
+    calm: &'a WithoutFaults,
+    listener: Listener<'a>,
+    results: Results,
+    /// The failures that were shrunk to confirm them, by their seeds.
+    reduced: BTreeMap<u64, Box<Reduced>>,
+    /// The runs that a signal has stopped, by their seeds.
+    stopped: &'a Mutex<BTreeMap<u64, FinishedRun>>,
+}
 
 impl SeedSearch<'_> {
     /// # Errors
@@ -44,7 +51,7 @@ impl SeedSearch<'_> {
         found::probe(&self.found)?;
         allow_more_files();
         let left = self.seeds.count.map(|count| self.seeds.part.share_of(count));
-        let mut results = Results { seeds: Vec::new(), left, coverage: Coverage::default() };
+        let results = Results { seeds: Vec::new(), left, coverage: Coverage::default(), stopped: Vec::new() };
         listener(Progress::Begins(&results))?;
         if self.plan.service.needing_baseline().next().is_some() {
             listener(Progress::Measures)?;
@@ -52,31 +59,36 @@ impl SeedSearch<'_> {
         let Some(calm) = WithoutFaults::new(&self.plan, &self.pool(2), &|| self.is_interrupted())? else {
             return Ok(results);
         };
-        self.run_seeds(&calm, &mut results, listener)?;
-        listener(Progress::SeedsDone(&results))?;
-        let mut concluded = Vec::new();
-        for result in &mut results.seeds {
-            if !result.outcome.is_failure() || concluded.contains(&result.outcome) {
-                continue;
-            }
-            concluded.push(result.outcome);
-            let mut shrinking = Shrinking::NotTried;
-            if result.is_to_be_shrunk {
-                listener(Progress::Shrinks(result))?;
-                shrinking = reduction::shrink(self, result, &calm.groundwork)?;
-            }
-            result.shrinking = Some(shrinking);
-            listener(Progress::Concluded(result))?;
+        let stopped = &Mutex::default();
+        let mut searching =
+            Searching { search: self, calm: &calm, listener, results, reduced: BTreeMap::new(), stopped };
+        searching.run_all_seeds()?;
+        searching.save_stopped()?;
+        searching.conclude()?;
+        Ok(searching.results)
+    }
+}
+
+impl Searching<'_> {
+    fn run_all_seeds(&mut self) -> Result<(), Problem> {
+        let SeedSearch { shrinks, own_scenario, budget, .. } = self.search;
+        let wait = if *shrinks && own_scenario.is_none() { Wait::Short } else { Wait::Whole };
+        let (has_more, took) = jobs::timed(|| match self.run_seeds(wait, *budget)? {
+            Some(suspect) => self.settle(suspect),
+            None => Ok(false),
+        });
+        let is_budget_used = budget.is_some_and(|budget| took >= budget);
+        if has_more? && self.results.left != Some(0) && !is_budget_used {
+            let suspect = self.run_seeds(Wait::Whole, budget.map(|budget| budget - took))?;
+            assert!(suspect.is_none(), "a run with the whole wait is not cut short");
         }
-        Ok(results)
+        Ok(())
     }
 
-    fn run_seeds(
-        &self,
-        calm: &WithoutFaults,
-        results: &mut Results,
-        listener: Listener<'_>,
-    ) -> Result<(), Problem> {
+    /// Runs the seeds that have no result yet. Returns the first whose run was cut short, if there is one.
+    fn run_seeds(&mut self, wait: Wait, budget: Option<Duration>) -> Result<Option<Finished>, Problem> {
+        let Searching { search, calm, stopped, .. } = *self;
+        let done = self.results.seeds.len();
         let has_enough = AtomicBool::new(false);
         // The seeds after this one are not needed any more.
         let last_needed = AtomicU64::new(u64::MAX);
@@ -85,184 +97,137 @@ impl SeedSearch<'_> {
             has_enough.store(true, Ordering::Relaxed);
         };
         let job = |index: usize| {
-            let seed = self.seeds.first + self.seeds.part.in_whole(index as u64);
-            let is_cancelled = || seed > last_needed.load(Ordering::Relaxed) || self.is_interrupted();
-            let on_failure = || {
-                if !self.keep_going {
+            let seed = search.seeds.first + search.seeds.part.in_whole((done + index) as u64);
+            let is_needed = || seed <= last_needed.load(Ordering::Relaxed);
+            let is_cancelled = || !is_needed() || search.is_interrupted();
+            let on_cancel = &|run| {
+                if search.is_interrupted() {
+                    stopped.lock().expect("no run panics").insert(seed, run);
+                }
+            };
+            let on_failure = |run: &FinishedRun| {
+                if !search.keep_going || run.is_cut_short {
                     end_after(seed);
                 }
             };
-            let finished = self.run_seed(seed, calm, &is_cancelled, &on_failure);
+            let control = Control { on_cancel, ..Control::until(&is_cancelled) };
+            let finished = search.run_seed(seed, calm, wait, control, &on_failure);
             if !matches!(finished, Ok(Some(_))) {
                 end_after(seed);
             }
             finished
         };
-        let count = results.left.map_or(UNLIMITED, |left| left as usize);
-        let pool = Jobs { at_most: self.budget, stop: &has_enough, ..self.pool(count) };
-        // Returns whether more seeds are wanted. Seeds arrive in their order, so the output does not depend on `jobs`.
-        let mut take = |finished: Result<Option<Finished>, Problem>| {
-            let Some(Finished { run, judged, mut result }) = finished? else { return Ok(false) };
-            let is_failure = result.outcome.is_failure();
-            if is_failure || self.saves_passing {
-                result.faults.clone_from(&run.history.clusters[judged.cluster].faults);
-            }
-            let is_first = results.seeds.iter().all(|other| other.outcome != result.outcome);
-            let can_shrink = is_failure
-                && !result.has_failed_control
-                && self.needs_scenario(&run, &result)
-                && !result.faults.is_empty();
-            result.is_to_be_shrunk = self.shrinks && is_first && can_shrink;
-            listener(Progress::Judged { result: &result, history: &run.history })?;
-            let mut saved = Ok(());
-            if is_failure || self.saves_passing {
-                saved = self.save(&run, &result).map(|found| result.found = Some(found));
-            }
-            listener(Progress::Seed { result: &result, history: &run.history, judged: &judged })?;
-            saved?;
-            let goes_on = (self.keep_going || !result.fails()) && !result.has_failed_control;
-            results.coverage.add(&run.history.coverage());
-            results.seeds.push(result);
-            results.left = results.left.map(|left| left - 1);
-            Ok(goes_on)
-        };
+        let count = self.results.left.map_or(UNLIMITED, |left| left as usize);
+        let pool = Jobs { at_most: budget, stop: &has_enough, ..search.pool(count) };
+        let mut suspect = None;
         let mut last = Ok(true);
+        // Seeds arrive in their order, so the results do not depend on `jobs`.
         jobs::in_parallel(&pool, job, |finished, bar| {
-            last = bar.suspend(|| take(finished));
+            last = bar.suspend(|| match finished? {
+                Some(finished) if !finished.run.is_cut_short => self.add(finished),
+                other => {
+                    suspect = other;
+                    Ok(false)
+                }
+            });
             let goes_on = matches!(last, Ok(true));
             if !goes_on {
                 end_after(0);
             }
             goes_on
         });
-        last.map(drop)
+        last.map(|_| suspect)
     }
 
-    /// Runs a seed once, and shows its status from `first` on if that takes long. Returns `None` if the run was
-    /// cancelled.
-    fn run_once(
-        &self,
-        first: Status,
-        schedule: &Schedule,
-        calm: &WithoutFaults,
-        calls: Calls,
-        is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<Option<FinishedRun>, Problem> {
-        let status = Mutex::new(first);
-        let locked = || status.lock().expect("no user of the status panics");
-        let control = Control { on_turn: &|reached| locked().reached = reached, is_cancelled };
-        let show = || {
-            let status = *locked();
-            (self.on_status)(status);
-        };
-        jobs::sampled(STATUS_INTERVAL, show, || {
-            run(&self.plan, schedule, first.seed, &calm.groundwork, calls, control)
-        })
-    }
-
-    /// Calls `on_failure` as soon as it is certain that the seed fails. Returns `None` if the run was cancelled.
-    fn run_seed(
-        &self,
-        seed: u64,
-        calm: &WithoutFaults,
-        is_cancelled: &dyn Fn() -> bool,
-        on_failure: &dyn Fn(),
-    ) -> Result<Option<Finished>, Problem> {
-        let mut schedule = Schedule::random(&self.chaos, seed);
-        let calls = if self.twice { Calls::Traced } else { Calls::Untraced };
-        let mut status = Status { seed, is_repeated: false, reached: Reached::default() };
-        let (mut run, mut judged, took) = loop {
-            let (ran, took) = jobs::timed(|| self.run_once(status, &schedule, calm, calls, is_cancelled));
-            let Some(run) = ran? else { return Ok(None) };
-            status.is_repeated = true;
-            let judged = Judged::of(&run.history);
-            if judged.outcome.is_failure() || feed_of(&run.history) == Feed::AsPlanned {
-                break (run, judged, took);
-            }
-            // The suspicion that has ended the feed was wrong, and the seed passes only with all its faults.
-            schedule = schedule.to_its_end();
-        };
-        if judged.outcome.is_failure() {
-            on_failure();
-        }
-        let has_failed_control =
-            judged.verdict.service.as_ref().is_some_and(|service| service.has_failed_control);
-        let mut repeat = None;
-        if self.plan.clock == Clock::Virtual
-            && (self.twice || judged.outcome.is_failure() && !has_failed_control)
-        {
-            let again = || self.run_once(status, &schedule, calm, Calls::Traced, is_cancelled);
-            repeat = repeat::check(&mut run, &mut judged, &again)?;
-            // The seed has not passed until its second run has.
-            if repeat.is_none() && !judged.outcome.is_failure() {
-                return Ok(None);
+    /// Gives a seed whose run was cut short its verdict. Returns whether more seeds are wanted.
+    fn settle(&mut self, mut suspect: Finished) -> Result<bool, Problem> {
+        let Searching { search, calm, stopped, .. } = *self;
+        let seed = suspect.result.seed;
+        if suspect.result.outcome.is_failure() && !search.is_interrupted() {
+            (self.listener)(Progress::Shrinks(&suspect.result))?;
+            if let Attempt::Reduced(reduced) =
+                reduction::reduce(search, &suspect.result, &calm.groundwork, Wait::Short)?
+            {
+                self.reduced.insert(seed, reduced);
+                suspect.result.report.lines.push(WAS_CUT_SHORT.to_owned());
+                return self.add(suspect);
             }
         }
-        let fails_without_faults = self.fails_without_faults(&run.history, &judged, calm, is_cancelled)?;
-        let report = FailureReport::of(&run.history, &judged, fails_without_faults == Some(true));
-        let remarks = judged.verdict.service.iter().flat_map(|service| &service.remarks);
-        let untested = remarks.filter(|remark| remark.is_about_untested()).cloned().collect();
-        let result = SeedResult {
-            seed,
-            outcome: judged.outcome,
-            report,
-            untested,
-            stall: judged.verdict.service.as_ref().and_then(|service| service.stall.clone()),
-            has_failed_control,
-            took,
-            repeat,
-            found: None,
-            faults: Vec::new(),
-            feed: feed_of(&run.history),
-            fails_without_faults,
-            is_to_be_shrunk: false,
-            shrinking: None,
-        };
-        Ok(Some(Finished { run, judged, result }))
-    }
-
-    /// If records break a guarantee that compares them with the input, returns whether they do so without faults too.
-    fn fails_without_faults(
-        &self,
-        history: &RunHistory,
-        judged: &Judged,
-        calm: &WithoutFaults,
-        is_cancelled: &dyn Fn() -> bool,
-    ) -> Result<Option<bool>, Problem> {
-        let Some(failure) = judged.service_failure().filter(|_| self.plan.service.is_fed()) else {
-            return Ok(None);
-        };
-        let is_plain = failure.finding.as_ref().is_some_and(|finding| finding.without_faults.is_none());
-        if !is_plain || failure.kind == Kind::Behind {
-            return Ok(None);
+        if !search.is_interrupted() {
+            (self.listener)(Progress::NotConfirmed(&suspect.result))?;
+            let is_cancelled = || search.is_interrupted();
+            if let Some(finished) =
+                search.run_seed(seed, calm, Wait::Whole, Control::until(&is_cancelled), &|_| ())?
+            {
+                return self.add(finished);
+            }
         }
-        if !history.clusters[judged.cluster].had_fault() {
-            return Ok(Some(true));
+        stopped.lock().expect("no run panics").insert(seed, suspect.run);
+        Ok(false)
+    }
+
+    /// Reports and saves a seed. Returns whether more seeds are wanted.
+    fn add(&mut self, Finished { run, judged, mut result }: Finished) -> Result<bool, Problem> {
+        let Searching { search, results, listener, .. } = self;
+        let is_failure = result.outcome.is_failure();
+        let is_first = results.seeds.iter().all(|other| other.outcome != result.outcome);
+        let can_shrink = is_failure
+            && !result.has_failed_control
+            && search.needs_scenario(&run, &result)
+            && !result.faults.is_empty();
+        result.is_to_be_shrunk = search.shrinks && is_first && can_shrink;
+        listener(Progress::Judged { result: &result, history: &run.history })?;
+        let mut saved = Ok(());
+        if is_failure || search.saves_passing {
+            saved = search.save(&run, &result).map(|found| result.found = Some(found));
+        } else {
+            // A search can have many seeds.
+            result.faults = Vec::new();
         }
-        calm.has(failure, feed_of(history), &self.plan, is_cancelled).map(Some)
+        listener(Progress::Seed { result: &result, history: &run.history, judged: &judged })?;
+        saved?;
+        let goes_on = (search.keep_going || !result.fails()) && !result.has_failed_control;
+        results.coverage.add(&run.history.coverage());
+        results.seeds.push(result);
+        results.left = results.left.map(|left| left - 1);
+        Ok(goes_on)
     }
 
-    /// A scenario has the faults of only one cluster, and none of them matters if the service has never connected.
-    fn needs_scenario(&self, run: &FinishedRun, result: &SeedResult) -> bool {
-        self.own_scenario.is_none()
-            && !run.history.was_reset()
-            && result.outcome != SeedOutcome::Failed(SeedFailure::Service(Kind::NeverConnected))
-    }
-
-    fn save(&self, run: &FinishedRun, result: &SeedResult) -> Result<Found, Problem> {
-        let mut scenario = None;
-        if self.needs_scenario(run, result) {
-            scenario = Some(self.scenario_text(result.seed, &result.faults, result.feed)?);
+    fn save_stopped(&mut self) -> Result<(), Problem> {
+        let folder = self.search.found.join(FOLDER_OF_STOPPED);
+        for (seed, run) in self.stopped.lock().expect("no run panics").iter() {
+            let cluster = run.history.clusters.last().expect("a run has a cluster");
+            let found = Found::save(run, None, &folder, &format!("{}-{seed}", self.search.name))?;
+            self.results.stopped.push(StoppedSeed {
+                seed: *seed,
+                at: cluster.ended,
+                awaited: awaited(cluster),
+                found,
+            });
         }
-        Found::save(run, scenario.as_deref(), &self.found, &format!("{}-{}", self.name, result.seed))
+        Ok(())
     }
-}
 
-/// Returns how long a run with random faults was fed.
-fn feed_of(history: &RunHistory) -> Feed {
-    history.clusters[0]
-        .service
-        .as_ref()
-        .and_then(|it| it.observed.shortened_feed)
-        .map_or(Feed::AsPlanned, Feed::For)
+    /// Shrinks the first failure of each kind, and reports it.
+    fn conclude(&mut self) -> Result<(), Problem> {
+        (self.listener)(Progress::SeedsDone(&self.results))?;
+        let mut concluded = Vec::new();
+        for result in &mut self.results.seeds {
+            let reduced = self.reduced.remove(&result.seed);
+            if reduced.is_none() && (!result.outcome.is_failure() || concluded.contains(&result.outcome)) {
+                continue;
+            }
+            concluded.push(result.outcome);
+            let mut shrinking = Shrinking::NotTried;
+            if let Some(reduced) = reduced {
+                shrinking = reduced.save(self.search, result)?;
+            } else if result.is_to_be_shrunk {
+                (self.listener)(Progress::Shrinks(result))?;
+                shrinking = reduction::shrink(self.search, result, &self.calm.groundwork)?;
+            }
+            result.shrinking = Some(shrinking);
+            (self.listener)(Progress::Concluded(result))?;
+        }
+        Ok(())
+    }
 }

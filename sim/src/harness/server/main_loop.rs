@@ -18,8 +18,8 @@ use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
 use crate::harness::faults::{Injector, Opportunity, Service, steps};
 use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{Ending, Fault};
-use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless};
+use crate::harness::history::{ClusterHistory, Ending, Fault, has_fault};
+use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless, history_with};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
 use crate::harness::system::{Driver, Proceeded, Scope, Status};
@@ -302,6 +302,15 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 self.system.as_mut().expect("only a system has stores").probe(probe)
             }
             Some(Action::Tell(event)) => self.inputs.push_back(Input::Service(event)),
+            Some(Action::MayEnd(ending)) => {
+                let faults = self.injector.as_ref().map_or(Vec::new(), Injector::faults);
+                if (self.shared.options.on_overdue)(ClusterHistory {
+                    faults,
+                    ..history_with(&ending, self.cluster)
+                }) {
+                    self.end_service(ending);
+                }
+            }
             Some(Action::End(ending)) => {
                 self.report_errors_of_servers();
                 self.end_service(ending);
@@ -313,7 +322,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
 
     /// Tells the cluster which errors the servers have printed, unless a fault may have caused those.
     fn report_errors_of_servers(&mut self) {
-        let has_fault = self.cluster.activity().incidents.iter().any(|incident| incident.what.is_fault());
+        let has_fault = has_fault(self.cluster.activity().incidents);
         if let Some(system) = self.system.as_ref().filter(|_| !has_fault) {
             let events = system.errors_of_servers(&self.shared.gateway).into_iter();
             self.inputs.extend(events.map(|event| Input::Service(ServiceEvent::System(event))));

@@ -36,6 +36,8 @@ pub(crate) struct Options<'a> {
     /// Whether the feed ends as soon as the output suggests a failure.
     pub may_end_early: bool,
     pub on_turn: &'a dyn Fn(Reached),
+    /// Gets the history of a cluster whose output is overdue, as if it ended now. Returns whether it does.
+    pub on_overdue: &'a dyn Fn(ClusterHistory) -> bool,
     /// Returns whether the server must stop.
     pub is_cancelled: &'a dyn Fn() -> bool,
 }

@@ -316,7 +316,7 @@ impl<'a> Front<'a> {
             (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
             self.outputs.push_back(Output::Requested(Requested::of(&request, version)));
             if let (Some(service), Some(instance)) = (&mut self.service, connection.instance) {
-                service.on_request(instance, &request);
+                service.on_request(instance, client_id, &request);
             }
             self.heartbeats.on_request(simulated, connection.ends, &request);
             world.send_external(simulated, version, request);

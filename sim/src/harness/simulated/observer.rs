@@ -25,8 +25,8 @@ use std::sync::Arc;
 /// How the refusal of a request begins if Kafka would have served that request.
 const UNSERVED: &str = "Trial does not serve";
 
-/// The most topics whose use is noted.
-const MOST_TOPICS: usize = 10_000;
+/// The most topics, and the most client ids, whose use is noted.
+const MOST_NAMES: usize = 10_000;
 
 pub(super) struct ServiceObserver {
     /// A history shares this for as long as it is needed.
@@ -54,7 +54,7 @@ fn note_commit(
 
 fn note_topics(request: &Request, conduct: &mut Conduct) {
     let mut note = |topic: Topic, change: fn(&mut TopicUse)| {
-        if conduct.topics.len() < MOST_TOPICS || conduct.topics.contains_key(&topic) {
+        if conduct.topics.len() < MOST_NAMES || conduct.topics.contains_key(&topic) {
             change(conduct.topics.entry(topic).or_default());
         }
     };
@@ -103,8 +103,11 @@ impl ServiceObserver {
         }
     }
 
-    pub fn on_request(&mut self, instance: InstanceId, request: &Request) {
+    pub fn on_request(&mut self, instance: InstanceId, client_id: &Arc<str>, request: &Request) {
         let conduct = &mut self.observed().conduct;
+        if conduct.client_ids.len() < MOST_NAMES && !conduct.client_ids.contains(client_id) {
+            conduct.client_ids.insert(Arc::clone(client_id));
+        }
         note_topics(request, conduct);
         let work = conduct.work.entry(instance).or_default();
         match request {

@@ -52,8 +52,8 @@ impl<'a> Session<'a> {
             if let Some(service) = &service {
                 world.watch_topics(topics_of(service));
             }
-            if let Some(record_id) = &setup.record_id {
-                world.set_record_id(record_id.clone());
+            if let Some(record_id) = setup.ids_of_records() {
+                world.set_record_id(record_id);
             }
             world.set_resets(setup.resets);
             world.change_accounts(|accounts| accounts.users = Arc::new(setup.users.clone()));

@@ -75,11 +75,12 @@ impl SystemObserver {
                     now,
                 );
             }
-            SystemEvent::Called { feed, id, failure } => {
+            SystemEvent::Called { feed, id, failure, given_id } => {
                 let mut calls = logs.entry(Dataset::Calls(feed)).or_default().entries.iter_mut();
                 if let Some(call) = calls.rfind(|call| call.id.as_ref() == Some(&id)) {
                     call.state = if failure.is_some() { State::Unconfirmed } else { State::Committed };
                     call.at = now;
+                    call.id = given_id.or(Some(id));
                 }
                 system.refusals.extend(failure.map(|failure| (feed, failure)));
                 system.changes += 1;

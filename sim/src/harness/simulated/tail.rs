@@ -40,13 +40,14 @@ impl Fed {
 }
 
 /// Returns the ids of a record, as often as it lists each.
-fn ids_of(record: &Record, record_id: &RecordId) -> Vec<Box<str>> {
-    if *record_id != RecordId::Marker {
-        return Vec::from_iter(record_id.read(record));
-    }
+fn ids_of(topic: Topic, record: &Record, record_id: &RecordId) -> Vec<Box<str>> {
+    let numeric = match record_id {
+        RecordId::Marker(ids) if ids.place_in(topic).is_none() => ids.numeric,
+        _ => return record_id.read_each(topic, record),
+    };
     let headers = record.headers.iter().map(|(_, value)| value);
     let parts = [&record.value, &record.key].into_iter().chain(headers);
-    listed_ids(&parts.filter_map(Option::as_deref).collect::<Vec<_>>())
+    listed_ids(&parts.filter_map(Option::as_deref).collect::<Vec<_>>(), numeric)
 }
 
 /// What is in the committed log of one partition now. Each number is an index into the entries of its topic.
@@ -121,14 +122,21 @@ impl Tail {
         let keeps_value = self.service.compares_values_in(Dataset::Topic(partition.topic));
         let own = self.partitions.entry(partition).or_default();
         for record in batch.records().map_while(Result::ok) {
-            let mut ids: Vec<_> = ids_of(&record, &self.service.record_id).into_iter().map(Some).collect();
+            let mut ids: Vec<_> =
+                ids_of(partition.topic, &record, &self.service.record_id).into_iter().map(Some).collect();
             if ids.is_empty() {
                 // In a system, a result without a marker is compared by its key.
                 let is_result = keeps_value && self.service.is_system();
-                ids.push(RecordId::Key.read(&record).filter(|_| is_result));
+                ids.push(RecordId::Key.read(partition.topic, &record).filter(|_| is_result));
             }
             // A slice would keep the whole batch in memory after retention has deleted it.
             let key = record.key.as_deref().map(Bytes::copy_from_slice);
+            let selections = self
+                .service
+                .system
+                .as_ref()
+                .map(|system| system.selections_of(partition.topic, &record))
+                .unwrap_or_default();
             let batch = (header.base_offset, header.crc);
             for (place_in_item, id) in (0..).zip(ids) {
                 let fed = self.fed.as_mut().zip(id.as_deref());
@@ -146,6 +154,7 @@ impl Tail {
                     position: Position::of_record((partition, record.offset)),
                     place_in_item,
                     is_fed,
+                    selections,
                     in_kafka: Some(InKafka { batch, replicated_at: at, timestamp: record.timestamp.0 }),
                     state: if is_transactional { State::Open } else { State::Committed },
                     at,

@@ -31,8 +31,9 @@ const UNDER_WAY: Micros = Micros(5_000_000);
 
 /// Returns `None` if the session cannot be replayed, or its records have no ids.
 pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic> {
+    let record_id = journal.setup.ids_of_records()?;
     let mut collector = Collector {
-        record_id: journal.setup.record_id.as_ref()?,
+        record_id: &record_id,
         traffic: Traffic { followed: followed.clone(), ..Traffic::default() },
         faults: Faults::default(),
         connections: BTreeMap::new(),
@@ -175,7 +176,7 @@ impl Collector<'_> {
                 let is_idempotent = header.magic >= 2 && header.producer_id >= 0;
                 let mut ids = Vec::new();
                 for (index, record) in (0..).zip(batch.records().map_while(Result::ok)) {
-                    let own = self.record_id.read_each(&record).into_iter();
+                    let own = self.record_id.read_each(partition.topic, &record).into_iter();
                     ids.extend(
                         own.filter(|id| *id == followed.id || followed.others.contains(id))
                             .map(|id| (id, index)),

@@ -183,6 +183,7 @@ impl<'a> Driver<'a> {
     pub fn stubbed(&self, Stubbed { stub, ids, body }: Stubbed, gateway: &Gateway<'_>) -> SystemEvent {
         let is_compared = self.plan.compares_values_in(Dataset::Store(stub));
         let text = is_compared.then(|| gateway.security.users.hidden_in(&body).into_owned());
+        let ids = self.plan.place_of_ids(stub).map_or(ids, |place| Vec::from_iter(place.read(&body)));
         SystemEvent::Stubbed { stub, request: Item { ids, text } }
     }
 

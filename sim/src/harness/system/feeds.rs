@@ -6,10 +6,15 @@ use crate::harness::cluster::SystemEvent;
 use crate::harness::plan::system::{Script, System};
 use crate::harness::plan::{ServicePlan, longest_stall};
 use crate::harness::processes::{Job, Role};
-use kafka::time::{Micros, Time};
+use kafka::time::{Micros, Time, Timestamp};
+use simulator::base::iso_date;
 use simulator::base::programs::system::Round;
+use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::scenarios::verbs::outline::FeedOutline;
+use std::borrow::Cow;
+use std::fs::File;
+use std::io::Read;
 
 /// The time that the command has for one id.
 const LONGEST_CALL: Micros = Micros(60_000_000);
@@ -19,6 +24,9 @@ const MOST_AT_ONCE: usize = 32;
 
 /// The number of last lines that are kept of a command that has failed.
 const LAST_LINES: usize = 3;
+
+/// The most bytes of a call's output in which its id is looked for.
+const LONGEST_RESPONSE: u64 = 1 << 20;
 
 /// The shortest and the longest pause after a call of the last round, unless refusals make it longer.
 const PAUSES: (Micros, Micros) = (Micros(250_000), Micros(1_000_000));
@@ -49,6 +57,26 @@ enum Sending {
         began: Time,
         next_call: Time,
     },
+}
+
+/// Returns the entry of the run's directory with the standard output of one call.
+fn response_file(id: &str) -> String {
+    format!("response-{id}")
+}
+
+/// Returns what a call has printed, and moves that into the log of its feed.
+fn take_response(id: &str, job: &Job, turn: &Turn<'_, '_>) -> Result<String, Problem> {
+    let path = turn.jobs.program.data().path().join(response_file(id));
+    // A shell that cannot parse its first line creates no file.
+    let Ok(file) = File::open(&path) else { return Ok(String::new()) };
+    let mut bytes = Vec::new();
+    let taken = file
+        .take(LONGEST_RESPONSE)
+        .read_to_end(&mut bytes)
+        .and_then(|_| turn.jobs.add_output(job, &path, turn.gateway))
+        .and_then(|_| std::fs::remove_file(&path));
+    taken.map_err(|error| Problem::new(format!("the output of a feed's command cannot be read: {error}")))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 impl<'a> Feed<'a> {
@@ -89,15 +117,26 @@ impl<'a> Feed<'a> {
     pub fn proceed(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
         let feed = self.outline.name;
         let was_running = !self.running.is_empty();
-        self.running.retain(|(id, job)| {
-            let Some(result) = turn.result(job) else { return true };
+        for (id, job) in std::mem::take(&mut self.running) {
+            let Some(mut result) = turn.result(&job) else {
+                self.running.push((id, job));
+                continue;
+            };
+            let mut given_id = None;
+            if let Some(place) = turn.plan.place_of_ids(feed) {
+                let printed = take_response(&id, &job, turn)?;
+                given_id = place.read(printed.trim()).filter(|_| result.is_ok());
+                if result.is_ok() && given_id.is_none() {
+                    let predicate = "has printed no id in the place that `ids` names";
+                    result = Err(turn.jobs.failure(&job, predicate, turn.gateway));
+                }
+            }
             let mut failure = result.err();
             if let Some(failure) = &mut failure {
                 failure.output.drain(..failure.output.len().saturating_sub(LAST_LINES));
             }
-            turn.events.push(SystemEvent::Called { feed, id: id.clone(), failure });
-            false
-        });
+            turn.events.push(SystemEvent::Called { feed, id, failure, given_id });
+        }
         match self.sending {
             Sending::Nothing => Ok(()),
             Sending::AtRate { began, span, first } => self.send_at_rate(began, span, first, turn),
@@ -156,10 +195,15 @@ impl<'a> Feed<'a> {
     fn call(&mut self, turn: &mut Turn<'_, '_>) -> Result<(), Halt> {
         let feed = self.outline.name;
         let id = self.outline.id(self.position, self.next);
-        let date = turn.gateway.host.date();
-        let values =
-            vec![("{id}", id.clone()), ("{number}", self.next.to_string()), ("{now}", date.to_string())];
-        let job = turn.start(Role::Feed(feed), self.script, values, Some(LONGEST_CALL))?;
+        let mut values = vec![("{id}", id.clone()), ("{number}", self.next.to_string())];
+        values.extend(iso_date::placeholders(Timestamp(turn.gateway.host.date())));
+        let mut script = Cow::Borrowed(self.script);
+        if turn.plan.place_of_ids(feed).is_some() {
+            // Several calls run at once, so their common log would not show which has printed an id.
+            values.push(("{response}", turn.jobs.program.seen_path(&response_file(&id), turn.gateway.host)));
+            script = Cow::Owned(self.script.after("exec >\"$TRIAL_RESPONSE\"; "));
+        }
+        let job = turn.start(Role::Feed(feed), &script, values, Some(LONGEST_CALL))?;
         turn.events.push(SystemEvent::Calls { feed, id: id.as_str().into() });
         self.running.push((id.into(), job));
         self.next += 1;

@@ -11,7 +11,7 @@ use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::Dataset;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Read;
 
 /// The entries of the run's directory with the accepted ids, with what a store has printed, and with what the check has
@@ -52,6 +52,8 @@ pub(super) struct Probes<'a> {
     /// The number of lines that each store has printed before the feed, and what it has printed last.
     lines_before_feed: BTreeMap<PartName, usize>,
     last_output: BTreeMap<PartName, (Vec<Item>, Reading)>,
+    /// What a store that `ids` names had in that place before the feed: a heading, or the rows of a set-up.
+    ids_before_feed: BTreeMap<PartName, BTreeSet<Box<str>>>,
     /// When the last command of each store that has succeeded was started.
     read_at: BTreeMap<PartName, Time>,
 }
@@ -79,6 +81,7 @@ impl<'a> Probes<'a> {
             next_attempt: Time::ZERO,
             lines_before_feed: BTreeMap::new(),
             last_output: BTreeMap::new(),
+            ids_before_feed: BTreeMap::new(),
             read_at: BTreeMap::new(),
         }
     }
@@ -183,7 +186,7 @@ impl<'a> Probes<'a> {
         let file = std::fs::File::open(turn.jobs.program.data().path().join(PRINTED));
         file.and_then(|file| file.take(MOST_BYTES + 1).read_to_end(&mut bytes))
             .map_err(cannot_use(PRINTED))?;
-        StoreOutput::of(bytes).ok_or_else(|| {
+        StoreOutput::of(bytes, turn.plan.numeric_markers()).ok_or_else(|| {
             broken(store, &format!("has printed more than {} MiB or {MOST_LINES} lines", MOST_BYTES >> 20))
         })
     }
@@ -197,15 +200,24 @@ impl<'a> Probes<'a> {
     ) -> Result<(), Halt> {
         let output = Probes::output_of(store, turn)?;
         let users = &turn.gateway.security.users;
-        let lines = output.items(turn.plan.compares_values_in(Dataset::Store(store)), users);
+        let place = turn.plan.place_of_ids(store);
+        let mut lines =
+            output.items(place.as_ref(), turn.plan.compares_values_in(Dataset::Store(store)), users);
         if self.probe == Probe::BeforeFeed {
-            if lines.iter().any(|line| !line.ids.is_empty()) {
+            if place.is_some() {
+                self.ids_before_feed.insert(store, lines.iter().flat_map(|line| line.ids.clone()).collect());
+            } else if lines.iter().any(|line| !line.ids.is_empty()) {
                 let predicate =
                     "has ids before the feed has begun, so it has another run's data; keep it in {dir}";
                 return Err(broken(store, predicate));
             }
             self.lines_before_feed.insert(store, lines.len());
             return Ok(());
+        }
+        if let Some(earlier) = self.ids_before_feed.get(&store) {
+            for line in &mut lines {
+                line.ids.retain(|id| !earlier.contains(id));
+            }
         }
         let lines_before_feed = self.lines_before_feed.get(&store).copied().unwrap_or(0);
         let reading =

@@ -6,6 +6,8 @@ use crate::harness::history::printed_errors::{is_error, is_warning};
 use crate::harness::history::system::{Item, Reading};
 use regex_lite::Regex;
 use simulator::base::markers::occurrences;
+use simulator::base::numeric_markers::NumericMarkers;
+use simulator::scenarios::verbs::id_place::TextPlace;
 use std::sync::LazyLock;
 
 /// The most bytes and lines that a store may print.
@@ -17,6 +19,7 @@ const LINES_OF_ERROR: usize = 3;
 
 pub(super) struct StoreOutput {
     bytes: Vec<u8>,
+    numeric: NumericMarkers,
 }
 
 /// Returns the text of bytes in UTF-16, with or without a byte order mark.
@@ -28,7 +31,7 @@ fn of_utf16(bytes: &[u8]) -> Option<String> {
     };
     let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
     // Binary data can begin like such a text, and then has its ids in another form.
-    occurrences(bytes).is_empty().then(|| String::from_utf16_lossy(&units))
+    occurrences(bytes, NumericMarkers::default()).is_empty().then(|| String::from_utf16_lossy(&units))
 }
 
 fn sorts_by_first_column(command: &str) -> bool {
@@ -45,11 +48,11 @@ fn sorts_by_first_column(command: &str) -> bool {
 
 impl StoreOutput {
     /// Returns `None` if the output is beyond a limit.
-    pub fn of(bytes: Vec<u8>) -> Option<StoreOutput> {
+    pub fn of(bytes: Vec<u8>, numeric: NumericMarkers) -> Option<StoreOutput> {
         if bytes.len() as u64 > MOST_BYTES {
             return None;
         }
-        let output = StoreOutput { bytes: of_utf16(&bytes).map_or(bytes, String::into_bytes) };
+        let output = StoreOutput { bytes: of_utf16(&bytes).map_or(bytes, String::into_bytes), numeric };
         (output.lines().count() <= MOST_LINES).then_some(output)
     }
 
@@ -57,12 +60,14 @@ impl StoreOutput {
         self.bytes.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end).filter(|line| !line.is_empty())
     }
 
-    /// The text of a line is kept only if an expectation compares it.
-    pub fn items(&self, is_compared: bool, users: &Users) -> Vec<Item> {
+    /// The text of a line is kept only if an expectation compares it. Without a `place`, the ids are markers.
+    pub fn items(&self, place: Option<&TextPlace>, is_compared: bool, users: &Users) -> Vec<Item> {
         let text = |line| users.hidden_in(&String::from_utf8_lossy(line)).into_owned();
-        self.lines()
-            .map(|line| Item { ids: listed_ids(&[line]), text: is_compared.then(|| text(line)) })
-            .collect()
+        let ids = |line| match place {
+            Some(place) => Vec::from_iter(place.read(&String::from_utf8_lossy(line))),
+            None => listed_ids(&[line], self.numeric),
+        };
+        self.lines().map(|line| Item { ids: ids(line), text: is_compared.then(|| text(line)) }).collect()
     }
 
     /// `errors` has the last lines on the standard error of the `command`.
@@ -82,7 +87,7 @@ impl StoreOutput {
 
     /// A pipeline succeeds although its first command has failed, and some clients print an error as their result.
     fn error(&self, errors: Vec<String>) -> Option<String> {
-        if self.lines().count() > LINES_OF_ERROR || !occurrences(&self.bytes).is_empty() {
+        if self.lines().count() > LINES_OF_ERROR || !occurrences(&self.bytes, self.numeric).is_empty() {
             return None;
         }
         let on_standard_error = errors.into_iter().rfind(|line| is_error(line) && !is_warning(line));
@@ -94,8 +99,9 @@ impl StoreOutput {
         if !sorts_by_first_column(command) {
             return false;
         }
-        let mut with_id =
-            self.lines().filter_map(|line| Some((occurrences(line).into_iter().min()?.0, line)));
+        let mut with_id = self
+            .lines()
+            .filter_map(|line| Some((occurrences(line, self.numeric).into_iter().min()?.0, line)));
         let begins_with_id = |(start, line): (usize, &[u8])| !line[..start].iter().any(u8::is_ascii_digit);
         with_id.all(begins_with_id) && self.lines().is_sorted()
     }
@@ -108,7 +114,11 @@ mod tests {
 
     fn reading(command: &str, printed: &str, errors: &[&str]) -> Reading {
         let [a, b] = [1, 2].map(|number| marker(0, number, UUID_LENGTH));
-        let output = StoreOutput::of(printed.replace("<a>", &a).replace("<b>", &b).into_bytes()).unwrap();
+        let output = StoreOutput::of(
+            printed.replace("<a>", &a).replace("<b>", &b).into_bytes(),
+            NumericMarkers::default(),
+        )
+        .unwrap();
         output.reading(command, errors.iter().map(ToString::to_string).collect(), 0, &Users::default())
     }
 
@@ -151,7 +161,11 @@ mod tests {
         for mark in ["", "\u{feff}"] {
             for unit in [u16::to_le_bytes, u16::to_be_bytes] {
                 let bytes = format!("{mark}{id}\r\n").encode_utf16().flat_map(unit).collect();
-                let items = StoreOutput::of(bytes).unwrap().items(false, &Users::default());
+                let items = StoreOutput::of(bytes, NumericMarkers::default()).unwrap().items(
+                    None,
+                    false,
+                    &Users::default(),
+                );
                 assert_eq!(items, [Item { ids: vec![id.as_str().into()], text: None }]);
             }
         }

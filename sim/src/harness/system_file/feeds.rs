@@ -32,9 +32,13 @@ pub(super) fn read(
             .problem(format!("expected {LOWEST_RATE} to {HIGHEST_RATE} ids a second")));
     }
     let rate = rate.map(f64::from).or(feed.rate).unwrap_or(usual);
+    let mut numeric = feed.numeric;
     if let Some(run) = &feed.run {
-        node.allow("a feed with a command", &["run", "env", "rate"])?;
-        return Ok((FeedOutline { name, rate, records: None }, Some(node.judged_script(run, &feed.env)?)));
+        node.allow("a feed with a command", &["run", "env", "env_file", "directory", "numeric", "rate"])?;
+        return Ok((
+            FeedOutline { name, rate, numeric, records: None },
+            Some(node.judged_script(run, &feed.env)?),
+        ));
     }
     let mut records = FedRecords {
         topic: feed.topic.clone().unwrap_or_else(|| name.to_string()),
@@ -45,18 +49,21 @@ pub(super) fn read(
         id: None,
     };
     if let Some(file) = &feed.sample {
-        node.allow("a feed with a sample", &["topic", "key", "headers", "sample", "id", "rate"])?;
+        node.allow("a feed with a sample", &["topic", "key", "headers", "sample", "id", "numeric", "rate"])?;
         let id = feed.id.as_ref().map(|id| id.0.as_str());
-        add_sample(&node.path(file), id, &mut records)
+        add_sample(&node.path(file), id, &mut numeric, &mut records)
             .map_err(|problem| node.at("sample").locate(problem))?;
     } else {
-        node.allow("a feed without `sample` and `run`", &["topic", "key", "headers", "value", "rate"])?;
+        node.allow(
+            "a feed without `sample` and `run`",
+            &["topic", "key", "headers", "value", "numeric", "rate"],
+        )?;
         if records.values.is_empty() {
-            records.values.push(r#"{"id":"{id}"}"#.to_owned());
+            records.values.push(if numeric { r#"{"id":{id}}"# } else { r#"{"id":"{id}"}"# }.to_owned());
         }
     }
-    records.check().map_err(|(key, what)| node.at(key).problem(what))?;
-    Ok((FeedOutline { name, rate, records: Some(records) }, None))
+    records.check(numeric).map_err(|(key, what)| node.at(key).problem(what))?;
+    Ok((FeedOutline { name, rate, numeric, records: Some(records) }, None))
 }
 
 /// Returns the text of a sample, unless it is binary. A Protobuf message often begins with the byte of a line feed.
@@ -78,7 +85,41 @@ fn bytes_of(path: &Path) -> Result<Vec<u8>, Problem> {
     Ok(bytes)
 }
 
-fn add_sample(path: &Path, id: Option<&str>, records: &mut FedRecords) -> Result<(), Problem> {
+/// Returns a text in which `{id}` replaces an id that is so short that it may also be a part of other values.
+fn with_short_id(text: &str, id: &str) -> String {
+    // A separator with a digit behind it continues a number, a date or a time.
+    let continues = |mut next: std::vec::IntoIter<char>| match next.next() {
+        Some('.' | ':' | '-') => next.next().is_some_and(|letter| letter.is_ascii_digit()),
+        letter => letter.is_some_and(char::is_alphanumeric),
+    };
+    let mut template = String::new();
+    let mut copied = 0;
+    for (start, _) in text.match_indices(id) {
+        let end = start + id.len();
+        let before = Vec::from_iter(text[..start].chars().rev().take(2));
+        let after = Vec::from_iter(text[end..].chars().take(2));
+        if !continues(before.into_iter()) && !continues(after.into_iter()) {
+            template += &text[copied..start];
+            template += "{id}";
+            copied = end;
+        }
+    }
+    if copied == 0 { text.replace(id, "{id}") } else { template + &text[copied..] }
+}
+
+/// Returns whether a sample in JSON has its id outside quotes, where only a number is valid.
+fn needs_number(sample: &str, template: &str) -> bool {
+    let is_json = |text: &str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
+    is_json(sample) && !is_json(&template.replace("{id}", "a"))
+}
+
+/// `is_numeric` becomes true if the sample shows that.
+fn add_sample(
+    path: &Path,
+    id: Option<&str>,
+    is_numeric: &mut bool,
+    records: &mut FedRecords,
+) -> Result<(), Problem> {
     let bytes = match (text_of(path), id) {
         (Some(text), None) => {
             records.values = samples::of_text(&text, path)?;
@@ -88,12 +129,14 @@ fn add_sample(path: &Path, id: Option<&str>, records: &mut FedRecords) -> Result
             // An editor adds the end of the last line, which is no part of the record.
             let text = text.replace("\r\n", "\n").trim_end_matches(['\r', '\n']).to_owned();
             // In a text, an id that is too short for a marker can become longer.
-            if !id.is_empty()
-                && text.contains(id)
-                && (id.len() == UUID_LENGTH || !LENGTHS.contains(&id.len()))
-            {
-                records.values = vec![text.replace(id, "{id}")];
-                return Ok(());
+            if !id.is_empty() && text.contains(id) {
+                let is_short = id.len() < *LENGTHS.start();
+                let template = if is_short { with_short_id(&text, id) } else { text.replace(id, "{id}") };
+                *is_numeric |= needs_number(&text, &template);
+                if *is_numeric || id.len() == UUID_LENGTH || !LENGTHS.contains(&id.len()) {
+                    records.values = vec![template];
+                    return Ok(());
+                }
             }
             text.into_bytes()
         }
@@ -102,4 +145,31 @@ fn add_sample(path: &Path, id: Option<&str>, records: &mut FedRecords) -> Result
     records.sample = Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect());
     records.id = id.map(str::to_owned);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_id_is_replaced_only_where_it_is_a_whole_value() {
+        let cases = [
+            (
+                r#"{"id": "42", "cents": 4200, "price": 1.42}"#,
+                r#"{"id": "{id}", "cents": 4200, "price": 1.42}"#,
+                false,
+            ),
+            (
+                r#"{"id": 42, "at": "10:42:00", "url": "/a/42"}"#,
+                r#"{"id": {id}, "at": "10:42:00", "url": "/a/{id}"}"#,
+                true,
+            ),
+            ("order-42;142", "order-{id};142", false),
+            ("ORD42", "ORD{id}", false),
+        ];
+        for (sample, template, is_number) in cases {
+            assert_eq!(with_short_id(sample, "42"), template);
+            assert_eq!(needs_number(sample, template), is_number, "{sample}");
+        }
+    }
 }

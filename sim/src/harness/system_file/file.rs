@@ -1,4 +1,6 @@
 //! The keys of a system file. Their comments are the descriptions in its JSON Schema.
+//!
+//! `node` reads `env_file` and `directory`, which all commands have, from the tree.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -12,7 +14,7 @@ use std::marker::PhantomData;
 /// A system for `trial test --system`. Each command runs through `sh`, in the directory of this file.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(title = "A system for Trial")]
+#[schemars(title = "A system for Trial", extend("patternProperties" = { "^x-": {} }))]
 pub(super) struct SystemFile {
     /// The path of this schema, for editors.
     #[serde(rename = "$schema")]
@@ -20,6 +22,10 @@ pub(super) struct SystemFile {
     /// Variables for all commands.
     #[serde(default)]
     pub env: Environment,
+    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    #[serde(default, rename = "env_file")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _env_file: Vec<String>,
     /// The servers, set-up commands, stubs and registries, in the order in which they start.
     #[serde(default)]
     pub with: Table<TextOr<Companion>>,
@@ -31,7 +37,14 @@ pub(super) struct SystemFile {
     /// Commands that print a line for each effect, with its id.
     #[serde(default)]
     pub stores: Table<TextOr<Command>>,
-    /// The guarantees, each as `IN:OUT:GUARANTEE`. A name is a feed, a store, a stub, or else a topic.
+    /// Parts of topics, each with a name for `expect`.
+    #[serde(default)]
+    pub select: Table<Selection>,
+    /// Where the ids are, if a service chooses them. For a topic: `key`, `value`, `header:NAME` or `json:FIELD`. For
+    /// the lines of a store, the output of a feed's command and the bodies at a stub: `json:FIELD` or `column:N`.
+    #[serde(default)]
+    pub ids: Table<String>,
+    /// The guarantees, each as `IN:OUT:GUARANTEE`. A name is a feed, a store, a stub, a selection, or else a topic.
     #[serde(default)]
     pub expect: Vec<String>,
     /// A command that must succeed at the end. `TRIAL_ACCEPTED` is a file with one accepted id on each line.
@@ -41,9 +54,21 @@ pub(super) struct SystemFile {
     pub topics: Vec<String>,
 }
 
+/// The records of a topic that meet some conditions.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Selection {
+    /// The topic that has the records.
+    pub topic: String,
+    /// The text that each of these parts of a record must have: `key`, `value`, `header:NAME` or `json:FIELD`.
+    #[serde(rename = "where")]
+    pub conditions: Table<Scalar>,
+}
+
 pub(super) type Environment = Table<Scalar>;
 
-/// One of a server (`run` with `port` or `ready`), a set-up command (`run` alone), a `stub` and a `registry`.
+/// One of a server (`run` with `port` or `ready`), a set-up command (`run` alone), a database, a `stub` and a
+/// `registry`.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Companion {
@@ -52,6 +77,13 @@ pub(super) struct Companion {
     /// Variables for `run` and `ready`.
     #[serde(default)]
     pub env: Environment,
+    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    #[serde(default, rename = "env_file")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _env_file: Vec<String>,
+    /// The working directory. Default: that of this file.
+    #[serde(rename = "directory")]
+    pub _directory: Option<String>,
     /// The port of a server. Trial waits until it listens, and injects faults there.
     pub port: Option<u16>,
     /// A command that succeeds as soon as the server can be used.
@@ -62,6 +94,28 @@ pub(super) struct Companion {
     /// If true, the set-up command runs once, and each seed gets a copy of `{dir}`.
     #[serde(default)]
     pub once: bool,
+    /// The port of a PostgreSQL server, which accepts any password.
+    pub postgres: Option<u16>,
+    /// The port of a MySQL server. Without MySQL, MariaDB is used.
+    pub mysql: Option<u16>,
+    /// The port of a MariaDB server. Without MariaDB, MySQL is used.
+    pub mariadb: Option<u16>,
+    /// The port of a Redis or Valkey server.
+    pub redis: Option<u16>,
+    /// The port of a MongoDB server, which has no users.
+    pub mongodb: Option<u16>,
+    /// The database that is created, and in which `init` runs.
+    pub database: Option<String>,
+    /// The user who may do everything. Default: `postgres` or `root`.
+    pub user: Option<String>,
+    /// The password for MySQL, MariaDB or Redis. Default: none.
+    pub password: Option<Scalar>,
+    /// The scripts that fill the database, or directories with such scripts.
+    #[serde(default)]
+    #[schemars(schema_with = "one_or_more")]
+    pub init: Vec<String>,
+    /// Further arguments of the database's server.
+    pub options: Option<String>,
     /// The port of an HTTP stub.
     pub stub: Option<u16>,
     /// The stub's answer for each route, such as `POST /charges`. Default: `{}` for every request.
@@ -100,6 +154,13 @@ pub(super) struct Service {
     /// Variables for `run` and `ready`.
     #[serde(default)]
     pub env: Environment,
+    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    #[serde(default, rename = "env_file")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _env_file: Vec<String>,
+    /// The working directory. Default: that of this file.
+    #[serde(rename = "directory")]
+    pub _directory: Option<String>,
     /// The number of copies. Default: 1.
     pub instances: Option<u16>,
     /// The port on which all copies listen. The feed waits for it, and Trial injects faults there.
@@ -108,17 +169,27 @@ pub(super) struct Service {
     pub ready: Option<String>,
 }
 
-/// A source of ids. In its templates, `{id}`, `{number}` and `{now}` are replaced.
+/// A source of ids. In its templates, `{id}`, `{number}`, `{now}`, `{now:iso}` and `{now:date}` are replaced.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Feed {
     /// The ids per second. Default: 10 for a topic, and 2 for a command.
     pub rate: Option<f64>,
+    /// If true, the ids are numbers of ten digits. A whole template can then be `{id:int32}` or `{id:int64}`.
+    #[serde(default)]
+    pub numeric: bool,
     /// A command that is run for each id. With exit code 0, the id is accepted.
     pub run: Option<String>,
     /// Variables for `run`.
     #[serde(default)]
     pub env: Environment,
+    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    #[serde(default, rename = "env_file")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _env_file: Vec<String>,
+    /// The working directory. Default: that of this file.
+    #[serde(rename = "directory")]
+    pub _directory: Option<String>,
     /// Default: the name of the feed.
     pub topic: Option<String>,
     /// The template of the keys. With `null`, the records have none.
@@ -152,6 +223,9 @@ impl Default for Feed {
             rate: None,
             run: None,
             env: Table::default(),
+            _env_file: Vec::new(),
+            _directory: None,
+            numeric: false,
             topic: None,
             key: only_id(),
             value: Vec::new(),
@@ -171,6 +245,13 @@ pub(super) struct Command {
     /// Variables for `run`.
     #[serde(default)]
     pub env: Environment,
+    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    #[serde(default, rename = "env_file")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _env_file: Vec<String>,
+    /// The working directory. Default: that of this file.
+    #[serde(rename = "directory")]
+    pub _directory: Option<String>,
 }
 
 /// Any plain value, which is taken as it is written.

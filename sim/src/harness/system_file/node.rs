@@ -1,6 +1,9 @@
 //! A place in a system file, with the checks that entries of all kinds need.
 
 use super::file::Environment;
+use crate::formats::properties;
+use crate::formats::shell::quoted;
+use crate::formats::variables::{self, Remarks};
 use crate::formats::yaml::tree::Yaml;
 use crate::harness::plan::system::Script;
 use simulator::base::part_name::PartName;
@@ -65,9 +68,32 @@ impl<'a> Node<'a> {
         if port == 0 { Err(self.at(key).problem("expected a port from 1 to 65535")) } else { Ok(port) }
     }
 
-    /// Returns the variables of all commands, followed by those under this entry's key `env`.
+    /// Returns the variables in the files of this entry's key `env_file`.
+    fn variables_in_files(self) -> Result<Vec<(String, String)>, Problem> {
+        let mut all: Vec<(String, String)> = Vec::new();
+        for yaml in self.yaml.get("env_file").into_iter().flat_map(Yaml::items) {
+            let node = Node { yaml, ..self };
+            let source = properties::source(&self.path(yaml.text().unwrap_or_default()), "variables");
+            let source = source.map_err(|problem| node.locate(problem))?;
+            let mut remarks = Remarks::default();
+            for variable in variables::parse(&source, &all.iter().cloned().collect(), &mut remarks) {
+                check_text(&variable.value).map_err(|what| variable.place.problem(what))?;
+                all.push((variable.name, variable.value));
+            }
+            let text = properties::plain_text(&source);
+            let lines: Vec<&str> = text.lines().collect();
+            // A name alone passes a variable on from the shell, and each command has those in any case.
+            let is_name = |line: &str| line.trim().chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+            if let Some(place) = remarks.skipped.iter().find(|place| !is_name(lines[place.line - 1])) {
+                return Err(place.problem("this line is not a variable").help("expected NAME=VALUE"));
+            }
+        }
+        Ok(all)
+    }
+
+    /// Returns the variables of all commands, followed by those of this entry's keys `env_file` and `env`.
     pub fn variables(self, own: &Environment) -> Result<Vec<(String, String)>, Problem> {
-        let mut all = self.environment.to_vec();
+        let mut all = [self.environment, &self.variables_in_files()?].concat();
         for (name, value) in &own.0 {
             // Finding a key takes a pass over all of them, so that is done only for an error.
             let node = || self.at("env").at(name);
@@ -86,7 +112,17 @@ impl<'a> Node<'a> {
             return Err(self.at(key).problem("the command is empty"));
         }
         check_text(text).map_err(|what| self.at(key).problem(what))?;
-        Ok(Script::Shell { text: text.to_owned(), environment: self.variables(own)? })
+        let script = Script::Shell { text: text.to_owned(), environment: self.variables(own)? };
+        let Some(directory) = self.yaml.text_at(&["directory"]) else { return Ok(script) };
+        check_text(directory).map_err(|what| self.at("directory").problem(what))?;
+        let has_placeholder = directory.starts_with('{');
+        if !has_placeholder && !self.path(directory).is_dir() {
+            let what = format!("{} is not a directory", self.path(directory).display());
+            return Err(self.at("directory").problem(what).help("give one that exists, or one below {dir}"));
+        }
+        // Without `./`, the shell would search CDPATH.
+        let path = if has_placeholder { directory.into() } else { Path::new(".").join(directory) };
+        Ok(script.after(&format!("cd {} || exit; ", quoted(&path.to_string_lossy()))))
     }
 
     /// Like [`Node::script`] for the key `run`, if the exit code of the command is a part of the verdict. Such a

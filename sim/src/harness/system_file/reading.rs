@@ -1,8 +1,9 @@
 //! Reads a system file into its outline and its commands, and checks that its parts fit together.
 
+use super::databases::{Database, Databases};
 use super::file::{SystemFile, TextOr};
 use super::node::Node;
-use super::{feeds, with};
+use super::{feeds, habits, with};
 use crate::formats::properties::Place;
 use crate::formats::yaml::{self, Repeated};
 use crate::gateway::is_virtual_port_of_cluster;
@@ -14,6 +15,8 @@ use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
 use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
+use simulator::scenarios::verbs::selection::Selection;
+use simulator::scenarios::words::Table;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -49,16 +52,22 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         }
         [_, second, ..] => return Err(second.place.problem("a system file has only one YAML document")),
     };
+    let root = &habits::without_extensions(root);
+    habits::check(root)?;
     let file: SystemFile = root.read()?;
     let directory = path.parent().unwrap_or(Path::new(""));
     let node = Node { yaml: root, directory, environment: &[] };
-    let environment = node.variables(&file.env)?;
+    let of_file = node.variables(&file.env)?;
+    let databases = Databases::read(&file.with, Node { environment: &of_file, ..node }.at("with"))?;
+    let environment = [databases.variables(), of_file].concat();
     let node = Node { environment: &environment, ..node };
     let counts = [
         ("with", file.with.0.len()),
         ("services", file.services.0.len()),
         ("feed", file.feed.0.len()),
         ("stores", file.stores.0.len()),
+        ("select", file.select.0.len()),
+        ("ids", file.ids.0.len()),
         ("expect", file.expect.len()),
     ];
     if let Some((key, _)) = counts.into_iter().find(|(_, count)| *count > MOST_PARTS) {
@@ -71,7 +80,7 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         expect: Vec::new(),
         ports: BTreeMap::new(),
     };
-    read.add_companions(&file, node.at("with"))?;
+    read.add_companions(&file, &databases, node.at("with"))?;
     read.add_services(&file, node.at("services"))?;
     read.add_datasets(&file, rate, node)?;
     read.add_judgements(&file, node)?;
@@ -86,10 +95,20 @@ impl ReadSystem {
         }
     }
 
-    fn add_companions(&mut self, file: &SystemFile, all: Node<'_>) -> Result<(), Problem> {
+    fn add_companions(
+        &mut self,
+        file: &SystemFile,
+        databases: &Databases,
+        all: Node<'_>,
+    ) -> Result<(), Problem> {
         for (key, TextOr(entry)) in &file.with.0 {
             let node = all.at(key);
             let name = node.name(key)?;
+            if let Some(database) = databases.named(name) {
+                self.add_database(database, file, node)?;
+                self.outline.servers.push(ServerOutline { name, killable: entry.killable, stub: false });
+                continue;
+            }
             let companion = with::read(entry, node)?;
             let mut earlier = self.system.with.iter();
             if entry.once
@@ -107,6 +126,44 @@ impl ReadSystem {
                 self.outline.servers.push(ServerOutline { name, killable: entry.killable, stub });
             }
             self.system.with.push((name, companion));
+        }
+        Ok(())
+    }
+
+    /// Adds a database's server, with the set-up commands that create its files and fill it.
+    fn add_database(
+        &mut self,
+        database: &Database,
+        file: &SystemFile,
+        node: Node<'_>,
+    ) -> Result<(), Problem> {
+        let name = database.name;
+        let name_of = |purpose: &str| {
+            let own = format!("{name}-{purpose}");
+            if file.with.get(&own).is_some() || file.services.get(&own).is_some() {
+                return Err(node.problem(format!("`{name}` needs the name `{own}` for its set-up")));
+            }
+            node.name(&own)
+        };
+        let script = |text: String| node.script("run", &text, &Table::default());
+        self.declare(name, database.port, node)?;
+        let commands = database.commands();
+        if let Some(text) = commands.create {
+            // The files need no other entry, so they are always created once.
+            self.system
+                .with
+                .insert(0, (name_of("files")?, Companion::SetUp { script: script(text)?, is_once: true }));
+        }
+        let ready = commands.ready.map(script).transpose()?;
+        let daemon = Daemon { script: script(commands.serve)?, port: Some(database.port), ready };
+        self.system.with.push((name, Companion::Server(daemon)));
+        if let Some(text) = commands.fill {
+            let is_once = !self
+                .system
+                .with
+                .iter()
+                .any(|(_, other)| matches!(other, Companion::SetUp { is_once: false, .. }));
+            self.system.with.push((name_of("init")?, Companion::SetUp { script: script(text)?, is_once }));
         }
         Ok(())
     }
@@ -151,7 +208,7 @@ impl ReadSystem {
     /// Returns the name of a feed or a store, unless `expect` could not tell it from another.
     fn dataset_name(&self, key: &str, node: Node<'_>) -> Result<PartName, Problem> {
         if self.outline.datasets().iter().any(|other| other.name() == key) {
-            return Err(node.problem(format!("`{key}` is already the name of a feed or a stub")));
+            return Err(node.problem(format!("`{key}` is already the name of a feed, a store or a stub")));
         }
         topic_named(key).map_err(|what| node.problem(what)).and(node.name(key))
     }
@@ -171,6 +228,21 @@ impl ReadSystem {
             self.outline.stores.push(name);
             self.system.stores.push((name, node.judged_script(&entry.run, &entry.env)?));
         }
+        for (key, entry) in &file.select.0 {
+            let node = root.at("select").at(key);
+            let conditions = entry.conditions.0.iter().map(|(part, text)| (part.clone(), text.0.clone()));
+            let selection = Selection {
+                name: self.dataset_name(key, node)?,
+                topic: entry.topic.clone(),
+                conditions: Table(conditions.collect()),
+            };
+            selection.check().map_err(|(key, what)| node.at(key).problem(what))?;
+            self.outline.selections.push(selection);
+        }
+        for (name, place) in &file.ids.0 {
+            self.outline.check_place(name, place).map_err(|what| root.at("ids").at(name).problem(what))?;
+        }
+        self.outline.ids = file.ids.clone();
         for (index, name) in file.topics.iter().enumerate() {
             topic_named(name).map_err(|what| root.at("topics").item(index).problem(what))?;
             self.outline.topics.push(name.clone());
@@ -278,6 +350,16 @@ impl ReadSystem {
         for store in self.outline.stores.iter().filter(|store| unused.contains(&store.text())) {
             warnings
                 .push(format!("warning: the store `{store}` is not judged, because no expectation names it"));
+        }
+        for selection in self.outline.selections.iter().filter(|own| unused.contains(&own.name.text())) {
+            warnings.push(format!("warning: no expectation names the selection `{}`", selection.name));
+        }
+        for name in self.outline.ids.names() {
+            if !used.iter().any(|dataset| dataset.name() == name || dataset.whole().name() == name) {
+                warnings.push(format!(
+                    "warning: `{name}` in `ids` is not judged, because no expectation names it"
+                ));
+            }
         }
         warnings.dedup();
         warnings

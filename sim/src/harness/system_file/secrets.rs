@@ -1,7 +1,7 @@
 //! Finds the passwords and tokens in a system file, so that they can be hidden in what its programs print.
 
 use crate::gateway::security::passwords_in_urls;
-use crate::harness::plan::system::{Script, System};
+use crate::harness::plan::system::{Script, System, extended};
 use regex_lite::Regex;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -42,15 +42,16 @@ fn passwords_in(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Returns the secrets in the variables and the commands of a system.
-pub fn secrets_of(system: &System) -> BTreeSet<&str> {
+pub fn secrets_of(system: &System) -> BTreeSet<String> {
     let mut secrets = BTreeSet::new();
     for script in system.scripts() {
         let Script::Shell { text, environment } = script else { continue };
-        secrets.extend(passwords_in(text));
+        secrets.extend(passwords_in(text).map(str::to_owned));
         for (name, value) in environment {
-            secrets.extend(passwords_in(value));
-            if is_secret(name, value) {
-                secrets.insert(value.as_str());
+            let value = extended(name, value, || std::env::var(name).unwrap_or_default());
+            secrets.extend(passwords_in(&value).map(str::to_owned));
+            if is_secret(name, &value) {
+                secrets.insert(value);
             }
         }
     }

@@ -13,11 +13,11 @@ use std::path::Path;
 pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion, Problem> {
     match (&entry.run, entry.stub, entry.registry) {
         (Some(run), None, None) if entry.port.is_none() && entry.ready.is_none() => {
-            node.allow("without `port`, this is a set-up command, which", &["run", "env", "once"])?;
+            node.allow("without `port`, this is a set-up command, which", &["run", "env", "env_file", "directory", "once"])?;
             Ok(Companion::SetUp { script: node.script("run", run, &entry.env)?, is_once: entry.once })
         }
         (Some(run), None, None) => {
-            node.allow("a server", &["run", "env", "port", "ready", "killable"])?;
+            node.allow("a server", &["run", "env", "env_file", "directory", "port", "ready", "killable"])?;
             if entry.killable && entry.port.is_none() {
                 return Err(node.at("killable").problem("a server that may be killed needs its `port`"));
             }
@@ -58,7 +58,8 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
             }
             Ok(Companion::Served { port: node.port("registry", port)?, served: Served::Registry(registry) })
         }
-        _ => Err(node.problem("an entry of `with` has exactly one of the keys `run`, `stub` and `registry`")),
+        _ => Err(node.problem("an entry of `with` has exactly one of the keys `run`, `postgres`, `mysql`, `mariadb`, `redis`, `mongodb`, \
+             `stub` and `registry`")),
     }
 }
 

@@ -1,15 +1,20 @@
 //! Reads the user's files into nodes and topics. The content of a file decides its format, not its name.
 
 mod compose;
+pub mod compose_services;
 mod describe;
 pub mod found;
 mod images;
+pub mod spring;
+mod spring_clients;
 mod strimzi;
-mod variables;
+pub mod variables;
 
 use super::input::found::{Input, Node, Origin, is_only_of_brokers};
 use super::notes::Notes;
 use crate::formats::properties::{self, Place, Property, plain_text};
+use crate::formats::structure;
+use crate::formats::variables::{Values, assigns_kafka_variable, passes_kafka_variable};
 use crate::formats::yaml::tree::Yaml;
 use crate::formats::yaml::{self, Repeated};
 use kafka::config::{ConfigKind, Definition};
@@ -22,6 +27,8 @@ use std::sync::Arc;
 const YAML_KEYS: [&str; 5] = ["services", "environment", "env_file", "apiVersion", "kind"];
 const FORMATS: &str = "expected a server.properties, KAFKA_* variables, a Compose file with a Kafka service, or a \
     Strimzi `Kafka` resource with its node pools";
+const FOR_HELM: &str = "for a Helm chart, give the server.properties of a running broker, and their number with \
+    --brokers; if the chart is Strimzi's, give the output of `helm template`";
 
 pub(super) fn is_yaml(source: &Source) -> bool {
     let is_json = source.text.trim_start().starts_with('{');
@@ -65,13 +72,23 @@ pub(super) fn read_yaml(
 pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Problem> {
     let text = plain_text(source);
     let is_variable = |line: &&str| {
-        !line.trim_start().starts_with('#')
-            && (variables::assigns_kafka_variable(line) || variables::passes_kafka_variable(line))
+        !line.trim_start().starts_with('#') && (assigns_kafka_variable(line) || passes_kafka_variable(line))
     };
     let is_property = |line: &&str| starts_with_setting(line.trim_start());
-    let properties = match text.lines().filter(is_variable).count() > text.lines().filter(is_property).count()
-    {
-        true => images::settings(variables::parse(source, &variables::Values::new(), notes), None, notes),
+    let has_variables = text.lines().filter(is_variable).count() > text.lines().filter(is_property).count();
+    if spring::is_spring(source) {
+        return Err(Problem::new(format!(
+            "{} has the settings of a Spring application, not of a broker",
+            source.name
+        ))
+        .help("give it with --producer-properties or --consumer-properties"));
+    }
+    // A script or a unit of systemd that sets variables has sections and blocks too.
+    let flat =
+        if has_variables { structure::check_not_nested(source) } else { structure::check_flat(source) };
+    flat.map_err(|problem| problem.help(FORMATS).help(FOR_HELM))?;
+    let properties = match has_variables {
+        true => images::settings(variables::parse(source, &Values::new(), notes), None, notes),
         false => properties::parse(source)?,
     };
     let is_of_client = properties
@@ -95,11 +112,23 @@ pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Prob
     Ok(node)
 }
 
-/// Reads the properties of a producer or a consumer.
-pub(super) fn read_client(path: &Path, kind: ConfigKind) -> Result<Vec<Property>, Problem> {
-    let all = properties::read(path)?;
+/// Reads the properties of a producer or a consumer, which may be those of a Spring Boot application.
+pub(super) fn read_client(
+    path: &Path,
+    kind: ConfigKind,
+    notes: &mut Notes,
+) -> Result<Vec<Property>, Problem> {
+    let source = properties::source(path, "properties")?;
+    let all = match spring::is_spring(&source) {
+        true => spring_clients::settings(
+            &spring::Configuration::read(&[path.to_owned()], &Values::new())?,
+            kind,
+            notes,
+        )?,
+        false => properties::read(path)?,
+    };
     check_understood(&path.display().to_string(), &all, kind).map_err(|problem| {
-        problem.help("expected Java properties with Kafka's names, such as request.timeout.ms=30000")
+        problem.help("expected Java properties with Kafka's names, such as request.timeout.ms=30000, or `spring.kafka`")
     })?;
     Ok(all)
 }
@@ -117,7 +146,8 @@ impl Input {
     pub fn read(servers: &[PathBuf], topics: Option<&Path>, notes: &mut Notes) -> Result<Input, Problem> {
         let (mut input, mut resources) = (Input::default(), Vec::new());
         // An override file is read with its Compose file.
-        let overrides: Vec<PathBuf> = servers.iter().filter_map(|path| compose::override_of(path)).collect();
+        let overrides: Vec<PathBuf> =
+            servers.iter().filter_map(|path| compose_services::override_of(path)).collect();
         for path in servers.iter().filter(|path| !overrides.contains(path)) {
             let source = properties::source(path, "configuration")?;
             match is_yaml(&source) {

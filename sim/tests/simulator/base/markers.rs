@@ -1,6 +1,11 @@
 //! Tests of `simulator::base::markers`.
 
-use simulator::base::markers::{LENGTHS, UUID_LENGTH, feed_of, marker, markers_in};
+use simulator::base::markers::{LENGTHS, UUID_LENGTH, feed_of, marker};
+use simulator::base::numeric_markers::NumericMarkers;
+
+fn markers_in(pieces: &[&[u8]]) -> Vec<Box<str>> {
+    simulator::base::markers::markers_in(pieces, NumericMarkers::default())
+}
 
 #[test]
 fn a_marker_of_any_length_is_found_once_between_other_bytes() {

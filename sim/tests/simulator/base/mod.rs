@@ -1,5 +1,7 @@
 //! Tests of the types that all parts of the simulator exchange.
 
 mod histogram;
+mod iso_date;
 mod markers;
+mod numeric_markers;
 mod record_name;

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
+use kafka::ids::Topic;
 use kafka::time::Timestamp;
 use simulator::observers::checkers::external::record_id::{RecordId, field_of};
 
@@ -15,7 +16,10 @@ fn an_id_is_read_from_the_named_part_of_a_record() {
         [("key", None), ("value", Some("0xff01")), ("header:id", Some("new")), ("header:x", None)]
     {
         let part: RecordId = text.parse().expect("the text is valid");
-        assert_eq!((part.to_string().as_str(), part.read_all(&batch)[0].as_deref()), (text, wanted));
+        assert_eq!(
+            (part.to_string().as_str(), part.read_all(Topic::new("orders"), &batch)[0].as_deref()),
+            (text, wanted)
+        );
     }
     assert!("header:".parse::<RecordId>().is_err_and(|error| error.contains("header:NAME")));
 }
@@ -34,4 +38,24 @@ fn a_field_is_a_string_or_a_number_as_written() {
     }
     assert_eq!(field_of(b"id", "id"), None);
     assert!("json:order.".parse::<RecordId>().is_err());
+}
+
+#[test]
+fn a_named_part_is_read_as_its_application_means_it() {
+    let bytes = |own: &'static [u8]| Some(Bytes::from_static(own));
+    let headers =
+        [("long", bytes(&[0, 0, 0, 0, 0, 0, 1, 2])), ("text", bytes(b"1234")), ("json", bytes(b"\"Reply\""))];
+    let headers = headers.map(|(name, value)| (name.to_owned(), value)).to_vec();
+    let record = ProducerRecord { key: bytes(&[0, 0, 0, 7]), value: bytes(br#"{"done": true}"#), headers };
+    let batch = kafka::log::records::build_at(Timestamp(0), &[record]);
+    let record = batch.records().next().unwrap().unwrap();
+    for (part, wanted) in [
+        ("key", "7"),
+        ("header:long", "258"),
+        ("header:text", "1234"),
+        ("header:json", "Reply"),
+        ("json:done", "true"),
+    ] {
+        assert_eq!(part.parse::<RecordId>().unwrap().text_in(&record).as_deref(), Some(wanted), "{part}");
+    }
 }

@@ -3,6 +3,7 @@
 mod chaos;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod controls;
+mod ids;
 mod lists;
 mod resets;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -21,6 +22,7 @@ mod systems;
 mod verdicts;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod virtual_time;
+mod waits;
 
 use bytes::Buf;
 use std::io::Write;

@@ -9,6 +9,7 @@ then to a stub. The variable MODE names its mistake.
 import os
 import socket
 import sys
+import threading
 import time
 from contextlib import suppress
 
@@ -41,6 +42,9 @@ def handle(request: str) -> str:
         FAILURES.append(order)
         return "HTTP/1.1 500 Internal Server Error\r\n\r\n"
     while not call(DB, "INSERT " + order) and MODE != "swallows":
+        if MODE == "retries-late":
+            threading.Timer(90, call, [DB, "INSERT " + order]).start()
+            break
         time.sleep(0.5)
     key = "" if MODE == "no-key" else f"Idempotency-Key: {order}\r\n"
     while " 200 " not in call(STUB, f"POST /charges{order} HTTP/1.1\r\n{key}\r\n") and MODE != "ignores-503":

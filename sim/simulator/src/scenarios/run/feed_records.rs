@@ -1,8 +1,10 @@
 //! The records of each feed: their ids, keys, values and headers.
 
+use crate::base::iso_date;
+use crate::base::numeric_markers::encodings;
 use crate::observers::checkers::external::RecordId;
 use crate::scenarios::step::Service;
-use crate::scenarios::verbs::outline::{FeedOutline, Rate};
+use crate::scenarios::verbs::outline::{FeedOutline, ID_IN_4_BYTES, ID_IN_8_BYTES, Rate};
 use crate::scenarios::verbs::service::fill_in;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
@@ -76,11 +78,9 @@ impl Series {
             Form::Marked { feed, position, sample } => {
                 let records = feed.records.as_ref().expect("the feed writes records");
                 let id = feed.id(*position, number);
-                let filled = |template: &str| {
-                    Bytes::from(fill_in(template, &id, number).replace("{now}", &now.0.to_string()))
-                };
+                let filled = |template: &str| filled(template, &id, number, now);
                 let value = match sample {
-                    Some(sample) => with_id(sample, records.id.as_deref(), &id),
+                    Some(sample) => with_id(sample, records.id.as_deref(), &id, feed.numeric),
                     None => filled(in_turn(&records.values, number)),
                 };
                 ProducerRecord {
@@ -98,11 +98,35 @@ impl Series {
     }
 }
 
+fn as_number(id: &str) -> u32 {
+    id.parse().expect("validation has checked that the feed's ids are numbers")
+}
+
+fn filled(template: &str, id: &str, number: u64, now: Timestamp) -> Bytes {
+    match template {
+        ID_IN_4_BYTES => Bytes::copy_from_slice(&as_number(id).to_be_bytes()),
+        ID_IN_8_BYTES => Bytes::copy_from_slice(&u64::from(as_number(id)).to_be_bytes()),
+        _ => {
+            let mut text = fill_in(template, id, number);
+            if text.contains("{now") {
+                for (placeholder, value) in iso_date::placeholders(now) {
+                    text = text.replace(placeholder, &value);
+                }
+            }
+            text.into()
+        }
+    }
+}
+
 /// Returns a sample in which `id` replaces each occurrence of `original`, which has the same length.
-fn with_id(sample: &[u8], original: Option<&str>, id: &str) -> Bytes {
+fn with_id(sample: &[u8], original: Option<&str>, id: &str, is_numeric: bool) -> Bytes {
+    let forms =
+        |id: &str| if is_numeric { encodings(as_number(id)).to_vec() } else { vec![id.as_bytes().to_vec()] };
     let mut bytes = sample.to_vec();
-    for start in original.into_iter().flat_map(|original| memmem::find_iter(sample, original)) {
-        bytes[start..start + id.len()].copy_from_slice(id.as_bytes());
+    for (old, new) in original.map(forms).into_iter().flatten().zip(forms(id)) {
+        for start in memmem::find_iter(sample, &old) {
+            bytes[start..start + new.len()].copy_from_slice(&new);
+        }
     }
     bytes.into()
 }

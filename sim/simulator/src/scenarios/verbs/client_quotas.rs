@@ -66,14 +66,14 @@ impl SetQuota {
     }
 }
 
-/// Checks that a client of the scenario has this client id.
+/// Checks that a client of the scenario can have this client id. A real client can have any.
 fn known_client_id(names: &Names, client_id: &str) -> Result<(), Problem> {
     let ids = names.clients.iter().map(|client| {
         let own = client.spec.settings.get("client.id").map(|Setting(id)| id.trim());
         own.filter(|id| !id.is_empty()).unwrap_or(&client.name)
     });
     let ids: std::collections::BTreeSet<&str> = ids.collect_btree_set();
-    if ids.contains(client_id) {
+    if ids.contains(client_id) || names.has_real_clients && !client_id.is_empty() {
         return Ok(());
     }
     let help = match ids.is_empty() {

@@ -57,24 +57,45 @@ pub enum Dataset {
         number: usize,
         topic: Topic,
     },
+    /// The records of a topic that the selection of a system, which has this `number`, includes.
+    Selected {
+        name: PartName,
+        number: usize,
+        topic: Topic,
+    },
     /// The ids for which the command of a feed was run.
     Calls(PartName),
     /// The lines that the command of a store prints, or the requests that a stub has got.
     Store(PartName),
 }
 
+/// The selections that include a record, with a bit for each.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub struct Selections(u128);
+
+impl FromIterator<usize> for Selections {
+    fn from_iter<I: IntoIterator<Item = usize>>(numbers: I) -> Selections {
+        Selections(numbers.into_iter().fold(0, |bits, number| bits | 1 << number))
+    }
+}
+
 impl Dataset {
     pub fn name(self) -> &'static str {
         match self {
             Dataset::Topic(topic) => topic.name(),
-            Dataset::Fed { feed: name, .. } | Dataset::Calls(name) | Dataset::Store(name) => name.text(),
+            Dataset::Fed { feed: name, .. }
+            | Dataset::Selected { name, .. }
+            | Dataset::Calls(name)
+            | Dataset::Store(name) => name.text(),
         }
     }
 
     /// Returns the topic that has the ids, if they are in Kafka.
     pub fn topic(self) -> Option<Topic> {
         match self {
-            Dataset::Topic(topic) | Dataset::Fed { topic, .. } => Some(topic),
+            Dataset::Topic(topic) | Dataset::Fed { topic, .. } | Dataset::Selected { topic, .. } => {
+                Some(topic)
+            }
             Dataset::Calls(_) | Dataset::Store(_) => None,
         }
     }
@@ -84,10 +105,11 @@ impl Dataset {
         self.topic().map_or(self, Dataset::Topic)
     }
 
-    /// Returns whether something in [`Dataset::whole`] that has this id belongs to this dataset.
-    pub fn includes(self, id: Option<&str>) -> bool {
+    /// Returns whether something in [`Dataset::whole`] belongs to this dataset.
+    pub fn includes(self, id: Option<&str>, selections: Selections) -> bool {
         match self {
             Dataset::Fed { number, .. } => id.and_then(feed_of) == Some(number),
+            Dataset::Selected { number, .. } => selections.0 & 1 << number != 0,
             Dataset::Topic(_) | Dataset::Calls(_) | Dataset::Store(_) => true,
         }
     }

@@ -2,15 +2,20 @@
 //!
 //! An outline has no command, no path and no port. So a scenario or a session from another machine can run nothing.
 
-use super::expectation::{Dataset, Expectation, topic_named};
+use super::expectation::{Dataset, Expectation, Selections, topic_named};
+use super::id_place::TextPlace;
+use super::selection::Selection;
 use super::service::{HIGHEST_RATE, LONGEST_VALUE};
-use crate::base::markers::{LENGTHS, MOST_FEEDS, UUID_LENGTH, marker};
+use crate::base::markers::{LENGTHS, UUID_LENGTH, marker};
+use crate::base::numeric_markers::{self, LEAST_IN_SAMPLE, MOST_FEEDS};
 use crate::base::part_name::PartName;
 use crate::base::programs::instance::{InstanceId, MOST_INSTANCES};
+use crate::observers::checkers::external::RecordId;
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Table;
 use kafka::collections::SortedSet;
 use kafka::ids::Topic;
+use kafka::log::records::Record;
 use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,6 +25,10 @@ pub const MOST_PARTS: usize = MOST_FEEDS;
 
 /// The fewest ids per second of a feed.
 pub const LOWEST_RATE: f64 = 0.001;
+
+/// The templates that write a numeric id as Kafka's `IntegerSerializer` and `LongSerializer` do.
+pub const ID_IN_4_BYTES: &str = "{id:int32}";
+pub const ID_IN_8_BYTES: &str = "{id:int64}";
 
 /// The parts of a system. `trial test --system` writes this key, and replaces it with what its file says.
 #[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]
@@ -36,6 +45,12 @@ pub struct Outline {
     /// The stores that have a command.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stores: Vec<PartName>,
+    /// The parts of topics that expectations can name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub selections: Vec<Selection>,
+    /// Where a topic, a store, a stub or the output of a feed's command has ids that Trial has not chosen.
+    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    pub ids: Table<String>,
     /// The further topics that are created.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub topics: Vec<String>,
@@ -79,12 +94,15 @@ pub struct FeedOutline {
     pub name: PartName,
     /// The ids per second.
     pub rate: f64,
+    /// Whether the ids are numbers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub numeric: bool,
     /// The records of the feed. Without them, it is a command.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub records: Option<FedRecords>,
 }
 
-/// The records of a feed. In a template, `{id}`, `{number}` and `{now}` are replaced.
+/// The records of a feed. In a template, `{id}`, `{number}`, `{now}` and their other forms are replaced.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct FedRecords {
@@ -131,6 +149,28 @@ impl Rate {
     }
 }
 
+fn check_id_in_sample(id: &str, sample: &[u8], is_numeric: bool) -> Result<(), String> {
+    let mut encodings = vec![id.as_bytes().to_vec()];
+    if is_numeric {
+        let number = id.parse::<i32>().ok().and_then(|number| u32::try_from(number).ok());
+        let Some(number) = number.filter(|number| *number >= LEAST_IN_SAMPLE) else {
+            return Err(format!(
+                "an id of the same length replaces it, so it must be a number from {LEAST_IN_SAMPLE} to {}",
+                i32::MAX
+            ));
+        };
+        encodings = numeric_markers::encodings(number).to_vec();
+    }
+    if encodings.iter().all(|encoding| memchr::memmem::find(sample, encoding).is_none()) {
+        return Err(format!("the sample does not contain `{id}`"));
+    }
+    if !is_numeric && !LENGTHS.contains(&id.len()) {
+        let (least, most) = LENGTHS.into_inner();
+        return Err(format!("an id of the same length replaces it, so it must have {least} to {most} bytes"));
+    }
+    Ok(())
+}
+
 impl FedRecords {
     /// Returns the bytes of `sample`, if there is a valid one.
     pub fn sample_bytes(&self) -> Option<Vec<u8>> {
@@ -150,7 +190,7 @@ impl FedRecords {
     }
 
     /// Returns the key whose value is wrong, and what is wrong with it.
-    pub fn check(&self) -> Result<(), (&'static str, String)> {
+    pub fn check(&self, is_numeric: bool) -> Result<(), (&'static str, String)> {
         topic_named(&self.topic).map_err(|what| ("topic", what))?;
         let sample = self.sample_bytes();
         if sample.is_some() != self.values.is_empty() {
@@ -166,17 +206,23 @@ impl FedRecords {
             return Err(("value", format!("a record is longer than the limit of {LONGEST_VALUE} bytes")));
         }
         if let Some(id) = &self.id {
-            if sample.is_none_or(|sample| memchr::memmem::find(&sample, id.as_bytes()).is_none()) {
-                return Err(("id", format!("the sample does not contain `{id}`")));
+            check_id_in_sample(id, &sample.unwrap_or_default(), is_numeric).map_err(|what| ("id", what))?;
+        }
+        let is_binary = |template: &String| [ID_IN_4_BYTES, ID_IN_8_BYTES].contains(&template.as_str());
+        let headers = self.headers.0.iter().map(|(_, value)| ("headers", value));
+        let values = self.values.iter().map(|value| ("value", value));
+        for (key, template) in self.key.iter().map(|key| ("key", key)).chain(headers).chain(values) {
+            if is_binary(template) && !is_numeric {
+                return Err((key, format!("{template} needs `numeric: true`")));
             }
-            if !LENGTHS.contains(&id.len()) {
-                let (least, most) = LENGTHS.into_inner();
-                let what =
-                    format!("an id of the same length replaces it, so it must have {least} to {most} bytes");
-                return Err(("id", what));
+            if !is_binary(template) && template.contains("{id:int") {
+                return Err((
+                    key,
+                    format!("expected only {ID_IN_4_BYTES} or {ID_IN_8_BYTES}, without other text"),
+                ));
             }
         }
-        let has_id = |template: &String| template.contains("{id}");
+        let has_id = |template: &String| template.contains("{id}") || is_binary(template);
         let is_in_values = self.id.is_some() || !self.values.is_empty() && self.values.iter().all(has_id);
         if !is_in_values && !self.key.iter().chain(self.headers.0.iter().map(|(_, value)| value)).any(has_id)
         {
@@ -200,6 +246,9 @@ impl FeedOutline {
 
     /// Returns the id of a record. `position` is that of the feed among all feeds.
     pub fn id(&self, position: usize, number: u64) -> String {
+        if self.numeric {
+            return numeric_markers::marker(position, number).to_string();
+        }
         let in_sample = self.records.as_ref().and_then(|records| records.id.as_ref());
         marker(position, number, in_sample.map_or(UUID_LENGTH, String::len))
     }
@@ -223,7 +272,7 @@ impl Outline {
         self.servers.iter().map(|server| server.name).chain(services)
     }
 
-    /// Returns the feeds, the stores and the stubs.
+    /// Returns the feeds, the stores, the stubs and the selections.
     pub fn datasets(&self) -> Vec<Dataset> {
         let mut all = Vec::new();
         for (number, feed) in self.feeds.iter().enumerate() {
@@ -232,7 +281,66 @@ impl Outline {
         }
         let stubs = self.servers.iter().filter(|server| server.stub).map(|server| server.name);
         all.extend(self.stores.iter().copied().chain(stubs).map(Dataset::Store));
+        for (number, selection) in self.selections.iter().enumerate() {
+            all.extend(selection.topic().map(|topic| Dataset::Selected {
+                name: selection.name,
+                number,
+                topic,
+            }));
+        }
         all
+    }
+
+    /// Returns the selections that include a record of a topic.
+    pub fn selections_of(&self, topic: Topic, record: &Record) -> Selections {
+        let includes = |selection: &Selection| selection.topic == topic.name() && selection.includes(record);
+        self.selections
+            .iter()
+            .enumerate()
+            .filter(|(_, own)| includes(own))
+            .map(|(number, _)| number)
+            .collect()
+    }
+
+    /// Returns the dataset that a key of `ids` names.
+    fn with_named_ids(&self, name: &str) -> Result<Dataset, String> {
+        match self.datasets().into_iter().find(|own| own.name() == name) {
+            Some(Dataset::Selected { topic, .. }) => {
+                Err(format!("name the selection's topic, `{topic}`, instead"))
+            }
+            Some(Dataset::Fed { topic, .. }) if topic.name() != name => {
+                Err(format!("name the feed's topic, `{topic}`, instead"))
+            }
+            Some(own) => Ok(own.whole()),
+            None => topic_named(name).map(Dataset::Topic),
+        }
+    }
+
+    /// Returns what is wrong with an entry of `ids`, if anything.
+    pub fn check_place(&self, name: &str, place: &str) -> Result<(), String> {
+        match self.with_named_ids(name)? {
+            Dataset::Topic(_) => place.parse::<RecordId>().map(drop),
+            _ => place.parse::<TextPlace>().map(drop),
+        }
+    }
+
+    /// Returns the topics that `ids` names, each with the part of its records.
+    pub(super) fn places_in_topics(&self) -> Vec<(Topic, RecordId)> {
+        let place = |(name, place): &(String, String)| {
+            self.with_named_ids(name).ok()?.topic().zip(place.parse().ok())
+        };
+        self.ids.0.iter().filter_map(place).collect()
+    }
+
+    /// Returns where a store, a stub or the command of a feed has its ids, if `ids` names it.
+    pub fn place_in(&self, name: PartName) -> Option<TextPlace> {
+        self.ids.get(name.text())?.parse().ok()
+    }
+
+    /// Returns the feeds whose ids are chosen by a service, and printed by their command.
+    pub fn feeds_with_given_ids(&self) -> impl Iterator<Item = PartName> {
+        let commands = self.feeds.iter().filter(|feed| feed.records.is_none()).map(|feed| feed.name);
+        commands.filter(|name| self.place_in(*name).is_some())
     }
 
     /// Returns an expectation in which the names of feeds, stores and stubs no longer stand for topics.
@@ -249,7 +357,14 @@ impl Outline {
 
     /// Returns what is wrong with the outline, if anything.
     pub(super) fn check(&self) -> Result<(), String> {
-        let counts = [self.services.len(), self.servers.len(), self.feeds.len(), self.stores.len()];
+        let counts = [
+            self.services.len(),
+            self.servers.len(),
+            self.feeds.len(),
+            self.stores.len(),
+            self.selections.len(),
+            self.ids.0.len(),
+        ];
         if self.services.is_empty() || counts.iter().any(|count| *count > MOST_PARTS) {
             return Err(format!(
                 "expected at least one service, and at most {MOST_PARTS} parts of each kind"
@@ -273,15 +388,21 @@ impl Outline {
                 "expected at least one instance of each service, and at most {MOST_INSTANCES} in all"
             ));
         }
-        for FeedOutline { name, rate, records } in &self.feeds {
+        for FeedOutline { name, rate, numeric, records } in &self.feeds {
             if !(LOWEST_RATE..=HIGHEST_RATE.into()).contains(rate) {
                 return Err(format!(
                     "the feed `{name}`: expected {LOWEST_RATE} to {HIGHEST_RATE} ids a second"
                 ));
             }
-            if let Some(Err((_, what))) = records.as_ref().map(FedRecords::check) {
+            if let Some(Err((_, what))) = records.as_ref().map(|records| records.check(*numeric)) {
                 return Err(format!("the feed `{name}`: {what}"));
             }
+        }
+        for selection in &self.selections {
+            selection.check().map_err(|(_, what)| format!("the selection `{}`: {what}", selection.name))?;
+        }
+        for (name, place) in &self.ids.0 {
+            self.check_place(name, place).map_err(|what| format!("the ids of `{name}`: {what}"))?;
         }
         self.topics.iter().try_for_each(|name| topic_named(name).map(drop))
     }

@@ -1,12 +1,13 @@
 //! The step `service`, which starts the user's command, feeds it, and says what its output must be.
 
 use super::expectation::{Dataset, Expectation, topic_named};
-use super::outline::Outline;
+use super::outline::{FeedOutline, Outline};
 use super::{Verb, verb};
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
+use crate::base::numeric_markers::{MOST_IDS, NumericMarkers};
 use crate::base::programs::instance::{InstanceId, MOST_INSTANCES};
 use crate::base::programs::system::{Round, Stage, SystemOrder};
-use crate::observers::checkers::external::{RecordId, field_of};
+use crate::observers::checkers::external::{RecordId, SystemIds, field_of};
 use crate::observers::trace::entry::Voice;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::cluster::{ClientSpec, TopicSpec};
@@ -39,6 +40,9 @@ const MOST_RECORDS: u64 = 5_000_000;
 
 /// The most records of a warm-up. With those, the number of a record still fits into the shortest id.
 const MOST_IN_WARM_UP: u64 = MOST_RECORDS / 2;
+
+/// More ids than a feed sends in its last round, in which the calls of a command become rarer.
+const IDS_OF_LAST_ROUND: u64 = 1000;
 
 /// The most bytes of all values that one run is fed.
 const MOST_BYTES: u64 = 1 << 30;
@@ -236,9 +240,19 @@ impl Service {
         Micros(self.catch_up().0 / 4)
     }
 
+    /// Returns a number of ids that a feed does not exceed in all its rounds.
+    fn most_ids(&self, feed: &FeedOutline) -> u64 {
+        let warm_up = self.warm_up.map_or(0, |span| feed.pace().count_in(span.0));
+        warm_up + feed.pace().count_in(self.span()) + IDS_OF_LAST_ROUND
+    }
+
     pub fn record_id(&self) -> RecordId {
-        if self.system.is_some() {
-            return RecordId::Marker;
+        if let Some(system) = &self.system {
+            let mut numeric = NumericMarkers::default();
+            for (position, feed) in system.feeds.iter().enumerate().filter(|(_, feed)| feed.numeric) {
+                numeric.add_feed(position, self.most_ids(feed));
+            }
+            return RecordId::Marker(SystemIds { numeric, places: system.places_in_topics() });
         }
         self.record_id.as_ref().and_then(|text| text.parse().ok()).unwrap_or(RecordId::Key)
     }
@@ -251,7 +265,7 @@ impl Service {
         let path = match self.record_id() {
             RecordId::Value => return vec!["{id}".to_owned()],
             RecordId::Field(path) => path,
-            RecordId::Key | RecordId::Header(_) | RecordId::Marker => "id".to_owned(),
+            RecordId::Key | RecordId::Header(_) | RecordId::Marker(_) => "id".to_owned(),
         };
         let mut value = serde_json::json!("{id}");
         for name in path.rsplit('.') {
@@ -304,6 +318,21 @@ impl Service {
             return Err((key, "with a system, only the system file decides this".to_owned()));
         }
         system.check().map_err(|what| ("system", what))?;
+        if let Some(feed) = system.feeds.iter().find(|feed| feed.numeric && self.most_ids(feed) > MOST_IDS) {
+            return Err((
+                "for",
+                format!("the feed `{}` would need more than its {MOST_IDS} numbers", feed.name),
+            ));
+        }
+        if let Some(feed) = system.feeds_with_given_ids().next()
+            && let Some(expectation) = self.expectations().find(|one| one.guarantee.needs_baseline())
+        {
+            let name = expectation.guarantee.name();
+            return Err((
+                "expect",
+                format!("`{name}` needs the same ids in each run, but a service chooses those of `{feed}`"),
+            ));
+        }
         if self.aborted.is_some() && self.fed().is_empty() {
             return Err(("aborted", "it has no effect, because no topic is fed".to_owned()));
         }

@@ -78,6 +78,7 @@ impl Run {
             warm_up: None,
             expectations: vec![format!("orders:{expected}").parse().unwrap()],
             record_id: RecordId::Key,
+            with_quota: Vec::new(),
             catch_up: Micros(120_000_000),
             has_deadline: false,
             patience: Micros(120_000_000),
@@ -146,6 +147,7 @@ impl Run {
                 position: Position::of_record((partition, offset)),
                 place_in_item: 0,
                 is_fed: false,
+                selections: Default::default(),
                 in_kafka: Some(InKafka {
                     batch: (offset, 0),
                     replicated_at: at,

@@ -26,7 +26,7 @@ pub fn failure() -> CommandFailure {
 /// Returns a run in which `posts` has had `a` and `b` accepted, and has failed for `c`.
 pub fn system(expectation: &str) -> Run {
     let outline = Outline {
-        feeds: vec![FeedOutline { name: "posts".parse().unwrap(), rate: 1.0, records: None }],
+        feeds: vec![FeedOutline { name: "posts".parse().unwrap(), rate: 1.0, numeric: false, records: None }],
         stores: vec!["rows".parse().unwrap()],
         ..Outline::default()
     };

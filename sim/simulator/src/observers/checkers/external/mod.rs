@@ -30,8 +30,8 @@ pub use fail_on::FailOn;
 #[cfg(feature = "cli")]
 pub use judged::Judgement;
 pub use log_records::{RecordState, log_records};
-pub use record_id::RecordId;
 pub use record_id::field_of;
+pub use record_id::{RecordId, SystemIds};
 #[cfg(feature = "cli")]
 pub use reports::ApplicationReport;
 pub use reused_sequences::DroppedBatch;

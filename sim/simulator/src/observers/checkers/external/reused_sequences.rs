@@ -53,7 +53,7 @@ impl DroppedBatch {
             let is_stored = has_same_content(record, at_its_offset)
                 || stored_records.iter().any(|other| has_same_content(record, other));
             if !is_stored {
-                ids.push(record_id.and_then(|record_id| record_id.read(record)));
+                ids.push(record_id.and_then(|record_id| record_id.read(partition.topic, record)));
             }
         }
         if ids.is_empty() {

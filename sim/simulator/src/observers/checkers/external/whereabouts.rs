@@ -100,7 +100,7 @@ impl Whereabouts {
             };
             for (record, state) in log_records(&on_disk(seen.node, partition), end) {
                 keys.extend(has_connect.then(|| record.key.clone()));
-                let Some(id) = record_id.read(&record) else { continue };
+                let Some(id) = record_id.read(partition.topic, &record) else { continue };
                 match state {
                     RecordState::Committed => self.add_readable(id, (partition, record.offset)),
                     RecordState::Aborted => self.add_aborted(id, (partition, record.offset)),

@@ -208,7 +208,12 @@ impl Checks {
         let is_own = |batch: &BatchInfo| {
             batch.crc == part.header.crc || outcome.log_append_time == Some(batch.max_timestamp)
         };
-        let all_ids = self.external.application.record_id.as_ref().map(|id| id.read_all(part.set.entries()));
+        let all_ids = self
+            .external
+            .application
+            .record_id
+            .as_ref()
+            .map(|id| id.read_all(partition.topic, part.set.entries()));
         let records = match part.header.magic {
             // A compressed message set of a format before v2 has no record count in its header.
             ..2 => part.set.entries().iter().map(|entry| entry.records().count() as u64).sum(),

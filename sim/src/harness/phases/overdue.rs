@@ -1,0 +1,46 @@
+//! Notices that the output of a service is overdue, long before the run gives up on it.
+//!
+//! A client can recover minutes late, so a record counts as lost only after a long wait. That wait costs CPU time, and
+//! nearly always confirms what its first seconds have suggested.
+
+use super::catch_up::{CatchUp, Situation};
+use crate::harness::checks::failure::Kind;
+use crate::harness::history::Ending;
+use kafka::time::Micros;
+
+/// How long a service that has finished its input may show no progress before its output is overdue.
+const AFTER_INPUT: Micros = Micros(20_000_000);
+
+/// The same for one that has input left. It may be waiting for the end of a session, which by default takes 45 s.
+const WITH_INPUT_LEFT: Micros = Micros(75_000_000);
+
+pub(super) struct Overdue {
+    /// The time without progress at which the run is examined next. `None` once its output was overdue.
+    after: Option<Micros>,
+    /// How long the first output has taken, which is long for a service that works at intervals.
+    first_output: Micros,
+}
+
+impl Overdue {
+    pub fn new() -> Overdue {
+        Overdue { after: Some(AFTER_INPUT), first_output: Micros::ZERO }
+    }
+
+    pub fn on_warmed_up(&mut self, took: Micros) {
+        self.first_output = took;
+    }
+
+    /// Returns how the run would end if it gave up now, provided that it has waited long enough to be examined.
+    pub fn ending(&self, catch_up: &CatchUp, situation: &Situation<'_>) -> Option<Ending> {
+        let least = self.after?.max(self.first_output + self.first_output);
+        catch_up.early_ending(least, situation)
+    }
+
+    /// Takes the failure that the run would have with that ending, and returns whether its output is overdue.
+    pub fn examine(&mut self, failure: Option<Kind>) -> bool {
+        let is_first_look = self.after == Some(AFTER_INPUT);
+        let is_overdue = failure.is_some_and(|kind| kind != Kind::Behind || !is_first_look);
+        self.after = Some(WITH_INPUT_LEFT).filter(|_| is_first_look && !is_overdue);
+        is_overdue
+    }
+}

@@ -1,0 +1,138 @@
+//! Finds the command that starts a service on the owner's machine.
+
+use super::projects::{Language, entries_of, name_of, text_of};
+use super::service::Service;
+use super::words::{gap, relative};
+use crate::formats::shell::quoted;
+use std::path::Path;
+
+/// The endings of the jars that a build makes besides the application.
+const OTHER_JARS: [&str; 4] = ["-plain.jar", "-sources.jar", "-javadoc.jar", "-tests.jar"];
+
+/// With these options, a JVM starts in about half the CPU time. A run is too short to gain from the optimizing compiler.
+const JVM_OPTIONS: &str = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1";
+
+/// The virtual seconds for which a JVM runs to load the classes for its archive.
+const TRAINING_SECONDS: u32 = 20;
+
+/// The JVM archives only classes from plain jars, so this unpacks those of Spring Boot, and packs its own classes.
+const UNPACKING: [&str; 5] = [
+    r#"jar xf "$jar""#,
+    "cp -r META-INF BOOT-INF/classes; jar cfM classes.jar -C BOOT-INF/classes .; rm -r BOOT-INF/classes",
+    r#"main=$(tr -d '\r' < META-INF/MANIFEST.MF | tr '\n' '|' | sed 's/| //g; s/.*Start-Class: \([^|]*\).*/\1/')"#,
+    r#"jars=$( (cut -s -d '"' -f 2 BOOT-INF/classpath.idx | grep . || ls BOOT-INF/lib/*) | tr '\n' :)"#,
+    r#"program="-cp ${jars}classes.jar $main""#,
+];
+
+pub(super) struct Launch {
+    pub run: String,
+    /// The working directory, unless it is that of the system file.
+    pub directory: Option<String>,
+    /// What the owner must run in the project's directory before Trial.
+    pub build: Option<String>,
+    /// The lines of a set-up command that runs once, with the variables of the service.
+    pub set_up: Vec<String>,
+}
+
+/// Returns the application's jar as a word for a shell. If it has not been built, that is a pattern.
+fn jar_of(service: &Service, home: &Path) -> String {
+    let project = &service.project;
+    let results =
+        project.directory.join(if project.language == Language::Maven { "target" } else { "build/libs" });
+    if project.mentions("quarkus") {
+        let build = if project.language == Language::Maven { "target" } else { "build" };
+        return quoted(&relative(&project.directory.join(build).join("quarkus-app/quarkus-run.jar"), home));
+    }
+    let is_application = |name: &str| {
+        name.ends_with(".jar")
+            && !name.starts_with("original-")
+            && !OTHER_JARS.iter().any(|own| name.ends_with(own))
+    };
+    let jars = entries_of(&results).into_iter().filter(|path| is_application(&name_of(path)));
+    match jars.max_by_key(|path| path.metadata().map_or(0, |file| file.len())) {
+        Some(jar) => quoted(&relative(&jar, home)),
+        None => format!("{}/*.jar", quoted(&relative(&results, home))),
+    }
+}
+
+fn of_jar(service: &Service, home: &Path) -> Launch {
+    let directory = format!("{{dir}}/{}", service.name);
+    let mut set_up = vec![
+        format!(r#"set -e; jar=$(ls -S "$PWD"/{}); jar=$(echo "$jar" | head -n 1)"#, jar_of(service, home)),
+        format!("mkdir {directory}; cd {directory}"),
+    ];
+    if service.project.is_spring_boot() {
+        set_up.extend(UNPACKING.map(str::to_owned));
+    } else {
+        set_up.push(r#"program="-jar '$jar'""#.to_owned());
+    }
+    set_up.push(format!(r#"echo "{JVM_OPTIONS} $program" > options"#));
+    set_up.push(format!(
+        "timeout {TRAINING_SECONDS} java -XX:ArchiveClassesAtExit=classes.jsa @options || true"
+    ));
+    let build = if service.project.language == Language::Maven {
+        "mvn package -DskipTests"
+    } else {
+        "gradle assemble"
+    };
+    Launch {
+        run: "java -XX:SharedArchiveFile=classes.jsa @options".to_owned(),
+        directory: Some(directory),
+        build: Some(build.to_owned()),
+        set_up,
+    }
+}
+
+/// Returns the script of package.json that a command such as `npm start` runs, if that only starts Node. The package
+/// manager costs more to start than most services, and would get the signals that are meant for them.
+fn script_of(command: &str, service: &Service) -> Option<String> {
+    let name = match command.split_whitespace().collect::<Vec<_>>()[..] {
+        ["npm" | "yarn" | "pnpm", "run", name] | ["npm" | "yarn" | "pnpm", name] => name,
+        _ => return None,
+    };
+    let manifest: serde_json::Value =
+        serde_json::from_str(&text_of(&service.project.directory.join("package.json"))).ok()?;
+    let script = manifest["scripts"][name].as_str()?;
+    Some(if script.starts_with("node ") { script.to_owned() } else { command.to_owned() })
+}
+
+/// Returns the command of the container, with the paths below its working directory made relative.
+fn command_of_container(service: &Service) -> Option<String> {
+    let start = &service.start;
+    let words: Vec<&str> = start.entrypoint.iter().chain(&start.command).map(String::as_str).collect();
+    let mut command = Some(words.join(" ")).filter(|command| !command.is_empty())?;
+    if let Some(directory) = start.working_directory.as_ref().filter(|directory| !directory.is_empty()) {
+        command = format!(" {command}").replace(&format!(" {directory}/"), " ./").trim_start().to_owned();
+    }
+    Some(command)
+}
+
+pub(super) fn of(service: &Service, home: &Path) -> Launch {
+    let project = &service.project;
+    if project.is_on_jvm() && !service.is_set_up {
+        return of_jar(service, home);
+    }
+    let command = command_of_container(service);
+    let (run, build) = match project.language {
+        Language::Go => {
+            // The program of the image is the result of its build, and the other words are its arguments.
+            let arguments =
+                command.as_deref().and_then(|own| own.split_once(' ')).map_or("", |(_, rest)| rest);
+            let package = service.start.go_package.as_deref().unwrap_or(".");
+            let program = format!("bin/{}", service.name);
+            let build = format!("go build -o {program} {package}");
+            (Some(format!("{program} {arguments}").trim_end().to_owned()), Some(build))
+        }
+        Language::Node => {
+            let script = script_of(command.as_deref().unwrap_or("npm start"), service);
+            (script.or(command), Some("npm install".to_owned()))
+        }
+        _ => (command, None),
+    };
+    Launch {
+        run: run.unwrap_or_else(|| gap(&format!("the command that starts {}", service.name))),
+        directory: Some(relative(&project.directory, home)).filter(|directory| directory != "."),
+        build,
+        set_up: Vec::new(),
+    }
+}
