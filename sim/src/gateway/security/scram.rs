@@ -77,13 +77,17 @@ impl ClientFirst {
     /// # Errors
     /// The message for the client, if Kafka has one besides the usual.
     pub fn read(token: &str) -> Result<ClientFirst, Option<&'static str>> {
+        // Kafka's grammar has only ASCII without the zero byte, although RFC 5802 allows UTF-8.
+        if !token.is_ascii() || token.contains('\0') {
+            return Err(None);
+        }
         let parts = || {
             let (identity, bare) = token.strip_prefix("n,")?.split_once(',')?;
             let identity =
                 if identity.is_empty() { None } else { Some(unescaped(identity.strip_prefix("a=")?)?) };
             let mut fields = bare.split(',').skip_while(|field| field.starts_with("m="));
             let user = unescaped(fields.next()?.strip_prefix("n=")?)?;
-            let nonce = fields.next()?.strip_prefix("r=").filter(|nonce| !nonce.is_empty())?;
+            let nonce = fields.next()?.strip_prefix("r=").filter(|nonce| is_nonce(nonce))?;
             // This extension asks for a login with a delegation token.
             fields.all(|extension| !extension.eq_ignore_ascii_case("tokenauth=true")).then_some(())?;
             Some((
@@ -104,6 +108,10 @@ impl ClientFirst {
         let (algorithm, _) = algorithms(mechanism);
         Challenge { user: self.user, algorithm, keys, nonce, client_first: self.bare, server_first }
     }
+}
+
+fn is_nonce(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 /// Returns the user that a `saslname` stands for.
@@ -177,5 +185,14 @@ mod tests {
         {
             assert_eq!(user(invalid), Err(None), "{invalid}");
         }
+    }
+
+    #[test]
+    fn a_first_message_has_only_ascii() {
+        for invalid in ["n,,n=büro,r=x", "n,a=büro,n=a,r=x", "n,,n=a\0,r=x", "n,,n=a,r=x y", "n,,n=a,r=x,b=ü"]
+        {
+            assert_eq!(ClientFirst::read(invalid).err(), Some(None), "{invalid}");
+        }
+        assert!(ClientFirst::read("n,,n=a b,r=x").is_ok());
     }
 }
