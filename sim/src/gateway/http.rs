@@ -18,6 +18,12 @@ use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 /// The most bytes that wait in the pipe of a connection, in either direction.
 const PIPE_SIZE: usize = 256 << 10;
 
+/// The bytes with which a client begins HTTP/2 without asking for an upgrade (RFC 9113, 3.4).
+const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0";
+
+/// The type and the major version of the record with which a client begins TLS.
+const TLS_HANDSHAKE: &[u8] = &[22, 3];
+
 pub(super) struct HttpConnection {
     /// The client's end of the pipe.
     pipe: DuplexStream,
@@ -27,6 +33,8 @@ pub(super) struct HttpConnection {
     unread: BytesMut,
     /// Whether the client has closed its side, and the server has not been told yet.
     is_ending: bool,
+    /// As many of the client's first bytes as are needed to recognize its protocol.
+    beginning: Vec<u8>,
 }
 
 pub(super) fn response(status: StatusCode, body: impl Into<Bytes>) -> Response<Bytes> {
@@ -79,11 +87,30 @@ impl HttpConnection {
         // hyper would send the real date, with which no run in virtual time could repeat.
         http.auto_date_header(clock == Clock::Real).half_close(true);
         let server = Box::pin(async move { _ = http.serve_connection(TokioIo::new(served), service).await });
-        HttpConnection { pipe, server: Some(server), unread: BytesMut::new(), is_ending: false }
+        HttpConnection {
+            pipe,
+            server: Some(server),
+            unread: BytesMut::new(),
+            is_ending: false,
+            beginning: Vec::new(),
+        }
     }
 
     pub fn receive(&mut self, bytes: &[u8]) {
+        let missing = HTTP2_PREFACE.len() - self.beginning.len();
+        self.beginning.extend(bytes.iter().take(missing));
         self.unread.extend_from_slice(bytes);
+    }
+
+    /// Returns the name of the client's protocol, if that is a known one that the server does not speak.
+    pub fn unsupported_protocol(&self) -> Option<&'static str> {
+        if self.beginning.starts_with(TLS_HANDSHAKE) {
+            Some("TLS")
+        } else if self.beginning == HTTP2_PREFACE {
+            Some("HTTP/2")
+        } else {
+            None
+        }
     }
 
     pub fn end_input(&mut self) {
@@ -134,5 +161,24 @@ impl HttpConnection {
         let mut buffer = ReadBuf::new(&mut bytes);
         let read = Pin::new(&mut self.pipe).poll_read(context, &mut buffer);
         read.map(|_| Some(Bytes::copy_from_slice(buffer.filled())).filter(|bytes| !bytes.is_empty()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tls_and_http2_are_recognized_by_the_first_bytes_of_a_connection() {
+        let protocol = |bytes: &[u8]| {
+            let mut http = HttpConnection::new(Clock::Real, |_| async { Response::new(Full::default()) });
+            for piece in bytes.chunks(3) {
+                http.receive(piece);
+            }
+            http.unsupported_protocol()
+        };
+        assert_eq!(protocol(b"\x16\x03\x01\x02\x00"), Some("TLS"));
+        assert_eq!(protocol(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), Some("HTTP/2"));
+        assert_eq!(protocol(b"POST /abc HTTP/1.1\r\n\r\n\x16\x03 PRI * HTTP/2.0"), None);
     }
 }

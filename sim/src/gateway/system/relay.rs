@@ -259,6 +259,11 @@ impl Relay {
                     ));
                 }
                 let served = self.ports[&link.port].served.as_ref().expect("Trial serves the port");
+                if let Some(protocol) = http.unsupported_protocol() {
+                    served.warn(&format!(
+                        "serves only HTTP/1 without TLS, and has refused a client that uses {protocol}"
+                    ));
+                }
                 self.notices.extend(served.take_notices());
             }
             (Direction::Request, Piece::Bytes(_), Upstream::None) => {}

@@ -71,7 +71,7 @@ impl Shared {
     }
 
     /// Reports a predicate about the stub or the registry, unless that was done before.
-    fn warn(&self, warning: &str) {
+    pub fn warn(&self, warning: &str) {
         let mut earlier = self.warnings.borrow_mut();
         if earlier.len() < MOST_WARNINGS && earlier.insert(warning.to_owned()) {
             self.notices.borrow_mut().push(Notice::Warning(format!("{} {warning}", self.name)));
