@@ -7,6 +7,7 @@ mod listed;
 mod protobuf;
 mod registry;
 mod relay;
+mod route;
 mod schemas;
 mod served;
 mod stub;

@@ -1,6 +1,7 @@
 //! An HTTP server with fixed answers. The requests that it takes as effects are a store.
 
 use super::listed::listed_ids;
+use super::route::Route;
 use crate::gateway::http::response;
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
@@ -15,19 +16,11 @@ use xxhash_rust::xxh3::xxh3_128;
 /// The most characters of a path in a warning.
 const LONGEST_PATH: usize = 80;
 
-/// The requests that get one answer, written as in `POST /orders/{id}/lines`.
-#[derive(Clone, Debug)]
-pub(crate) struct Route {
-    /// `None` is any method.
-    method: Option<Method>,
-    segments: Vec<String>,
-}
-
+/// In the body and in the values of headers, `{id}` stands for the first id in the request.
 #[derive(Clone, Debug)]
 pub(crate) struct FixedAnswer {
     pub status: StatusCode,
     pub headers: HeaderMap,
-    /// `{id}` stands for the first id in the request.
     pub body: String,
 }
 
@@ -82,46 +75,6 @@ pub(crate) struct Stub {
     replacements: BTreeSet<(String, String, Vec<Box<str>>, u128)>,
 }
 
-fn segments_of(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/').filter(|segment| !segment.is_empty())
-}
-
-impl FromStr for Route {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Route, String> {
-        let wrong = || {
-            format!(
-                "`{text}` is not a route: expected a method and a path without a query, as in POST /charges"
-            )
-        };
-        let (method, path) = match text.split_whitespace().collect::<Vec<_>>()[..] {
-            [path] | ["*", path] => (None, path),
-            [method, path] => (Some(method.to_ascii_uppercase().parse().map_err(|_| wrong())?), path),
-            _ => return Err(wrong()),
-        };
-        if !path.starts_with(['/', '*']) || path.contains('?') {
-            return Err(wrong());
-        }
-        Ok(Route { method, segments: segments_of(path).map(str::to_owned).collect() })
-    }
-}
-
-impl Route {
-    /// A `*` or a name in braces matches any one segment, and a `*` at the end matches all that are left.
-    fn matches(&self, method: &Method, path: &str) -> bool {
-        let given: Vec<&str> = segments_of(path).collect();
-        let (own, has_rest) = match self.segments.split_last() {
-            Some((last, earlier)) if last == "*" => (earlier, true),
-            _ => (&self.segments[..], false),
-        };
-        let is_same = |(own, given): (&String, &&str)| own == given || own == "*" || own.starts_with('{');
-        self.method.as_ref().is_none_or(|own| own == method)
-            && (given.len() == own.len() || has_rest && given.len() > own.len())
-            && own.iter().zip(&given).all(is_same)
-    }
-}
-
 impl FixedAnswer {
     pub fn ok(body: String) -> FixedAnswer {
         FixedAnswer { status: StatusCode::OK, headers: HeaderMap::new(), body }
@@ -133,7 +86,11 @@ impl FixedAnswer {
         let mut response = response(self.status, body);
         let kind = if is_json { "application/json" } else { "text/plain; charset=utf-8" };
         response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
-        response.headers_mut().extend(self.headers.clone());
+        for (name, template) in &self.headers {
+            let text = String::from_utf8_lossy(template.as_bytes()).replace("{id}", id);
+            let value = HeaderValue::try_from(text).unwrap_or_else(|_| template.clone());
+            response.headers_mut().insert(name, value);
+        }
         response
     }
 }
@@ -142,10 +99,7 @@ impl Stub {
     /// Without `answers`, every request gets an empty JSON object.
     pub fn new(mut answers: Vec<(Route, FixedAnswer)>, idempotency_key: IdempotencyKey) -> Stub {
         if answers.is_empty() {
-            answers.push((
-                Route { method: None, segments: vec!["*".to_owned()] },
-                FixedAnswer::ok("{}".to_owned()),
-            ));
+            answers.push((Route::any(), FixedAnswer::ok("{}".to_owned())));
         }
         Stub {
             answers,
@@ -154,6 +108,19 @@ impl Stub {
             keys: BTreeSet::new(),
             replacements: BTreeSet::new(),
         }
+    }
+
+    /// Returns the position of the answer for a request.
+    fn find(&self, method: &Method, path: &str) -> Option<usize> {
+        let first = |method: &Method| self.answers.iter().position(|(route, _)| route.matches(method, path));
+        let has_head_route = |(route, _): &(Route, FixedAnswer)| {
+            route.method == Some(Method::HEAD) && route.matches(method, path)
+        };
+        // HEAD gets the status and the headers of GET (RFC 9110, 9.3.2). hyper leaves the body out.
+        if method == Method::HEAD && !self.answers.iter().any(has_head_route) {
+            return first(&Method::GET);
+        }
+        first(method)
     }
 
     /// Returns the response, and the ids of the request if it is an effect.
@@ -171,7 +138,7 @@ impl Stub {
             self.numeric,
         );
         let id = ids.iter().min().map_or("", |id| id);
-        let Some((_, answer)) = self.answers.iter().find(|(route, _)| route.matches(method, path)) else {
+        let Some(position) = self.find(method, path) else {
             let general = if id.is_empty() { path.to_owned() } else { path.replace(id, "{id}") };
             warn(format!(
                 "has no answer for {method} {}, and has sent 404",
@@ -179,10 +146,12 @@ impl Stub {
             ));
             return (response(StatusCode::NOT_FOUND, ""), None);
         };
+        let (route, answer) = &self.answers[position];
         // A service may look an id up before it writes, which is no second effect.
         let only_reads =
             self.answers.iter().all(|(route, _)| route.method.as_ref().is_some_and(Method::is_safe));
-        let mut is_effect = answer.status.is_success() && (only_reads || !method.is_safe());
+        let is_counted_read = only_reads && route.matches(method, path);
+        let mut is_effect = answer.status.is_success() && (is_counted_read || !method.is_safe());
         if is_effect && let Some(key) = self.idempotency_key.of(request) {
             is_effect = self.keys.insert((method.to_string(), path.to_owned(), key));
         }
@@ -199,27 +168,6 @@ impl Stub {
 mod tests {
     use super::*;
     use simulator::base::markers::{UUID_LENGTH, marker};
-
-    #[test]
-    fn a_route_matches_its_method_and_segments() {
-        let cases = [
-            ("POST /charges", "/charges/", true),
-            ("post /charges", "/charges/1", false),
-            ("GET /charges", "/charges", false),
-            ("/orders/{id}/lines", "/orders/7/lines", true),
-            ("POST /orders/*/lines", "/orders/7", false),
-            ("POST /v1/*", "/v1/a/b", true),
-            ("*", "/", true),
-        ];
-        for (route, path, matches) in cases {
-            assert_eq!(
-                route.parse::<Route>().unwrap().matches(&Method::POST, path),
-                matches,
-                "{route} {path}"
-            );
-        }
-        assert!(["charges", "GET /a?b", "GET /a b", ""].iter().all(|text| text.parse::<Route>().is_err()));
-    }
 
     #[test]
     fn only_a_new_successful_write_is_an_effect() {
@@ -243,6 +191,30 @@ mod tests {
         assert_eq!([send("GET", "a", None), send("POST", "b", None)], [(200, false), (409, false)]);
         assert_eq!(send("POST", "c", None), (404, false));
         assert_eq!(warnings, ["has no answer for POST /c/{id}, and has sent 404"]);
+    }
+
+    #[test]
+    fn head_gets_the_answer_of_get_unless_it_has_a_route_and_is_no_effect() {
+        let routes = ["GET /a", "GET /b", "HEAD /b"];
+        let answers = routes.map(|route| (route.parse().unwrap(), FixedAnswer::ok(route.to_owned())));
+        let mut stub = Stub::new(answers.into(), IdempotencyKey::default());
+        let mut head = |path: &str| {
+            let (response, effect) =
+                stub.answer(&Request::head(path).body(Bytes::new()).unwrap(), &mut |_| ());
+            (response.into_body(), effect.is_some())
+        };
+        assert_eq!(head("/a"), ("GET /a".into(), false));
+        assert_eq!(head("/b").0, "HEAD /b");
+    }
+
+    #[test]
+    fn the_id_is_replaced_in_headers() {
+        let mut answer = FixedAnswer::ok(String::new());
+        answer.headers.insert("location", HeaderValue::from_static("/charges/{id}"));
+        answer.headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/xml"));
+        let response = answer.response("7");
+        assert_eq!(response.headers()["location"], "/charges/7");
+        assert_eq!(Vec::from_iter(response.headers().get_all(CONTENT_TYPE)), ["text/xml"]);
     }
 
     /// Returns for each request, as its method, its `X-Request-Id` and its body, whether it is an effect.

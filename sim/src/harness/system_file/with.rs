@@ -64,6 +64,10 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
 }
 
 fn fixed_answer(answer: &Answer, node: Node<'_>) -> Result<FixedAnswer, Problem> {
+    // YAML reads `{}` without quotes as a map, but its author means the JSON text.
+    if node.yaml.text().is_none() && node.yaml.entries().next().is_none() {
+        return Ok(FixedAnswer::ok("{}".to_owned()));
+    }
     let status = answer.status.map_or(Some(StatusCode::OK), |code| StatusCode::from_u16(code).ok());
     let status = status.filter(|status| (200..600).contains(&status.as_u16()));
     let status =
@@ -86,4 +90,21 @@ pub fn read_schema(path: &Path) -> Result<Schema, Problem> {
     let source = Source::read_as(path, "schema", LARGEST_SCHEMA)?;
     Schema::of_file(path, &source.text)
         .map_err(|why| Problem::new(format!("{} is not a schema: {why}", path.display())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::formats::yaml::{Repeated, parse};
+
+    #[test]
+    fn an_empty_map_as_an_answer_is_an_empty_json_object() {
+        for (written, body) in [("{}", "{}"), ("'{}'", "{}"), ("''", ""), ("{ status: 204 }", "")] {
+            let source = Source::of("system.yaml", &format!("answer: {written}"));
+            let documents = parse(&source, Repeated::Refused).unwrap();
+            let node = Node { yaml: &documents[0], directory: Path::new("."), environment: &[] }.at("answer");
+            let TextOr(answer) = node.yaml.read::<TextOr<Answer>>().unwrap();
+            assert_eq!(fixed_answer(&answer, node).unwrap().body, body, "{written}");
+        }
+    }
 }
