@@ -6,10 +6,13 @@ use base64::engine::general_purpose::STANDARD;
 use prost::Message;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The deepest nesting of braces in a text. Its parser is recursive.
 const DEEPEST: usize = 64;
+
+/// The packages of the files that all clients have built in, and therefore import without a reference.
+const BUILT_IN_PACKAGES: [&str; 2] = ["google.", "confluent."];
 
 /// The enums in the files that all clients have built in. The other types in those files are messages.
 const BUILT_IN_ENUMS: [&str; 4] =
@@ -39,28 +42,49 @@ fn scope_of(file: &FileDescriptorProto) -> String {
     if file.package().is_empty() { String::new() } else { format!(".{}", file.package()) }
 }
 
+/// Returns the kind and the full name of the type that a field in `scope` names.
+fn find_type(written: &str, scope: &str, types: &Types) -> Option<(Type, String)> {
+    let name = written.trim_start_matches('.');
+    let mut scope = if written.starts_with('.') { "" } else { scope };
+    // The innermost scope that has the name counts.
+    loop {
+        let full = format!("{scope}.{name}");
+        if let Some(kind) = types.get(&full) {
+            return Some((*kind, full));
+        }
+        let Some((outer, _)) = scope.rsplit_once('.') else { break };
+        scope = outer;
+    }
+    let is_built_in = BUILT_IN_PACKAGES.iter().any(|package| name.starts_with(package));
+    let kind = if BUILT_IN_ENUMS.contains(&name) { Type::Enum } else { Type::Message };
+    is_built_in.then(|| (kind, format!(".{name}")))
+}
+
 /// Gives each field whose type is a name the full name and the kind of that type. The parser leaves this to a compiler.
-fn resolve(scope: &str, messages: &mut [DescriptorProto], types: &Types) {
+fn resolve(scope: &str, messages: &mut [DescriptorProto], types: &Types) -> Result<(), String> {
     for message in messages {
         let scope = format!("{scope}.{}", message.name());
-        resolve(&scope, &mut message.nested_type, types);
-        for field in message.field.iter_mut().filter(|field| field.type_name.is_some()) {
-            let written = field.type_name().trim_start_matches('.').to_owned();
-            // The innermost scope that has the name counts.
-            let ends = scope.rmatch_indices('.').map(|(end, _)| end);
-            let scopes = [scope.len()]
-                .into_iter()
-                .chain(ends)
-                .filter(|end| *end == 0 || !field.type_name().starts_with('.'));
-            let found = scopes
-                .map(|end| format!("{}.{written}", &scope[..end]))
-                .find_map(|name| Some((*types.get(&name)?, name)));
-            let built_in =
-                if BUILT_IN_ENUMS.contains(&written.as_str()) { Type::Enum } else { Type::Message };
-            let (kind, name) = found.unwrap_or((built_in, format!(".{written}")));
+        resolve(&scope, &mut message.nested_type, types)?;
+        for field in message.field.iter_mut().filter(|field| !field.type_name().is_empty()) {
+            let written = field.type_name();
+            let (kind, name) = find_type(written, &scope, types).ok_or_else(|| {
+                format!("the type `{written}` is not built in, and neither defined nor referenced")
+            })?;
             field.r#type.get_or_insert(kind.into());
             field.type_name = Some(name);
         }
+    }
+    Ok(())
+}
+
+/// Sorts fields and the values of enums by their numbers. Messages keep their order, since records refer to it.
+fn sort_members(messages: &mut [DescriptorProto], enums: &mut [EnumDescriptorProto]) {
+    for message in messages {
+        message.field.sort_by_key(FieldDescriptorProto::number);
+        sort_members(&mut message.nested_type, &mut message.enum_type);
+    }
+    for one in enums {
+        one.value.sort_by_key(|value| (value.number, value.name.clone()));
     }
 }
 
@@ -98,10 +122,12 @@ fn definitions_text(messages: &[DescriptorProto], enums: &[EnumDescriptorProto],
             fields.map(|field| field_text(field, message, is_proto3)).collect()
         };
         text += &fields_in(None);
-        for (index, oneof) in (0..).zip(&message.oneof_decl) {
-            let fields = fields_in(Some(index));
-            if !fields.is_empty() {
-                text += &format!("oneof {} {{\n{fields}}}\n", oneof.name());
+        let mut written = BTreeSet::new();
+        for index in message.field.iter().filter_map(oneof_of) {
+            if let Some(oneof) = message.oneof_decl.get(index as usize)
+                && written.insert(index)
+            {
+                text += &format!("oneof {} {{\n{}}}\n", oneof.name(), fields_in(Some(index)));
             }
         }
         text += &definitions_text(&message.nested_type, &message.enum_type, is_proto3);
@@ -133,29 +159,44 @@ fn plain_text(file: &FileDescriptorProto) -> String {
     text + &definitions_text(&file.message_type, &file.enum_type, is_proto3)
 }
 
+fn parse(text: &str) -> Result<FileDescriptorProto, String> {
+    let mut depth: usize = 0;
+    for letter in text.chars() {
+        depth = (depth + usize::from(letter == '{')).saturating_sub(usize::from(letter == '}'));
+        if depth > DEEPEST {
+            return Err(format!("it is nested more than {DEEPEST} levels deep"));
+        }
+    }
+    let mut descriptor = protox_parse::parse("default", text).map_err(|error| error.to_string())?;
+    descriptor.source_code_info = None;
+    Ok(descriptor)
+}
+
 impl ProtoFile {
-    /// Reads either form. `imported` are the files that a text refers to.
+    /// Reads either form. `imported` are the files that it refers to, directly or not.
     pub fn read(text: &str, imported: &[&ProtoFile]) -> Result<ProtoFile, String> {
-        if let Some(descriptor) =
-            STANDARD.decode(text).ok().and_then(|bytes| FileDescriptorProto::decode(&bytes[..]).ok())
-        {
-            return Ok(ProtoFile { plain: plain_text(&descriptor), descriptor, was_serialized: true });
-        }
-        let mut depth: usize = 0;
-        for letter in text.chars() {
-            depth = (depth + usize::from(letter == '{')).saturating_sub(usize::from(letter == '}'));
-            if depth > DEEPEST {
-                return Err(format!("it is nested more than {DEEPEST} levels deep"));
-            }
-        }
-        let mut descriptor = protox_parse::parse("default", text).map_err(|error| error.to_string())?;
-        descriptor.source_code_info = None;
+        let decoded =
+            STANDARD.decode(text).ok().and_then(|bytes| FileDescriptorProto::decode(&bytes[..]).ok());
+        let was_serialized = decoded.is_some();
+        let mut descriptor = match decoded {
+            Some(descriptor) => descriptor,
+            None => parse(text)?,
+        };
         let mut types = Types::new();
         for file in imported.iter().map(|file| &file.descriptor).chain([&descriptor]) {
             add_types(&scope_of(file), &file.message_type, &file.enum_type, &mut types);
         }
-        resolve(&scope_of(&descriptor), &mut descriptor.message_type, &types);
-        Ok(ProtoFile { plain: plain_text(&descriptor), descriptor, was_serialized: false })
+        resolve(&scope_of(&descriptor), &mut descriptor.message_type, &types)?;
+        Ok(ProtoFile { plain: plain_text(&descriptor), descriptor, was_serialized })
+    }
+
+    /// Returns `plain` with its imports, fields and enum values sorted.
+    pub fn normalized(&self) -> String {
+        let mut sorted = self.descriptor.clone();
+        sorted.dependency.sort();
+        sorted.dependency.dedup();
+        sort_members(&mut sorted.message_type, &mut sorted.enum_type);
+        plain_text(&sorted)
     }
 
     pub fn serialized(&self) -> String {
