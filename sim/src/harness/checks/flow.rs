@@ -12,7 +12,6 @@ use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
-use simulator::base::markers::feed_of;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -338,10 +337,7 @@ impl Flow {
     /// Checks the ids that the service has made itself, with faults or without.
     fn compare_derived(&mut self, records: &Records<'_>, baseline: &Baseline, service: &ServiceHistory) {
         // In a system, a marker that the input lacks is of another feed, or its command has failed in this run.
-        let is_derived = |id: &str| {
-            let is_marker = service.plan.is_system() && feed_of(id).is_some();
-            !is_marker && !records.inputs.contains_key(id)
-        };
+        let is_derived = |id: &str| !service.plan.is_marker(id) && !records.inputs.contains_key(id);
         // They may follow from any input, so they can be compared only if the service has had all of it.
         let has_all_input = records.count_inputs() == baseline.inputs
             && records.input.iter().all(|entry| entry.removed_early.is_none());

@@ -21,6 +21,9 @@ pub(super) fn why_blind(
         if let Some(reason) = store_error(*output, service).or_else(|| why_misspelt(*output, service)) {
             return Some(reason);
         }
+        if let Some(reason) = why_other_kind(expectation.input, *output, records, service) {
+            return Some(reason);
+        }
     }
     let written = expectation.outputs.iter().find(|output| service.added_to(**output) > 0)?;
     (!sees_ids(service)).then(|| {
@@ -32,7 +35,15 @@ pub(super) fn why_blind(
 pub(super) fn silent_outputs(expectation: &Expectation, service: &ServiceHistory) -> Vec<String> {
     let mut clauses = Vec::new();
     for output in &expectation.outputs {
-        if service.added_to(*output) == 0 {
+        let selection = service
+            .plan
+            .system
+            .iter()
+            .flat_map(|system| &system.selections)
+            .find(|own| own.name.text() == output.name());
+        if let Some(selection) = selection.filter(|_| service.added_to(*output) == 0) {
+            clauses.push(format!("no record of {} had {}", selection.topic, selection.described()));
+        } else if service.added_to(*output) == 0 {
             clauses.push(format!("{output} stayed empty"));
         } else if entries_of(*output, &service.observed.logs).all(|entry| entry.id.is_none() || entry.is_fed)
         {
@@ -50,6 +61,28 @@ fn why_not_offered(records: &Records<'_>, service: &ServiceHistory) -> Option<St
         || exchanges.any(|one| one.caller == Caller::Feed(feed) && one.has_reply && !one.sent.is_empty());
     (!is_offered)
         .then(|| format!("the command of {feed} has never succeeded, and no declared port has replied to it"))
+}
+
+/// An output has either Trial's ids, or only those in the place that `ids` names.
+fn why_other_kind(
+    input: Dataset,
+    output: Dataset,
+    records: &Records<'_>,
+    service: &ServiceHistory,
+) -> Option<String> {
+    let plan = &service.plan;
+    let has_markers = records.inputs.keys().any(|id| plan.is_marker(id));
+    let Some(place) = plan.system.as_ref()?.ids.get(output.whole().name()) else {
+        let has_others = records.inputs.keys().any(|id| !plan.is_marker(id));
+        let is_named = plan.system.as_ref()?.ids.get(input.whole().name()).is_some();
+        return (is_named && has_others).then(|| {
+            format!("a service chooses the ids of {input}, and `ids` does not say where {output} has them")
+        });
+    };
+    let mut ids =
+        entries_of(output.whole(), &service.observed.logs).filter_map(|entry| entry.id.as_deref()).peekable();
+    (has_markers && ids.peek().is_some() && !ids.any(|id| plan.is_marker(id)))
+        .then(|| format!("{input} has Trial's ids, but {output} has only a service's own in its {place}"))
 }
 
 /// A correct service may never name its dead-letter topic, so only a similar name shows a mistake.

@@ -2,7 +2,7 @@
 
 use crate::harness::history::{Entry, Logs, Positions, Removal, State, entries_of};
 use kafka::ids::TopicPartition;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation};
+use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {
@@ -54,7 +54,9 @@ impl<'a> Records<'a> {
         {
             input.retain(|entry| entry.is_fed);
         }
-        let is_input = |entry: &Entry| entry.is_fed || is_selection && entry.is_in(expectation.input);
+        // A record that is in both selections is no answer to itself, but it does violate `never`.
+        let excludes_input = is_selection && expectation.guarantee != Guarantee::Never;
+        let is_input = |entry: &Entry| entry.is_fed || excludes_input && entry.is_in(expectation.input);
         let mut output = Vec::new();
         for (index, dataset) in expectation.outputs.iter().enumerate() {
             // Two selections may include the same record, which is still one output.

@@ -49,12 +49,7 @@ pub(super) fn outputs<'a>(
     has_baseline: bool,
     service: &ServiceHistory,
 ) -> Vec<&'a Entry> {
-    // A call that has failed may still have had an effect, with an id that Trial has never learned.
-    let mut with_given_ids = service.plan.system.iter().flat_map(|system| system.feeds_with_given_ids());
-    let has_unknown_ids = with_given_ids
-        .any(|feed| !entries_of(Dataset::Calls(feed), &service.observed.logs).all(Entry::is_committed));
     let is_suspect = |entry: &&Entry| match entry.id.as_deref() {
-        Some(id) if has_unknown_ids && feed_of(id).is_none() => false,
         Some(id) => !has_baseline && !records.inputs.contains_key(id),
         // The command of a store may print headings, and a stub may get other requests.
         None => entry.in_kafka.is_some(),
@@ -65,5 +60,13 @@ pub(super) fn outputs<'a>(
         let known = of_other_inputs(expectation, records, service);
         unfed.retain(|entry| entry.id.as_deref().is_none_or(|id| !known.contains(id)));
     }
+    // Each call that has failed may still have had an effect, with an id that Trial has never learned.
+    let feeds = service.plan.system.iter().flat_map(|system| system.feeds_with_given_ids());
+    let calls = feeds.flat_map(|feed| entries_of(Dataset::Calls(feed), &service.observed.logs));
+    let failed_calls = calls.filter(|call| !call.is_committed()).count();
+    let unknown =
+        unfed.iter().filter_map(|entry| entry.id.as_deref()).filter(|id| !service.plan.is_marker(id));
+    let excused = BTreeSet::from_iter(BTreeSet::from_iter(unknown).into_iter().take(failed_calls));
+    unfed.retain(|entry| entry.id.as_deref().is_none_or(|id| !excused.contains(id)));
     unfed
 }

@@ -11,7 +11,6 @@ use crate::harness::history::system::ServerExchange;
 use crate::harness::history::traffic::{Followed, Traffic};
 use crate::harness::history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
-use simulator::base::markers::feed_of;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Caller, Hit};
@@ -116,7 +115,8 @@ impl<'a> Route<'a> {
     /// Without any exchange in which an instance sends an id, the ids are encrypted or encoded, or go through files, or
     /// the run is in real time. An id that a service has chosen is never seen there.
     fn sees_ids(&self) -> bool {
-        feed_of(self.id).is_some() && self.service.observed.system.exchanges.iter().any(is_sent_by_instance)
+        self.service.plan.is_marker(self.id)
+            && self.service.observed.system.exchanges.iter().any(is_sent_by_instance)
     }
 
     /// Returns whether one service may have handed the id to another without Trial seeing that.

@@ -3,6 +3,7 @@
 use super::strictness::Strictness;
 use kafka::ids::Topic;
 use kafka::time::Micros;
+use simulator::base::markers::feed_of;
 use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
@@ -120,6 +121,12 @@ impl ServicePlan {
 
     pub fn is_system(&self) -> bool {
         self.system.is_some()
+    }
+
+    /// Returns whether an id of a system is one that a feed could have made. Other numbers can look like those.
+    pub fn is_marker(&self, id: &str) -> bool {
+        let Some((system, feed)) = self.system.as_ref().zip(feed_of(id)) else { return false };
+        id.parse::<u64>().is_err() || system.feeds.get(feed).is_some_and(|feed| feed.numeric)
     }
 
     pub fn numeric_markers(&self) -> NumericMarkers {

@@ -6,9 +6,12 @@ use crate::formats::samples;
 use crate::harness::plan::system::Script;
 use simulator::base::markers::{LENGTHS, UUID_LENGTH};
 use simulator::base::part_name::PartName;
+use simulator::observers::checkers::external::{RecordId, field_of};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::verbs::outline::{FedRecords, FeedOutline, LOWEST_RATE};
+use simulator::scenarios::verbs::outline::{
+    FedRecords, FeedOutline, ID_IN_4_BYTES, ID_IN_8_BYTES, LOWEST_RATE,
+};
 use simulator::scenarios::verbs::service::{HIGHEST_RATE, LONGEST_VALUE};
 use simulator::scenarios::words::Table;
 use std::io::Read;
@@ -64,6 +67,23 @@ pub(super) fn read(
     }
     records.check(numeric).map_err(|(key, what)| node.at(key).problem(what))?;
     Ok((FeedOutline { name, rate, numeric, records: Some(records) }, None))
+}
+
+/// Returns whether the records of a feed have exactly its id in a part. That is unknown for the value of a sample.
+pub(super) fn has_id_in(records: &FedRecords, part: &RecordId) -> bool {
+    let is_id =
+        |template: &String| ["{id}", "\"{id}\"", ID_IN_4_BYTES, ID_IN_8_BYTES].contains(&template.as_str());
+    let has_field = |template: &String, path: &str| {
+        let value = template.replace("{id}", "7").replace("{number}", "0").replace("{now}", "0");
+        field_of(value.as_bytes(), path).as_deref() == Some("7")
+    };
+    match part {
+        RecordId::Key => records.key.as_ref().is_some_and(is_id),
+        RecordId::Header(name) => records.headers.get(name).is_some_and(is_id),
+        RecordId::Value => records.values.iter().all(is_id),
+        RecordId::Field(path) => records.values.iter().all(|template| has_field(template, path)),
+        RecordId::Marker(_) => true,
+    }
 }
 
 /// Returns the text of a sample, unless it is binary. A Protobuf message often begins with the byte of a line feed.

@@ -104,12 +104,16 @@ pub(super) struct Companion {
     pub redis: Option<u16>,
     /// The port of a MongoDB server, which has no users.
     pub mongodb: Option<u16>,
-    /// The database that is created, and in which `init` runs.
-    pub database: Option<String>,
+    /// The databases that are created. `init` runs in the first.
+    #[serde(default)]
+    #[schemars(schema_with = "one_or_more")]
+    pub database: Vec<String>,
     /// The user who may do everything. Default: `postgres` or `root`.
     pub user: Option<String>,
     /// The password for MySQL, MariaDB or Redis. Default: none.
     pub password: Option<Scalar>,
+    /// The password of `root` in MySQL or MariaDB, if that user is needed besides `user`.
+    pub root_password: Option<Scalar>,
     /// The scripts that fill the database, or directories with such scripts.
     #[serde(default)]
     #[schemars(schema_with = "one_or_more")]

@@ -8,7 +8,7 @@ use crate::formats::properties::Place;
 use crate::formats::yaml::{self, Repeated};
 use crate::gateway::is_virtual_port_of_cluster;
 use crate::gateway::system::Served;
-use crate::harness::plan::system::{Companion, Daemon, Service, System};
+use crate::harness::plan::system::{Companion, Daemon, Script, Service, System};
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::MOST_INSTANCES;
 use simulator::scenarios::problem::{Problem, near};
@@ -17,7 +17,7 @@ use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, 
 use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
 use simulator::scenarios::verbs::selection::Selection;
 use simulator::scenarios::words::Table;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// The largest system file, in bytes.
@@ -145,7 +145,9 @@ impl ReadSystem {
             }
             node.name(&own)
         };
-        let script = |text: String| node.script("run", &text, &Table::default());
+        let script = |text: String| {
+            node.script("run", &text, &file.with.get(name.text()).expect("the entry exists").0.env)
+        };
         self.declare(name, database.port, node)?;
         let commands = database.commands();
         if let Some(text) = commands.create {
@@ -241,6 +243,19 @@ impl ReadSystem {
         }
         for (name, place) in &file.ids.0 {
             self.outline.check_place(name, place).map_err(|what| root.at("ids").at(name).problem(what))?;
+            for feed in &self.outline.feeds {
+                let records = feed.records.as_ref().filter(|records| records.topic == *name);
+                if records
+                    .zip(place.parse().ok())
+                    .is_some_and(|(records, part)| !feeds::has_id_in(records, &part))
+                {
+                    let what = format!(
+                        "the feed `{}` writes to {name}, so its {place} must be just {{id}}",
+                        feed.name
+                    );
+                    return Err(root.at("ids").at(name).problem(what));
+                }
+            }
         }
         self.outline.ids = file.ids.clone();
         for (index, name) in file.topics.iter().enumerate() {
@@ -353,6 +368,16 @@ impl ReadSystem {
         }
         for selection in self.outline.selections.iter().filter(|own| unused.contains(&own.name.text())) {
             warnings.push(format!("warning: no expectation names the selection `{}`", selection.name));
+        }
+        let mut names = BTreeSet::new();
+        for script in self.system.scripts() {
+            let Script::Shell { environment, .. } = script else { continue };
+            names.extend(environment.iter().map(|(name, _)| name).filter(|name| name.contains(['.', '-'])));
+        }
+        for name in names {
+            warnings.push(format!(
+                "warning: some shells drop the variable `{name}`; write `_` for each `.` and `-`"
+            ));
         }
         for name in self.outline.ids.names() {
             if !used.iter().any(|dataset| dataset.name() == name || dataset.whole().name() == name) {

@@ -38,6 +38,8 @@ pub(super) struct Rewritten {
     pub has_kafka: bool,
     /// The other parts that it names.
     pub parts: BTreeSet<String>,
+    /// The port of a part that is named without one, if that is not the port which it had.
+    pub new_port: Option<u16>,
     /// A host that is no part of the system, and is not on this machine.
     pub foreign_host: Option<String>,
 }
@@ -122,7 +124,12 @@ impl Addresses {
             match port {
                 Some(_) if known.part.is_none() && is_list_of_addresses => "{bootstrap}".to_owned(),
                 Some(_) if known.part.is_none() => format!("{before}{{bootstrap:first}}"),
-                None if !before.starts_with("://") => format!("{before}{LOOPBACK}"),
+                None if !before.starts_with("://") => {
+                    let has_moved =
+                        known.part.is_some() && known.ports.first().is_some_and(|own| own.inner != *own_port);
+                    result.new_port = Some(*own_port).filter(|_| has_moved);
+                    format!("{before}{LOOPBACK}")
+                }
                 _ => format!("{before}{LOOPBACK}:{own_port}"),
             }
         });
@@ -131,6 +138,11 @@ impl Addresses {
         } else {
             replaced.into_owned()
         };
+        static PORT: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new(r"\b((?i:port)=)\d+").expect("the pattern is valid"));
+        if let Some(port) = result.new_port.take_if(|_| PORT.is_match(&result.value)) {
+            result.value = PORT.replace(&result.value, format!("${{1}}{port}")).into_owned();
+        }
         result
     }
 
@@ -140,12 +152,6 @@ impl Addresses {
         has_kafka
             && (port % 10_000 == KAFKA_PORT
                 || self.find(LOOPBACK, Some(port)).is_some_and(|own| own.0.part.is_none()))
-    }
-
-    /// Returns the port of a part in the system, if one of its former ports was `former`.
-    pub fn port_instead_of(&self, part: &str, former: u16) -> Option<u16> {
-        let (known, port) = self.parts.iter().find(|(known, _)| known.part.as_deref() == Some(part))?;
-        known.ports.first().filter(|own| own.inner == former || own.published == Some(former)).map(|_| *port)
     }
 }
 
@@ -173,6 +179,7 @@ mod tests {
             ("URL", "jdbc:postgresql://localhost:5434/a?b=c", "jdbc:postgresql://127.0.0.1:5433/a?b=c"),
             ("DSN", "host=postgres user=postgres", "host=127.0.0.1 user=postgres"),
             ("DSN", "app:x@tcp(audit:5432)/a", "app:x@tcp(127.0.0.1:5433)/a"),
+            ("DSN", "host=audit port=5432", "host=127.0.0.1 port=5433"),
             ("DB_HOST", "postgres", "127.0.0.1"),
             ("DB_USER", "postgres", "postgres"),
             ("QUEUE", "broker:29092,broker:29093", "{bootstrap}"),

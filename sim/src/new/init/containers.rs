@@ -15,6 +15,9 @@ use std::path::{Path, PathBuf};
 /// The most Compose files that are read, with those that others include.
 const MOST_FILES: usize = 30;
 
+/// The most services of those files.
+const MOST_SERVICES: usize = 300;
+
 /// One service of a Compose file.
 #[derive(Default)]
 pub(super) struct Container {
@@ -29,6 +32,8 @@ pub(super) struct Container {
     pub entrypoint: Option<String>,
     pub command: Option<String>,
     pub variables: Vec<Property>,
+    /// Whether a file of `env_file` cannot be read.
+    pub lacks_env_file: bool,
     pub ports: Vec<Port>,
     /// The files and directories that are mounted, each with its path in the container.
     pub mounts: Vec<(PathBuf, String)>,
@@ -50,6 +55,28 @@ pub(super) fn shell_text(words: Vec<String>) -> String {
     }
 }
 
+/// Splits a command at the spaces that have neither quotes nor a backslash.
+pub(super) fn words_of(command: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    let mut letters = command.chars();
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (None, _) if letter.is_whitespace() => words.extend(word.take()),
+            (None, '"' | '\'') => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
+            (Some(open), _) if letter == open => quote = None,
+            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
+            _ => word.get_or_insert_default().push(letter),
+        }
+    }
+    words.extend(word);
+    words
+}
+
 /// Reads the values of one service, in which Compose replaces variables.
 struct Reader<'a> {
     service: &'a Service,
@@ -68,7 +95,8 @@ impl Reader<'_> {
 
     fn command(&self, key: &str) -> Option<String> {
         let value = self.service.at(&[key])?;
-        let Value::List(words) = &value.value else { return self.text(value) };
+        // Compose splits a text into words, and runs no shell.
+        let Value::List(words) = &value.value else { return Some(shell_text(words_of(&self.text(value)?))) };
         Some(shell_text(words.iter().filter_map(|word| self.text(word)).collect()))
     }
 
@@ -107,8 +135,12 @@ impl Reader<'_> {
     fn container(&self, name: &str, notes: &mut Notes) -> Container {
         let service = self.service;
         let (variables, unread) = service.variables(self.known, &mut Notes::default());
-        if let Some(problem) = unread {
-            notes.add(format!("{}; add its variables to `env`", problem.what));
+        if let Some(file) = service.at(&["env_file"]).filter(|_| unread.is_some()) {
+            notes.list(
+                &file.place,
+                "an `env_file` cannot be read, so only an example of it is used, if there is one",
+                name,
+            );
         }
         let image = self.text_at(&["image"]);
         let networks = service.items("networks").flat_map(Yaml::entries);
@@ -129,6 +161,7 @@ impl Reader<'_> {
             entrypoint: self.command("entrypoint"),
             command: self.command("command"),
             variables,
+            lacks_env_file: unread.is_some(),
             ports: service
                 .items("ports")
                 .chain(service.items("expose"))
@@ -237,6 +270,9 @@ pub(super) fn read(
     let known = dot_env(&main)?;
     let services =
         merged(main.get("services").into_iter().flat_map(Yaml::entries).collect(), &main, &others)?;
+    if services.len() > MOST_SERVICES {
+        return Err(main.place.problem(format!("there are more than {MOST_SERVICES} services")));
+    }
     let awaits_end = |service: &Service, name: &str| {
         service.at(&["depends_on", name, "condition"]).and_then(Yaml::text)
             == Some("service_completed_successfully")
@@ -246,5 +282,16 @@ pub(super) fn read(
         let is_set_up = services.values().any(|(_, other)| awaits_end(other, name));
         containers.push(Container { is_set_up, ..Reader { service, known: &known }.container(name, notes) });
     }
-    Ok(containers)
+    // A container follows those that it depends on, because set-up commands run in their order.
+    let mut ordered: Vec<Container> = Vec::new();
+    while !containers.is_empty() {
+        let waits = |own: &Container| {
+            let (_, service) = &services[own.name.as_str()];
+            own.is_set_up
+                && containers.iter().any(|other| other.is_set_up && awaits_end(service, &other.name))
+        };
+        let next = containers.iter().position(|own| !waits(own)).unwrap_or(0);
+        ordered.push(containers.remove(next));
+    }
+    Ok(ordered)
 }

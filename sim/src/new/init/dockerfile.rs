@@ -1,15 +1,24 @@
 //! Reads from a Dockerfile how its container starts.
 
-use super::containers::shell_text;
+use super::containers::{shell_text, words_of};
 use super::projects::text_of;
 use crate::formats::properties::{Place, Property};
 use regex_lite::Regex;
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
-/// The variables that describe the image, and would be wrong on another machine.
-const OF_IMAGE: [&str; 8] =
-    ["PATH", "HOME", "LANG", "LC_ALL", "JAVA_HOME", "GOPATH", "VIRTUAL_ENV", "DEBIAN_FRONTEND"];
+/// The variables that describe the image, and would be wrong or slow on another machine.
+const OF_IMAGE: [&str; 9] = [
+    "PYTHONDONTWRITEBYTECODE",
+    "PATH",
+    "HOME",
+    "LANG",
+    "LC_ALL",
+    "JAVA_HOME",
+    "GOPATH",
+    "VIRTUAL_ENV",
+    "DEBIAN_FRONTEND",
+];
 
 /// What the last stage of a Dockerfile has.
 #[derive(Default)]
@@ -18,6 +27,8 @@ pub(super) struct Dockerfile {
     pub command: Option<String>,
     pub working_directory: Option<String>,
     pub variables: Vec<Property>,
+    /// The first source of each COPY of any stage, relative to the context.
+    pub copied: Vec<String>,
     /// The package that some stage gives to `go build`.
     pub go_package: Option<String>,
 }
@@ -61,15 +72,42 @@ impl Dockerfile {
             };
             let arguments = arguments.trim();
             match instruction.to_ascii_uppercase().as_str() {
-                "FROM" => read = Dockerfile { go_package: read.go_package, ..Dockerfile::default() },
+                "FROM" => {
+                    read = Dockerfile {
+                        go_package: read.go_package,
+                        copied: read.copied,
+                        ..Dockerfile::default()
+                    }
+                }
                 "ENTRYPOINT" => read.entrypoint = Some(command_of(arguments)),
                 "CMD" => read.command = Some(command_of(arguments)),
                 "WORKDIR" => read.working_directory = Some(arguments.trim_end_matches('/').to_owned()),
                 "ENV" => read.variables.extend(variables_of(arguments, &place)),
+                "COPY" if !arguments.contains("--from") => {
+                    read.copied.extend(words_of(arguments).into_iter().find(|word| !word.starts_with("--")));
+                }
                 "RUN" => read.go_package = go_package(arguments).or(read.go_package),
                 _ => {}
             }
         }
         read
+    }
+
+    /// Returns the whole command of the container, if it has one.
+    pub fn whole_command(&self) -> Option<String> {
+        let parts: Vec<&str> = self.entrypoint.iter().chain(&self.command).map(String::as_str).collect();
+        Some(parts.join(" ")).filter(|command| !command.is_empty())
+    }
+
+    /// Returns the words of that command which set a property of a JVM or of Spring, and begin with `prefix`.
+    pub fn properties_after(&self, prefix: &str) -> Vec<String> {
+        let mut words = words_of(&self.whole_command().unwrap_or_default());
+        words.retain(|word| {
+            word.starts_with(prefix)
+                && word.contains('=')
+                && !word.contains('$')
+                && !word.starts_with("--add-")
+        });
+        words
     }
 }

@@ -1,10 +1,10 @@
 //! Finds the command that starts a service on the owner's machine.
 
-use super::projects::{Language, entries_of, name_of, text_of};
+use super::projects::{Language, Project, entries_of, name_of, text_of};
 use super::service::Service;
 use super::words::{gap, relative};
 use crate::formats::shell::quoted;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// The endings of the jars that a build makes besides the application.
 const OTHER_JARS: [&str; 4] = ["-plain.jar", "-sources.jar", "-javadoc.jar", "-tests.jar"];
@@ -67,8 +67,21 @@ fn of_jar(service: &Service, home: &Path) -> Launch {
         set_up.push(r#"program="-jar '$jar'""#.to_owned());
     }
     set_up.push(format!(r#"echo "{JVM_OPTIONS} $program" > options"#));
+    if service.project.directory.join("config").is_dir() {
+        let config = quoted(&relative(&service.project.directory.join("config"), home));
+        set_up.push(format!(r#"cp -r "$OLDPWD"/{config} config"#));
+    }
+    let words = |prefix| {
+        service
+            .start
+            .properties_after(prefix)
+            .iter()
+            .map(|word| format!(" {}", quoted(word)))
+            .collect::<String>()
+    };
+    let arguments = format!("{} @options{}", words("-D"), words("--"));
     set_up.push(format!(
-        "timeout {TRAINING_SECONDS} java -XX:ArchiveClassesAtExit=classes.jsa @options || true"
+        "timeout {TRAINING_SECONDS} java -XX:ArchiveClassesAtExit=classes.jsa{arguments} || true"
     ));
     let build = if service.project.language == Language::Maven {
         "mvn package -DskipTests"
@@ -76,7 +89,7 @@ fn of_jar(service: &Service, home: &Path) -> Launch {
         "gradle assemble"
     };
     Launch {
-        run: "java -XX:SharedArchiveFile=classes.jsa @options".to_owned(),
+        run: format!("java -XX:SharedArchiveFile=classes.jsa{arguments}"),
         directory: Some(directory),
         build: Some(build.to_owned()),
         set_up,
@@ -93,18 +106,60 @@ fn script_of(command: &str, service: &Service) -> Option<String> {
     let manifest: serde_json::Value =
         serde_json::from_str(&text_of(&service.project.directory.join("package.json"))).ok()?;
     let script = manifest["scripts"][name].as_str()?;
-    Some(if script.starts_with("node ") { script.to_owned() } else { command.to_owned() })
+    Some(if script.starts_with("node ") || script.starts_with("nodemon ") {
+        script.to_owned()
+    } else {
+        command.to_owned()
+    })
 }
 
 /// Returns the command of the container, with the paths below its working directory made relative.
 fn command_of_container(service: &Service) -> Option<String> {
     let start = &service.start;
-    let words: Vec<&str> = start.entrypoint.iter().chain(&start.command).map(String::as_str).collect();
-    let mut command = Some(words.join(" ")).filter(|command| !command.is_empty())?;
+    let mut command = start.whole_command()?;
     if let Some(directory) = start.working_directory.as_ref().filter(|directory| !directory.is_empty()) {
         command = format!(" {command}").replace(&format!(" {directory}/"), " ./").trim_start().to_owned();
     }
     Some(command)
+}
+
+/// Returns the words after the program that an image has built, unless a script or a tool starts that program.
+fn arguments_of_go_program(command: &str) -> &str {
+    let (program, arguments) = command.split_once(' ').unwrap_or((command, ""));
+    let is_wrapper =
+        ["go", "sleep", "air", "dlv", "make", "dockerize"].contains(&program) || program.ends_with("sh");
+    if is_wrapper || command.contains(['&', ';', '|']) || arguments.contains("-- ") { "" } else { arguments }
+}
+
+/// Returns the main package of a Go service, or else the choices.
+fn go_package(service: &Service) -> String {
+    let directory = &service.project.directory;
+    let commands = entries_of(&directory.join("cmd")).into_iter().filter(|path| path.is_dir());
+    let commands: Vec<String> = commands.map(|path| name_of(&path)).collect();
+    match &service.start.go_package {
+        Some(package) => package.clone(),
+        None if directory.join("cmd/main.go").is_file() => "./cmd".to_owned(),
+        None if directory.join("main.go").is_file() || commands.is_empty() => ".".to_owned(),
+        None if commands.contains(&service.name) => format!("./cmd/{}", service.name),
+        None => Vec::from_iter(commands.iter().map(|name| format!("./cmd/{name}"))).join(" or "),
+    }
+}
+
+fn python_build(project: &Project) -> Option<&'static str> {
+    let builds =
+        [("requirements.txt", "pip install -r requirements.txt"), ("pyproject.toml", "pip install .")];
+    builds.into_iter().find(|(name, _)| project.directory.join(name).is_file()).map(|(_, build)| build)
+}
+
+/// Returns the directory that has the file which a command names. An image often has only a part of its project.
+fn working_directory(service: &Service, command: &str) -> PathBuf {
+    let own = &service.project.directory;
+    let mut candidates =
+        [own.clone()].into_iter().chain(service.start.copied.iter().map(|source| own.join(source)));
+    let has_named_file = |directory: &PathBuf| {
+        command.split(' ').any(|word| !word.starts_with('/') && directory.join(word).is_file())
+    };
+    candidates.find(has_named_file).unwrap_or_else(|| own.clone())
 }
 
 pub(super) fn of(service: &Service, home: &Path) -> Launch {
@@ -115,23 +170,24 @@ pub(super) fn of(service: &Service, home: &Path) -> Launch {
     let command = command_of_container(service);
     let (run, build) = match project.language {
         Language::Go => {
-            // The program of the image is the result of its build, and the other words are its arguments.
-            let arguments =
-                command.as_deref().and_then(|own| own.split_once(' ')).map_or("", |(_, rest)| rest);
-            let package = service.start.go_package.as_deref().unwrap_or(".");
+            let arguments = command.as_deref().map_or("", arguments_of_go_program);
+            let package = go_package(service);
             let program = format!("bin/{}", service.name);
             let build = format!("go build -o {program} {package}");
             (Some(format!("{program} {arguments}").trim_end().to_owned()), Some(build))
         }
         Language::Node => {
             let script = script_of(command.as_deref().unwrap_or("npm start"), service);
-            (script.or(command), Some("npm install".to_owned()))
+            (script.or(command).map(|own| own.replace("nodemon ", "node ")), Some("npm install".to_owned()))
         }
-        _ => (command, None),
+        _ => (command, python_build(project).map(str::to_owned)),
     };
+    // A program that watches its files outlives its own crash, so Trial could not restart it.
+    let run = run.map(|own| own.replace(" --reload", "").replace(" --watch", ""));
+    let directory = working_directory(service, run.as_deref().unwrap_or_default());
     Launch {
         run: run.unwrap_or_else(|| gap(&format!("the command that starts {}", service.name))),
-        directory: Some(relative(&project.directory, home)).filter(|directory| directory != "."),
+        directory: Some(relative(&directory, home)).filter(|directory| directory != "."),
         build,
         set_up: Vec::new(),
     }

@@ -52,14 +52,25 @@ pub fn draft(root: &Path, compose: &[PathBuf], home: &Path) -> Result<Draft, Pro
     }
     let mut addresses = Addresses::default();
     let mut servers = servers::find(&containers, &services, &mut addresses);
-    for service in &mut services {
-        service.take_port(&mut addresses);
+    // A service that has chosen its port keeps it rather than one that has only a default.
+    for has_chosen in [true, false] {
+        for service in services.iter_mut().filter(|service| service.has_chosen_port() == has_chosen) {
+            service.take_port(&mut addresses);
+        }
     }
     for service in &mut services {
         service.connect(&addresses, &servers);
     }
     let mut left_out = services::keep_needed(&mut services);
     left_out.extend(servers::keep_needed(&mut servers, &services));
+    servers::add_named_databases(&mut servers, &services);
+    for service in services.iter().filter(|service| service.lacks_kafka_address()) {
+        notes.add(format!(
+            "{} has no variable with Kafka's address; it needs BOOTSTRAP_SERVERS or localhost:9092, because the names of \
+             containers do not resolve",
+            service.name
+        ));
+    }
     let topics = topics::find(&containers, &services);
     let plan = text::Plan { servers, services, topics, left_out, home };
     Ok(Draft { text: plan.text(), summary: plan.summary(), notes: notes.into_sentences() })

@@ -116,8 +116,19 @@ impl Project {
 
     /// Returns whether the manifest mentions a text. A module inherits the dependencies of its parent.
     pub fn mentions(&self, text: &str) -> bool {
-        let parent = || Project::in_directory(&self.directory.join(".."));
-        self.manifest.contains(text) || self.is_on_jvm() && parent().manifest.contains(text)
+        self.manifest.contains(text) || self.is_on_jvm() && self.inherited().contains(text)
+    }
+
+    /// Returns the manifest of the parent, without the part that only chooses versions.
+    fn inherited(&self) -> String {
+        let manifest = Project::in_directory(&self.directory.join("..")).manifest;
+        match manifest
+            .split_once("<dependencyManagement>")
+            .zip(manifest.split_once("</dependencyManagement>"))
+        {
+            Some(((before, _), (_, after))) => format!("{before}{after}"),
+            None => manifest,
+        }
     }
 
     pub fn has_kafka_client(&self) -> bool {

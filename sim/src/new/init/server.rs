@@ -23,8 +23,11 @@ pub(super) enum Kind {
 pub(super) struct Database {
     /// The key of the entry, such as `postgres`.
     pub key: &'static str,
-    pub database: Option<String>,
+    pub databases: Vec<String>,
     pub user: Option<String>,
     pub password: Option<String>,
+    pub root_password: Option<String>,
     pub init: Vec<PathBuf>,
+    /// The variables of the container, if a script for a shell may read them.
+    pub env: Vec<(String, String)>,
 }

@@ -2,10 +2,12 @@
 
 use super::addresses::{Addresses, Known};
 use super::containers::{Container, Port};
+use super::projects::entries_of;
 use super::server::{Database, Kind, Server};
 use super::service::Service;
 use super::words::part_name;
 use regex_lite::Regex;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 /// The key of each database, its usual port, and how the names of its images begin.
@@ -31,24 +33,31 @@ fn database_of(container: &Container) -> Option<(Database, u16)> {
         return None;
     }
     let variable = |names: &[&str]| container.variable(names);
-    let is_script =
-        |(path, target): &&(std::path::PathBuf, String)| target.contains("initdb.d") && path.exists();
+    let is_script = |(path, target): &&(PathBuf, String)| target.contains("initdb.d") && path.exists();
     let mut scripts = Vec::from_iter(container.mounts.iter().filter(is_script));
     scripts.sort_by_key(|(_, target)| target);
     let mut database =
         Database { key, init: scripts.iter().map(|(path, _)| path.clone()).collect(), ..Database::default() };
+    let is_for_shell = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "sh");
+    if database.init.iter().any(|path| is_for_shell(path) || entries_of(path).iter().any(is_for_shell)) {
+        let variables = container.variables.iter().filter(|own| own.name != "PGDATA");
+        database.env = variables.map(|own| (own.name.clone(), own.value.clone())).collect();
+    }
     match key {
         "postgres" => {
-            database.database = variable(&["POSTGRES_DB", "POSTGRESQL_DATABASE"]);
+            database.databases.extend(variable(&["POSTGRES_DB", "POSTGRESQL_DATABASE"]));
             database.user = variable(&["POSTGRES_USER", "POSTGRESQL_USERNAME"]);
         }
         "mysql" | "mariadb" => {
-            database.database = variable(&["MYSQL_DATABASE", "MARIADB_DATABASE"]);
+            database.databases.extend(variable(&["MYSQL_DATABASE", "MARIADB_DATABASE"]));
             database.user = variable(&["MYSQL_USER", "MARIADB_USER"]).filter(|user| user != "root");
-            database.password = match database.user {
-                Some(_) => variable(&["MYSQL_PASSWORD", "MARIADB_PASSWORD"]),
-                None => variable(&["MYSQL_ROOT_PASSWORD", "MARIADB_ROOT_PASSWORD"]),
-            };
+            let of_root = variable(&["MYSQL_ROOT_PASSWORD", "MARIADB_ROOT_PASSWORD"]);
+            if database.user.is_some() {
+                database.password = variable(&["MYSQL_PASSWORD", "MARIADB_PASSWORD"]);
+                database.root_password = of_root;
+            } else {
+                database.password = of_root;
+            }
         }
         "redis" => {
             let mut words = container.command.as_deref().unwrap_or_default().split_whitespace();
@@ -57,7 +66,9 @@ fn database_of(container: &Container) -> Option<(Database, u16)> {
             database.password = in_command
                 .or_else(|| variable(&["REDIS_PASSWORD"]).filter(|_| container.image.contains("bitnami")));
         }
-        _ => database.database = variable(&["MONGO_INITDB_DATABASE"]).filter(|_| !database.init.is_empty()),
+        _ => database
+            .databases
+            .extend(variable(&["MONGO_INITDB_DATABASE"]).filter(|_| !database.init.is_empty())),
     }
     Some((database, port))
 }
@@ -103,12 +114,12 @@ fn add_local_databases(service: &Service, servers: &mut Vec<Server>, addresses: 
             |name: &str| service.spring_value(&format!("spring.datasource.{name}")).filter(|_| is_sql);
         let database = Database {
             key,
-            database: part(5).filter(|_| is_sql),
+            databases: Vec::from_iter(part(5).filter(|_| is_sql)),
             user: part(2).filter(|_| is_sql).or_else(|| of_spring("username")),
             password: part(3)
                 .or_else(|| of_spring("password"))
                 .filter(|_| !matches!(key, "postgres" | "mongodb")),
-            init: Vec::new(),
+            ..Database::default()
         };
         let name = if servers.iter().any(|own| own.name == key) {
             format!("{key}-{wanted}")
@@ -156,6 +167,26 @@ pub(super) fn find(containers: &[Container], services: &[Service], addresses: &m
         add_local_databases(service, &mut servers, addresses);
     }
     servers
+}
+
+/// Adds the databases that the services name in their URLs, unless a script may create them.
+pub(super) fn add_named_databases(servers: &mut [Server], services: &[Service]) {
+    let in_env = services.iter().flat_map(|service| &service.env).map(|variable| variable.value.clone());
+    let values: Vec<String> = in_env.collect();
+    for server in servers {
+        let Kind::Database(database) = &mut server.kind else { continue };
+        if matches!(database.key, "redis" | "mongodb") || !database.init.is_empty() {
+            continue;
+        }
+        let address = format!("127.0.0.1:{}", server.port);
+        for (_, rest) in values.iter().filter_map(|value| value.split_once(&address)) {
+            let Some(path) = rest.trim_start_matches(')').strip_prefix('/') else { continue };
+            let name = path.split(['?', ';']).next().unwrap_or_default().to_owned();
+            if !name.is_empty() && !database.databases.contains(&name) {
+                database.databases.push(name);
+            }
+        }
+    }
 }
 
 /// Removes the unknown containers that no service names, and returns their names.

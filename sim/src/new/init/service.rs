@@ -1,16 +1,16 @@
 //! One program under test in a draft, and the variables with which it finds the other parts.
 
-use super::addresses::{Addresses, Known};
+use super::addresses::{Addresses, Known, Rewritten};
 use super::containers::Port;
 use super::dockerfile::Dockerfile;
-use super::projects::Project;
+use super::projects::{Project, text_of};
 use super::server::{Kind, Server};
 use super::words::gap;
 use crate::formats::properties::Property;
 use crate::new::input::spring::Configuration;
 use regex_lite::Regex;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 /// The ports of the debuggers of Java, Node, Python and Go.
@@ -38,6 +38,8 @@ pub(super) struct Service {
     pub uses_kafka: bool,
     /// The other parts whose addresses it has.
     pub needs: BTreeSet<String>,
+    /// The hosts in its configuration that are no part of the system.
+    pub foreign_hosts: BTreeSet<String>,
 }
 
 pub(super) struct Variable {
@@ -97,6 +99,16 @@ impl Service {
         port.filter(|port| has_server && *port > 0)
     }
 
+    pub fn has_chosen_port(&self) -> bool {
+        self.spring.is_none() || self.spring_value("server.port").is_some()
+    }
+
+    /// Returns whether the service has a Kafka client whose address may be in its source code.
+    pub fn lacks_kafka_address(&self) -> bool {
+        let mut texts = self.env.iter().map(|own| own.value.clone()).chain(self.start.whole_command());
+        self.uses_kafka && !self.is_set_up && !texts.any(|text| text.contains("{bootstrap") || text == "9092")
+    }
+
     /// Gives the service a port if it listens. All containers could have the same, but programs cannot.
     pub fn take_port(&mut self, addresses: &mut Addresses) {
         let Some(own) = self.own_port().filter(|_| !self.is_set_up) else { return };
@@ -138,7 +150,7 @@ impl Service {
                 continue;
             }
             let user = database.user.as_deref().unwrap_or(usual_user);
-            let name = database.database.as_deref().unwrap_or(user);
+            let name = database.databases.first().map_or(user, String::as_str);
             self.set(
                 "SPRING_DATASOURCE_URL",
                 format!("jdbc:{driver}://127.0.0.1:{}/{name}", server.port),
@@ -150,34 +162,58 @@ impl Service {
         }
     }
 
-    /// Returns the value of a variable such as `DB_PORT`, whose part a variable such as `DB_HOST` names.
-    fn port_beside_host(&self, variable: &Property, addresses: &Addresses) -> Option<String> {
-        let host_name = format!("{}HOST", variable.name.strip_suffix("PORT")?);
-        let host = self.variables.iter().find(|own| own.name.starts_with(&host_name))?;
-        let address = addresses.rewrite("", &format!("{}:{}", host.value, variable.value));
-        Some(addresses.port_instead_of(address.parts.first()?, variable.value.parse().ok()?)?.to_string())
+    /// Returns a value with the addresses of the system, and notes which parts it names.
+    fn rewrite(&mut self, name: &str, value: &str, addresses: &Addresses) -> Rewritten {
+        let mut rewritten = addresses.rewrite(name, value);
+        if !rewritten.parts.is_empty() {
+            rewritten.value = without_mongodb_user(&rewritten.value);
+        }
+        self.uses_kafka |= rewritten.has_kafka;
+        self.needs.extend(rewritten.parts.iter().cloned());
+        self.foreign_hosts.extend(rewritten.foreign_host.clone());
+        rewritten
+    }
+
+    fn rewrite_command(&mut self, command: &str, addresses: &Addresses) -> String {
+        let mut words = Vec::new();
+        for word in command.split(' ') {
+            let option = word.find('=').filter(|_| word.starts_with('-')).map_or(0, |sign| sign + 1);
+            let (name, value) = word.split_at(option);
+            words.push(format!("{name}{}", self.rewrite(name, value, addresses).value));
+        }
+        words.join(" ")
+    }
+
+    /// Returns whether `trial test` finds the same value of a variable in one of the `env_files`. Compose replaces
+    /// references there with values from other files too.
+    fn is_in_env_file(&self, variable: &Property) -> bool {
+        let path = Path::new(&*variable.place.file);
+        self.env_files.iter().any(|own| own == path)
+            && text_of(path).lines().nth(variable.place.line - 1).is_some_and(|line| !line.contains('$'))
     }
 
     /// Fills `env` with the variables that no file has, and with those whose addresses change.
     pub fn connect(&mut self, addresses: &Addresses, servers: &[Server]) {
         let count = self.variables.len();
+        let mut moved = Vec::new();
         for (index, property) in self.properties().into_iter().enumerate() {
-            let rewritten = addresses.rewrite(&property.name, &property.value);
-            self.uses_kafka |= rewritten.has_kafka;
-            let mut value = self.port_beside_host(&property, addresses).unwrap_or(rewritten.value);
-            if !rewritten.parts.is_empty() {
-                value = without_mongodb_user(&value);
-            }
-            self.needs.extend(rewritten.parts);
+            let Rewritten { value, new_port, .. } = self.rewrite(&property.name, &property.value, addresses);
             let is_variable = index < count;
-            let is_in_file = !is_variable
-                || self.env_files.iter().any(|path| *path.to_string_lossy() == *property.place.file);
-            let comment = rewritten.foreign_host.map(|host| format!("{host} is not a part of this system"));
-            if !is_in_file || value != property.value {
-                let name = if is_variable { property.name } else { variable_for(&property.name) };
+            // A shell drops a variable with a dot in its name, and Spring accepts each property in capitals.
+            let keeps_name = is_variable && (self.spring.is_none() || !property.name.contains(['.', '-']));
+            let name = if keeps_name { property.name.clone() } else { variable_for(&property.name) };
+            let comment = new_port.map(|port| format!("its port is now {port}"));
+            if value != property.value || is_variable && !(keeps_name && self.is_in_env_file(&property)) {
                 self.set(&name, with_gaps(&name, &value), comment);
             }
+            moved.extend(name.rfind("HOST").map(|start| format!("{}PORT", &name[..start])).zip(new_port));
         }
+        for (name, port) in moved {
+            self.set(&name, port.to_string(), None);
+        }
+        self.start.entrypoint =
+            self.start.entrypoint.clone().map(|own| self.rewrite_command(&own, addresses));
+        self.start.command = self.start.command.clone().map(|own| self.rewrite_command(&own, addresses));
         self.uses_kafka |= self.project.has_kafka_client();
         if self.uses_kafka
             && self.spring.is_some()

@@ -23,13 +23,17 @@ fn project_of(container: &Container, directories: &[PathBuf]) -> Option<Project>
         let name = name_of(own);
         name == container.name || name == container.product()
     });
-    let mut candidates: Vec<&Path> = Vec::new();
+    let mut candidates: Vec<PathBuf> = Vec::new();
     if let Some((context, dockerfile)) = &container.build {
-        // In a repository with several projects, each Dockerfile is beside its own, and all have the root as context.
-        candidates.extend(dockerfile.parent().into_iter().chain([context.as_path()]));
+        // In a repository with several projects, all may have the root as context, and each Dockerfile copies its own.
+        candidates.extend(dockerfile.parent().into_iter().chain([context.as_path()]).map(Path::to_owned));
+        for source in Dockerfile::read(dockerfile).copied {
+            let path = context.join(source);
+            candidates.extend(if path.is_dir() { Some(path) } else { path.parent().map(Path::to_owned) });
+        }
     }
-    candidates.extend(named.map(PathBuf::as_path));
-    let project = candidates.into_iter().map(Project::in_directory).find(Project::is_program);
+    candidates.extend(named.cloned());
+    let project = candidates.iter().map(|own| Project::in_directory(own)).find(Project::is_program);
     let only_built =
         || container.build.as_ref().filter(|_| container.image.is_empty() && !container.is_kafka);
     project
@@ -60,6 +64,9 @@ fn service_of(
         variables.append(&mut start.variables);
     }
     let own = match container {
+        Some(container) if container.lacks_env_file => {
+            [variables_of_project(&project, notes)?, container.variables.clone()].concat()
+        }
         Some(container) => container.variables.clone(),
         None => variables_of_project(&project, notes)?,
     };
@@ -70,8 +77,18 @@ fn service_of(
     let variables = last_of_each_name([variables, own].concat());
     let mut spring = None;
     if project.is_spring_boot() {
-        let values = variables.iter().map(|own| (own.name.clone(), own.value.clone())).collect();
-        spring = Some(Configuration::read(&spring::files_of(&project.directory), &values)?);
+        let mut values: Values = variables.iter().map(|own| (own.name.clone(), own.value.clone())).collect();
+        for word in [start.properties_after("-D"), start.properties_after("--")].concat() {
+            values.extend(word[2..].split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())));
+        }
+        let configuration = Configuration::read(&spring::files_of(&project.directory), &values)?;
+        if configuration.get("spring.config.import").is_some() {
+            notes.add(format!(
+                "{}: what `spring.config.import` names is not read",
+                project.directory.display()
+            ));
+        }
+        spring = Some(configuration);
     }
     Ok(Service {
         name: part_name(&container.map_or_else(|| name_of(&project.directory), |own| own.name.clone())),
@@ -88,6 +105,7 @@ fn service_of(
         env: Vec::new(),
         uses_kafka: false,
         needs: BTreeSet::new(),
+        foreign_hosts: BTreeSet::new(),
     })
 }
 

@@ -5,7 +5,9 @@ use super::server::{Database, Kind, Server};
 use super::service::Service;
 use super::topics::Topics;
 use super::words::{gap, in_comment, relative, scalar};
+use crate::formats::shell::quoted;
 use crate::new::notes::joined;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 const HEADING: &str = "\
@@ -49,8 +51,11 @@ fn store_of(server: &Server, database: &Database) -> String {
         "redis" => format!("redis-cli -p {port} {}", gap("a command that prints the ids")),
         "mongodb" => format!("mongosh --quiet --port {port} --eval '{query}'"),
         _ => {
-            let user = database.user.as_deref().unwrap_or("root");
-            format!("mysql -u {user} {} -Ne '{query}'", database.database.as_deref().unwrap_or_default())
+            let user = quoted(database.user.as_deref().unwrap_or("root"));
+            format!(
+                "mysql -u {user} {} -Ne '{query}'",
+                database.databases.first().map_or_else(|| gap("the database"), |name| quoted(name))
+            )
         }
     }
 }
@@ -70,13 +75,20 @@ impl Plan<'_> {
             Kind::Registry => vec![format!("registry: {port}")],
             Kind::Database(own) => {
                 let mut keys = vec![format!("{}: {port}", own.key)];
+                match &own.databases[..] {
+                    [] => {}
+                    [only] => keys.push(format!("database: {}", scalar(only))),
+                    several => keys.push(format!("database: {}", list(several))),
+                }
                 for (key, value) in
-                    [("database", &own.database), ("user", &own.user), ("password", &own.password)]
+                    [("user", &own.user), ("password", &own.password), ("root_password", &own.root_password)]
                 {
                     keys.extend(value.as_ref().map(|value| format!("{key}: {}", scalar(value))));
                 }
                 let scripts: Vec<String> = own.init.iter().map(|path| relative(path, self.home)).collect();
                 keys.extend((!scripts.is_empty()).then(|| format!("init: {}", list(&scripts))));
+                let env = own.env.iter().map(|(name, value)| format!("{}: {}", scalar(name), scalar(value)));
+                keys.extend((!own.env.is_empty()).then(|| format!("env: {{ {} }}", joined(env))));
                 keys
             }
             Kind::Unknown { image } => {
@@ -203,7 +215,7 @@ impl Plan<'_> {
         lines.join("\n") + "\n"
     }
 
-    /// Returns what has become of the containers that are not in the file as they were.
+    /// Returns what has become of the containers that are not in the file as they were, and which hosts remain.
     pub fn summary(&self) -> Vec<String> {
         let is_replaced = |server: &&Server| matches!(server.kind, Kind::Kafka | Kind::Registry);
         let replaced: Vec<&String> =
@@ -216,6 +228,13 @@ impl Plan<'_> {
             sentences.push(format!(
                 "Left out, because no user of Kafka has their address: {}.",
                 joined(&self.left_out)
+            ));
+        }
+        let foreign = BTreeSet::from_iter(self.services.iter().flat_map(|service| &service.foreign_hosts));
+        if !foreign.is_empty() {
+            sentences.push(format!(
+                "The services name these other hosts, which `--isolated` refuses: {}.",
+                joined(foreign)
             ));
         }
         sentences

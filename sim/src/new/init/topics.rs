@@ -60,5 +60,8 @@ pub(super) fn find(containers: &[Container], services: &[Service]) -> Topics {
             }
         }
     }
+    if topics.all.len() == 1 && topics.output.is_none() {
+        topics.input = topics.all.first().cloned();
+    }
     topics
 }

@@ -18,8 +18,8 @@ const DIRECTORIES: [&str; 3] = ["src/main/resources", "src/main/resources/config
 /// The keys with which a document names its profiles, since Spring Boot 2.4 and before it.
 const PROFILE_KEYS: [&str; 2] = ["spring.config.activate.on-profile", "spring.profiles"];
 
-/// The deepest nesting of placeholders, and the most bytes that they may add to a value.
-const DEEPEST: usize = 8;
+/// The most placeholders that are replaced for one value, and the most bytes that they may give it.
+const MOST_REPLACED: usize = 100;
 const LONGEST: usize = 10_000;
 
 /// The properties that apply with the active profiles.
@@ -113,8 +113,7 @@ impl Configuration {
             all.extend(documents(path)?);
         }
         configuration.apply(&all, &[]);
-        let active = configuration.get("spring.profiles.active").unwrap_or_else(|| "default".to_owned());
-        let active: Vec<String> = active.split(',').map(|name| name.trim().to_owned()).collect();
+        let active = configuration.active_profiles();
         for profile in active.iter().filter(|name| !name.contains(['/', '\\'])) {
             for path in files.iter().filter(|path| path.file_stem() == Some("application".as_ref())) {
                 let own =
@@ -126,6 +125,24 @@ impl Configuration {
         }
         configuration.apply(&all, &active);
         Ok(configuration)
+    }
+
+    /// Returns the active profiles with rising precedence, each followed by the members of its group.
+    fn active_profiles(&self) -> Vec<String> {
+        let list = |name: &str| {
+            let text = self.get(&format!("spring.profiles.{name}")).unwrap_or_default();
+            Vec::from_iter(text.split(',').map(str::trim).filter(|own| !own.is_empty()).map(str::to_owned))
+        };
+        let choices =
+            [[list("include"), list("active")].concat(), list("default"), vec!["default".to_owned()]];
+        let mut all = Vec::new();
+        for profile in choices.into_iter().find(|own| !own.is_empty()).expect("the last choice has a profile")
+        {
+            let members = list(&format!("group.{profile}"));
+            all.push(profile);
+            all.extend(members);
+        }
+        all
     }
 
     fn apply(&mut self, documents: &[Vec<Property>], active: &[String]) {
@@ -150,21 +167,25 @@ impl Configuration {
 
     /// Returns the value of a property or a variable.
     pub fn get(&self, name: &str) -> Option<String> {
-        self.written(name).map(|value| self.resolved(value, 0))
+        self.written(name).map(|value| self.resolved(value, &mut 0))
     }
 
     /// Returns the properties in the files that no variable replaces, with their placeholders replaced.
     pub fn in_files(&self) -> impl Iterator<Item = Property> {
         let own = self.properties.iter().filter(|(name, _)| !self.variables.contains_key(*name));
-        own.map(|(_, property)| Property { value: self.resolved(&property.value, 0), ..property.clone() })
+        own.map(|(_, property)| Property {
+            value: self.resolved(&property.value, &mut 0),
+            ..property.clone()
+        })
     }
 
-    /// Replaces each `${name}` and `${name:default}`. One without a value stays as it is.
-    fn resolved(&self, mut text: &str, depth: usize) -> String {
+    /// Replaces each `${name}` and `${name:default}`. One without a value stays as it is. `replaced` counts them.
+    fn resolved(&self, mut text: &str, replaced: &mut usize) -> String {
         let mut result = String::new();
         while let Some((before, after)) =
-            text.split_once("${").filter(|_| depth < DEEPEST && result.len() < LONGEST)
+            text.split_once("${").filter(|_| *replaced < MOST_REPLACED && result.len() < LONGEST)
         {
+            *replaced += 1;
             let mut open = 1;
             let closes = |letter| {
                 open += i32::from(letter == '{') - i32::from(letter == '}');
@@ -179,7 +200,7 @@ impl Configuration {
             result += before;
             result += &value
                 .or(default)
-                .map_or(format!("${{{reference}}}"), |value| self.resolved(value, depth + 1));
+                .map_or(format!("${{{reference}}}"), |value| self.resolved(value, replaced));
             text = &after[end + 1..];
         }
         result + text

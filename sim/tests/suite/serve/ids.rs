@@ -36,34 +36,43 @@ fn an_id_can_come_from_a_response() {
 
 #[test]
 fn an_expectation_selects_the_records_of_one_topic() {
-    // The service writes `order-N` for the record at offset N, so the feed gives that record this id.
     let service = std::env::current_exe().unwrap();
-    let system = |wanted: &str| {
+    let system = |rest: &str| {
         format!(
             r#"
 services:
-  copy: "'{}' --exact serve::services::service --ignored"
+  copy: "touch {{dir}}/rows; '{}' --exact serve::services::service --ignored"
 feed:
-  all: {{ topic: orders, key: "{{id:int64}}", numeric: true, value: ['{{"id": "order-{{number}}", "even": true}}', '{{"id": "order-{{number}}"}}'], rate: 2 }}
+  all: {{ topic: orders, key: "{{id:int64}}", numeric: true, value: ['{{"even": true}}', '{{}}'], rate: 2 }}
+stores:
+  rows: cat {{dir}}/rows
 select:
   even: {{ topic: orders, where: {{ json:even: true }} }}
-  chosen: {{ topic: invoices, where: {{ value: {wanted} }} }}
-ids: {{ orders: json:id, invoices: value }}
-expect: [even:invoices:exactly-once, even:chosen:never]
-"#,
+  chosen: {{ topic: invoices, where: {{ value: order-99 }} }}
+{rest}"#,
             service.display()
         )
     };
     let cases = [
-        ("order-1", 0, "even:invoices:exactly-once kept for 8 records"),
-        ("order-2", 1, "order-2 of even reached"),
+        (
+            "expect: [even:rows:at-least-once, all:chosen:never]",
+            0,
+            "even:rows:at-least-once kept for 8 records",
+        ),
+        ("expect: [all:chosen:at-least-once]", 1, "none of its records has value `order-99`"),
+        (
+            "expect: [all:invoices:never]\nids: { invoices: value }",
+            1,
+            "invoices has only a service's own in its value",
+        ),
+        ("expect: [all:rows:never]\nids: { orders: json:even }", 2, "its json:even must be just {id}"),
     ];
-    for (wanted, code, part) in cases {
+    for (rest, code, part) in cases {
         let folder = tempfile::tempdir().unwrap();
-        prepare(folder.path(), &system(wanted), "");
+        prepare(folder.path(), &system(rest), "");
         std::fs::write(folder.path().join("faults.json"), format!("{{{}}}", super::services::CLUSTER))
             .unwrap();
-        run(folder.path(), "right", WRITTEN).has(code, &[part]);
+        run(folder.path(), "copies", WRITTEN).has(code, &[part]);
     }
 }
 

@@ -9,10 +9,10 @@ use std::path::Path;
 const WITHOUT_ROOT: &str = r#"run_as=; [ "$(id -u)" != 0 ] || run_as="setpriv --reuid nobody --regid $(id -g nobody) --clear-groups""#;
 
 /// The options of MySQL and MariaDB. Each ignores those with `loose` that it lacks. Small files make the copy for each
-/// seed cheap, and virtual time cannot follow asynchronous I/O.
+/// seed cheap, and virtual time can follow neither asynchronous I/O nor spinning.
 const OPTIONS_OF_MYSQL: &str = "--loose-innodb-log-file-size=8M --loose-innodb-redo-log-capacity=8M \
     --loose-innodb-use-native-aio=0 --innodb-buffer-pool-size=32M --innodb-flush-log-at-trx-commit=2 \
-    --performance-schema=0 --skip-name-resolve";
+    --loose-innodb-log-writer-threads=0 --innodb-sync-spin-loops=0 --performance-schema=0 --skip-name-resolve";
 
 pub(in super::super) struct Commands {
     /// Creates the files, unless the server does.
@@ -57,7 +57,7 @@ impl Database {
 
     /// Without a name, the image of PostgreSQL calls the database after its user.
     fn database_of_postgresql(&self) -> &str {
-        self.database.as_deref().unwrap_or(self.user())
+        self.databases.first().map_or(self.user(), String::as_str)
     }
 
     fn creator(&self) -> String {
@@ -67,9 +67,9 @@ impl Database {
     /// Returns the product's client, with the options that connect it to this server.
     fn client(&self) -> String {
         let client = word(self.installed.client.as_deref().expect("a needed client was found"));
-        let Database { port, database, .. } = self;
+        let port = self.port;
         let user = quoted(self.user());
-        let database = database.as_deref().map(quoted).unwrap_or_default();
+        let database = self.databases.first().map(|name| quoted(name)).unwrap_or_default();
         match self.installed.product {
             Product::PostgreSql => {
                 format!(
@@ -97,9 +97,11 @@ impl Database {
                 quoted(self.user())
             ),
         ];
-        if self.database_of_postgresql() != "postgres" {
-            let statement =
-                quoted(&format!("CREATE DATABASE {}", within('"', self.database_of_postgresql())));
+        let further = self.databases.iter().skip(1).map(String::as_str);
+        for name in
+            [self.database_of_postgresql()].into_iter().chain(further).filter(|name| *name != "postgres")
+        {
+            let statement = quoted(&format!("CREATE DATABASE {}", within('"', name)));
             create.push(format!(
                 "printf '%s\\n' {statement} | $run_as {server} --single -F -D {directory} -c exit_on_error=on postgres"
             ));
@@ -129,17 +131,17 @@ impl Database {
             _ => format!("{server} {common} --initialize-insecure"),
         };
         let text = |text: &str| within('\'', &text.replace('\\', "\\\\"));
-        let account = format!("{}@'127.0.0.1'", text(self.user()));
-        let mut statements = vec![
-            format!("CREATE USER IF NOT EXISTS {account};"),
-            format!(
-                "ALTER USER {account} IDENTIFIED BY {};",
-                text(self.password.as_deref().unwrap_or_default())
-            ),
-            format!("GRANT ALL ON *.* TO {account} WITH GRANT OPTION;"),
-        ];
+        let mut accounts = vec![(self.user(), self.password.as_deref().unwrap_or_default())];
+        accounts.extend(self.root_password.as_deref().map(|password| ("root", password)));
+        let mut statements = Vec::new();
+        for (user, password) in accounts {
+            let account = format!("{}@'127.0.0.1'", text(user));
+            statements.push(format!("CREATE USER IF NOT EXISTS {account};"));
+            statements.push(format!("ALTER USER {account} IDENTIFIED BY {};", text(password)));
+            statements.push(format!("GRANT ALL ON *.* TO {account} WITH GRANT OPTION;"));
+        }
         statements.extend(
-            self.database.iter().map(|name| format!("CREATE DATABASE IF NOT EXISTS {};", within('`', name))),
+            self.databases.iter().map(|name| format!("CREATE DATABASE IF NOT EXISTS {};", within('`', name))),
         );
         let statements = Vec::from_iter(statements.iter().map(|statement| quoted(statement))).join(" ");
         let serve = format!(
@@ -176,7 +178,7 @@ impl Database {
         Commands { create: None, serve, ready: None, fill: None }
     }
 
-    /// Returns the command that runs the scripts. Those for a shell get the variables that the images give them.
+    /// Returns the command that runs the scripts. Those for a shell get the user and the database as in the images.
     fn fill(&self) -> String {
         let mut variables = self.variables();
         let user = self.user().to_owned();
@@ -186,7 +188,7 @@ impl Database {
             Product::MySql | Product::MariaDb => {
                 variables.extend([
                     ("MYSQL_USER", user),
-                    ("MYSQL_DATABASE", self.database.clone().unwrap_or_default()),
+                    ("MYSQL_DATABASE", self.databases.first().cloned().unwrap_or_default()),
                 ]);
             }
             Product::Redis | Product::MongoDb => {}
@@ -199,6 +201,14 @@ impl Database {
             let script = word(path);
             lines.push(match self.installed.product {
                 _ if path.extension().is_some_and(|ending| ending == "sh") => format!("bash -e {script}"),
+                _ if path.extension().is_some_and(|ending| ending == "gz") => {
+                    let strict = if self.installed.product == Product::PostgreSql {
+                        " -v ON_ERROR_STOP=1"
+                    } else {
+                        ""
+                    };
+                    format!("gzip -t {script}; gzip -dc {script} | {}{strict}", self.client())
+                }
                 Product::PostgreSql => format!("{} -v ON_ERROR_STOP=1 -f {script}", self.client()),
                 Product::MongoDb => format!("{} {script}", self.client()),
                 _ => format!("{} < {script}", self.client()),

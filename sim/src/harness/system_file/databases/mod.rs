@@ -18,9 +18,10 @@ pub(super) struct Database {
     pub name: PartName,
     pub port: u16,
     installed: Installed,
-    database: Option<String>,
+    databases: Vec<String>,
     user: Option<String>,
     password: Option<String>,
+    root_password: Option<String>,
     /// The scripts that fill the database, in their order.
     scripts: Vec<PathBuf>,
     options: String,
@@ -43,8 +44,10 @@ fn product_of(entry: &Companion) -> Option<(&'static str, Product, u16)> {
 /// Returns the files of `init`. A directory stands for its scripts in the order of their names, as in the images.
 fn scripts(entry: &Companion, product: Product, node: Node<'_>) -> Result<Vec<PathBuf>, Problem> {
     let endings = [if product == Product::MongoDb { "js" } else { "sql" }, "sh"];
-    let is_script =
-        |path: &PathBuf| path.is_file() && endings.iter().any(|own| path.extension() == Some(own.as_ref()));
+    let endings_of_files = [format!(".{}", endings[0]), ".sh".to_owned(), ".sql.gz".to_owned()];
+    let is_script = |path: &PathBuf| {
+        path.is_file() && endings_of_files.iter().any(|own| path.to_string_lossy().ends_with(own))
+    };
     let mut all = Vec::new();
     for name in &entry.init {
         let path = std::path::absolute(node.path(name)).map_err(|error| node.problem(error))?;
@@ -77,18 +80,24 @@ impl Databases {
             let node = all.at(name);
             let own_keys: &[&str] = match product {
                 Product::PostgreSql => &["database", "user", "init"],
-                Product::MySql | Product::MariaDb => &["database", "user", "password", "init"],
+                Product::MySql | Product::MariaDb => {
+                    &["database", "user", "password", "root_password", "init"]
+                }
                 Product::Redis => &["password"],
                 Product::MongoDb => &["database", "init"],
             };
-            node.allow(product.name(), &[&[key], own_keys, &["options", "killable"]].concat())?;
+            node.allow(
+                product.name(),
+                &[&[key], own_keys, &["options", "env", "env_file", "killable"]].concat(),
+            )?;
             let scripts = scripts(entry, product, node.at("init"))?;
             let installed = Installed::find(product, !scripts.is_empty(), node.environment);
             databases.push(Database {
                 name: node.name(name)?,
                 port: node.port(key, port)?,
                 installed: installed.map_err(|problem| node.locate(problem))?,
-                database: entry.database.clone(),
+                databases: entry.database.clone(),
+                root_password: entry.root_password.as_ref().map(|password| password.0.clone()),
                 user: entry.user.clone(),
                 password: entry.password.as_ref().map(|password| password.0.clone()),
                 scripts,
