@@ -187,8 +187,10 @@ impl Supervisor {
         let mut waiter = linux::waiter::Waiter::new()?;
         let network = network::Network::new()?;
         let trace = trace::Trace::new(files.trace.take());
-        let spawner = start::spawn::Spawner::new(&mut waiter, &files.directory, trace.is_some())?;
-        let temporary = files::temporary::Temporary::new(&files, spawner.has_namespaces)?;
+        let has_namespaces = start::spawn::allows_namespaces(&mut waiter, &files.directory);
+        let temporary = files::temporary::Temporary::new(&files, has_namespaces)?;
+        let spawner =
+            start::spawn::Spawner::new(has_namespaces, trace.is_some(), temporary.has_crowded_directory())?;
         Ok(Supervisor {
             config,
             now: 0,

@@ -9,6 +9,7 @@ mod fifos;
 mod futex;
 mod io;
 mod locks;
+mod lookups;
 mod mounts;
 mod options;
 mod outcome;
@@ -28,6 +29,7 @@ mod timers;
 
 pub use call::{Buffers, Call, Direction, PathCall, SocketCall};
 pub use decode::{FCNTL_COMMANDS, IOCTL_REQUESTS};
+pub use lookups::looks_up;
 pub use outcome::Outcome;
 
 use crate::linux::raw::FdNumber;

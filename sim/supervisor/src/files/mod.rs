@@ -5,3 +5,4 @@ pub mod file_times;
 pub mod leftovers;
 pub mod rescue;
 pub mod temporary;
+pub mod walk;

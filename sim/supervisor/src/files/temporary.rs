@@ -7,8 +7,12 @@
 //!
 //! Without a namespace, and if the user's temporary directory is the working directory, `TMPDIR` names a private
 //! directory instead. It has a symbolic link to each existing entry.
+//!
+//! Showing an entry in either way takes time. So a directory with more than a few counts as crowded, and each of its
+//! entries is shown only when a program first looks it up, or lists the directory.
 
 use crate::Files;
+use crate::files::walk::{Visited, follow};
 use crate::launch::steps::{OnFailure, Script, Step, c_path};
 use crate::state::ContainerId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +32,10 @@ const JVM_REGISTRY: &[u8] = b"hsperfdata_";
 /// The first descriptor through which a new process reaches the directories that it covers.
 const FIRST_HELD: i32 = 10;
 
-/// The most existing entries of one directory that are mounted. Linux allows 100,000 mounts in a namespace.
+/// The most entries of a directory that is not crowded. Mounting them takes about as long as the rest of a start.
+const FEW_ENTRIES: usize = 64;
+
+/// The most existing entries of one directory that are listed. Linux allows 100,000 mounts in a namespace.
 const MOST_ENTRIES: usize = 20_000;
 
 pub struct Temporary {
@@ -42,6 +49,14 @@ pub struct Temporary {
     covered: Vec<PathBuf>,
     /// The temporary directories that cannot be covered.
     shared: Vec<PathBuf>,
+    /// The real directories that had more than [`FEW_ENTRIES`] when the run began.
+    crowded: Vec<PathBuf>,
+    /// The path through which a group's first process holds each real directory that it has covered.
+    held: BTreeMap<PathBuf, PathBuf>,
+    /// The entries for which it is decided what the current group of each container sees, and the directories for
+    /// whose entries that is so.
+    decided: BTreeMap<ContainerId, BTreeSet<PathBuf>>,
+    listed: BTreeMap<ContainerId, BTreeSet<PathBuf>>,
     /// The real entries that are mounted in the covered directories of each container.
     mounted: BTreeMap<ContainerId, BTreeSet<PathBuf>>,
 }
@@ -61,7 +76,7 @@ impl Temporary {
         let mut shared = Vec::new();
         // What a program writes to its working directory must stay.
         for directory in all.into_iter().filter(|path| *path != working && path.parent().is_some()) {
-            if has_namespaces && entries_of(&directory).nth(MOST_ENTRIES).is_none() {
+            if has_namespaces {
                 covered.push(directory);
             } else {
                 shared.push(directory);
@@ -69,7 +84,33 @@ impl Temporary {
         }
         let alias = covered.contains(&of_user).then(|| of_user.join(&files.alias));
         let hidden_prefix = files.hidden_prefix.clone();
-        Ok(Temporary { run, alias, hidden_prefix, of_user, covered, shared, mounted: BTreeMap::new() })
+        let mut crowded = covered.clone();
+        if !covered.contains(&of_user) {
+            crowded.push(of_user.clone());
+        }
+        crowded.retain(|directory| entries_of(directory).nth(FEW_ENTRIES).is_some());
+        Ok(Temporary {
+            run,
+            alias,
+            hidden_prefix,
+            of_user,
+            covered,
+            shared,
+            crowded,
+            held: BTreeMap::new(),
+            decided: BTreeMap::new(),
+            listed: BTreeMap::new(),
+            mounted: BTreeMap::new(),
+        })
+    }
+
+    pub fn has_crowded_directory(&self) -> bool {
+        !self.crowded.is_empty()
+    }
+
+    /// Returns whether a canonical path is a covered directory, or within one.
+    pub fn covers(&self, path: &Path) -> bool {
+        self.covered.iter().any(|directory| path.starts_with(directory))
     }
 
     pub fn alias(&self) -> Option<&Path> {
@@ -90,16 +131,28 @@ impl Temporary {
         Some(self.run.join(format!("{purpose}-{}", container.0)))
     }
 
-    /// Prepares the directories for the next group of a container. Returns the steps that mount them.
+    /// Prepares the directories for the next group of a container. Returns the steps that mount them. `needed` has the
+    /// entries that the start itself looks up.
     pub fn prepare(
         &mut self,
         container: ContainerId,
         environment: &mut BTreeMap<OsString, OsString>,
+        mut needed: Visited,
     ) -> io::Result<Script> {
         self.remove_mount_points(container);
-        if !self.covered.contains(&self.of_user) {
-            environment.insert("TMPDIR".into(), self.linked_directory(container)?.into());
+        self.mounted.insert(container, BTreeSet::new());
+        self.decided.remove(&container);
+        self.listed.remove(&container);
+        if let Some(directory) = self.linked_directory(container) {
+            create_temporary(&directory)?;
+            if !self.crowded.contains(&self.of_user) {
+                let steps = self.show_all(container, &directory);
+                assert!(steps.is_empty(), "the supervisor makes the links itself");
+            }
+            environment.insert("TMPDIR".into(), directory.into());
         }
+        // One temporary directory may be within another.
+        follow(&mut needed, &self.of_user);
         let mut holding = Vec::new();
         let mut mounting = Vec::new();
         let mut next_fd = FIRST_HELD;
@@ -110,10 +163,9 @@ impl Temporary {
                 Step::HoldDirectory { path: c_path(path), fd },
                 OnFailure::End("a temporary directory"),
             ));
-            PathBuf::from(format!("/proc/self/fd/{fd}"))
+            PathBuf::from(format!("/proc/1/fd/{fd}"))
         };
-        let mut mounted = BTreeSet::new();
-        for directory in &self.covered {
+        for directory in &self.covered.clone() {
             let storage = self.storage(container, directory);
             let cover = match &storage {
                 Some(storage) => {
@@ -126,15 +178,13 @@ impl Temporary {
                 }
             };
             mounting.push((cover, OnFailure::End("a private temporary directory")));
-            let real = hold(directory);
-            for entry in entries_of(directory) {
-                let name = entry.file_name();
-                // What the container has created itself hides a later entry of the same name.
-                let is_own =
-                    storage.as_ref().is_some_and(|storage| storage.join(&name).symlink_metadata().is_ok());
-                if !is_own && !self.is_hidden(&entry) {
-                    mounting.extend(steps_for_entry(&entry, &real.join(&name), &mut mounted));
+            self.held.insert(directory.clone(), hold(directory));
+            if self.crowded.contains(directory) {
+                for entry in needed.0.iter().filter(|entry| entry.parent() == Some(directory)) {
+                    mounting.extend(self.show(container, entry));
                 }
+            } else {
+                mounting.extend(self.show_all(container, directory));
             }
         }
         if let Some(alias) = &self.alias {
@@ -143,23 +193,71 @@ impl Temporary {
         }
         // Relative and absolute paths must lead through the same mount, or `rename` between them would fail.
         if let Ok(working) = std::env::current_dir()
-            && self.covered.iter().any(|directory| working.starts_with(directory))
+            && self.covers(&working)
         {
             mounting.push((Step::ChangeDirectory(c_path(working)), OnFailure::Continue));
         }
-        self.mounted.insert(container, mounted);
         holding.extend(mounting);
         Ok(holding)
     }
 
-    /// Returns whether an entry is left out. The names of the owner's entries may differ from run to run.
-    fn is_hidden(&self, entry: &fs::DirEntry) -> bool {
-        let path = entry.path();
-        let has_prefix = |prefix: &[u8]| entry.file_name().as_bytes().starts_with(prefix);
-        path == self.run
-            || Some(path) == self.alias
-            || has_prefix(self.hidden_prefix.as_bytes())
-            || has_prefix(JVM_REGISTRY)
+    /// Returns the real directory whose entries a container sees in `directory`, unless it has them all already.
+    fn source_of(&self, container: ContainerId, directory: &Path) -> Option<PathBuf> {
+        if self.listed.get(&container).is_some_and(|listed| listed.contains(directory)) {
+            return None;
+        }
+        if self.covered.iter().any(|covered| covered == directory) {
+            return Some(directory.to_owned());
+        }
+        (self.linked_directory(container)? == directory).then(|| self.of_user.clone())
+    }
+
+    /// Lets a container see the real entry at a canonical path, if there is one that it lacks so far. Returns the
+    /// steps that must still be taken for that in its namespace.
+    pub fn show(&mut self, container: ContainerId, path: &Path) -> Script {
+        let (Some(directory), Some(name)) = (path.parent(), path.file_name()) else { return Vec::new() };
+        let Some(source) = self.source_of(container, directory) else { return Vec::new() };
+        let real = source.join(name);
+        // An entry that the group has removed must not come back.
+        let is_new = self.decided.entry(container).or_default().insert(path.to_owned());
+        if !is_new || self.is_hidden(&real) {
+            return Vec::new();
+        }
+        let Ok(metadata) = real.symlink_metadata() else { return Vec::new() };
+        // What the container has created itself hides a later entry of the same name.
+        if self.storage(container, &source).is_some_and(|own| own.join(name).symlink_metadata().is_ok()) {
+            return Vec::new();
+        }
+        if real != path {
+            std::os::unix::fs::symlink(real, path).ok();
+            return Vec::new();
+        }
+        let mounted = self.mounted.get_mut(&container).expect("the container was prepared");
+        steps_for_entry(real, metadata.file_type(), &self.held[directory].join(name), mounted)
+    }
+
+    /// Like [`Temporary::show`], for all entries of a directory.
+    pub fn show_all(&mut self, container: ContainerId, directory: &Path) -> Script {
+        let mut steps = Vec::new();
+        let Some(source) = self.source_of(container, directory) else { return steps };
+        let mut entries = entries_of(&source);
+        for entry in entries.by_ref().take(MOST_ENTRIES) {
+            steps.extend(self.show(container, &directory.join(entry.file_name())));
+        }
+        // Further entries can still be looked up by their names.
+        if entries.next().is_none() {
+            self.listed.entry(container).or_default().insert(directory.to_owned());
+        }
+        steps
+    }
+
+    /// Returns whether a real entry is left out. The names of the owner's entries may differ from run to run.
+    fn is_hidden(&self, entry: &Path) -> bool {
+        let name = entry.file_name().unwrap_or_default().as_bytes();
+        entry == self.run
+            || Some(entry) == self.alias()
+            || name.starts_with(self.hidden_prefix.as_bytes())
+            || name.starts_with(JVM_REGISTRY)
     }
 
     /// Returns the paths in a command that would be new entries of a covered directory. The user may expect to find
@@ -209,15 +307,9 @@ impl Temporary {
         }
     }
 
-    /// Returns a private directory with a link to each entry of the user's temporary directory.
-    fn linked_directory(&self, container: ContainerId) -> io::Result<PathBuf> {
-        let directory = self.storage(container, &self.of_user).expect("the user's directory has storage");
-        create_temporary(&directory)?;
-        for entry in entries_of(&self.of_user).filter(|entry| !self.is_hidden(entry)).take(MOST_ENTRIES) {
-            // The link exists after an earlier start.
-            std::os::unix::fs::symlink(entry.path(), directory.join(entry.file_name())).ok();
-        }
-        Ok(directory)
+    /// Returns the private directory with links to the entries of the user's, unless that is covered.
+    fn linked_directory(&self, container: ContainerId) -> Option<PathBuf> {
+        if self.covered.contains(&self.of_user) { None } else { self.storage(container, &self.of_user) }
     }
 
     /// Returns whether a path of a container is an entry of a real temporary directory, and so a mount point.
@@ -268,9 +360,12 @@ fn bind(source: &Path, target: &Path) -> Step {
 
 /// Returns the steps that make an entry of a covered directory visible again, and notes it in `mounted` if they mount
 /// it. They may fail, because another process can remove the entry at any time.
-fn steps_for_entry(entry: &fs::DirEntry, source: &Path, mounted: &mut BTreeSet<PathBuf>) -> Script {
-    let path = entry.path();
-    let Ok(kind) = entry.file_type() else { return Vec::new() };
+fn steps_for_entry(
+    path: PathBuf,
+    kind: fs::FileType,
+    source: &Path,
+    mounted: &mut BTreeSet<PathBuf>,
+) -> Script {
     if kind.is_symlink() {
         let Ok(target) = fs::read_link(&path) else { return Vec::new() };
         return vec![(Step::MakeLink { path: c_path(path), target: c_path(target) }, OnFailure::Continue)];

@@ -31,6 +31,8 @@ pub enum Step {
         path: CString,
         fd: RawFd,
     },
+    /// Enters the namespace that has this path in procfs.
+    Enter(CString),
     Mount {
         source: CString,
         target: CString,
@@ -137,6 +139,15 @@ impl Step {
                 let moved = call(raw_call!(SYS_dup3, opened, *fd, libc::O_CLOEXEC));
                 call(raw_call!(SYS_close, opened));
                 moved
+            }
+            Step::Enter(path) => {
+                let namespace = call(raw_call!(SYS_openat, here, path.as_ptr(), libc::O_RDONLY));
+                if namespace < 0 {
+                    return namespace;
+                }
+                let entered = call(raw_call!(SYS_setns, namespace, 0));
+                call(raw_call!(SYS_close, namespace));
+                entered
             }
             Step::Mount { source, target, kind, flags } => {
                 call(raw_call!(SYS_mount, source.as_ptr(), target.as_ptr(), kind.as_ptr(), *flags))

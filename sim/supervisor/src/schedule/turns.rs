@@ -97,7 +97,7 @@ impl Supervisor {
         if let Next::Loose = thread.next {
             thread.wake_at = self.now + LOOSE_INTERVAL;
             let Some(stop) = self.waiter.poll(thread.tracee) else { return Ok(Turn::Ends) };
-            thread.wake_at = self.now;
+            thread.page.set(monotonic(self.now));
             return self.on_stop(thread, stop);
         }
         let delay = std::mem::take(&mut thread.delay);
@@ -131,10 +131,6 @@ impl Supervisor {
         loop {
             thread.page.set(monotonic(self.now));
             let stop = self.resume(thread)?;
-            if !self.is_only_traced(thread, stop)? {
-                self.spend(thread, thread.page.advance());
-            }
-            thread.wake_at = self.now;
             match self.on_stop(thread, stop)? {
                 Turn::Continues => {}
                 turn => return Ok(turn),
@@ -142,13 +138,11 @@ impl Supervisor {
         }
     }
 
-    /// Returns whether a thread would not have stopped without a trace. Its reads of the clock must then keep adding
-    /// up, or the trace would change the run.
-    fn is_only_traced(&self, thread: &Thread, stop: Stop) -> Result<bool, Gone> {
-        if self.trace.is_none() || stop != Stop::Call {
-            return Ok(false);
-        }
-        Ok(OBSERVED_CALLS.contains(&thread.tracee.registers()?.call().number))
+    /// Lets the time pass by which a thread's reads have advanced its clock. A stop that does not happen in every run
+    /// of a seed must leave this out, so that the reads keep adding up.
+    fn spend_clock_reads(&mut self, thread: &mut Thread) {
+        self.spend(thread, thread.page.advance());
+        thread.wake_at = self.now;
     }
 
     /// Lets a thread run until its next stop.
@@ -193,11 +187,16 @@ impl Supervisor {
 
     fn on_stop(&mut self, thread: &mut Thread, stop: Stop) -> Result<Turn, Gone> {
         thread.next = Next::Continue;
+        thread.wake_at = self.now;
         match stop {
-            Stop::Call => self.on_call(thread),
+            Stop::Call => return self.on_call(thread),
             Stop::Signal(libc::SIGSTOP) if watchdog::has_sent(&thread.tracee.signal_info()?) => {
-                self.on_watchdog(thread)
+                return self.on_watchdog(thread);
             }
+            _ => self.spend_clock_reads(thread),
+        }
+        match stop {
+            Stop::Call => unreachable!("a call has been handled"),
             Stop::Signal(signal) => {
                 self.on_signal(thread, signal)?;
                 Ok(if thread.is_held || thread.wake_at > self.now { Turn::Ends } else { Turn::Continues })
@@ -221,12 +220,17 @@ impl Supervisor {
     fn on_call(&mut self, thread: &mut Thread) -> Result<Turn, Gone> {
         thread.call = CallState { registers: thread.tracee.registers()?, ..CallState::default() };
         let call = Call::of(thread.call.registers.call());
-        self.trace_start(thread, call);
-        // A trace or the program's own filter has stopped the thread, and neither may change the run.
+        self.show_entries_for(thread, call);
+        // A trace, a crowded directory or the program's own filter has stopped the thread. None may change the run.
         let Some(call) = call else {
+            if OBSERVED_CALLS.contains(&thread.call.registers.call().number) {
+                self.trace_start(thread, None);
+            }
             thread.next = Next::Execute;
             return Ok(Turn::Continues);
         };
+        self.spend_clock_reads(thread);
+        self.trace_start(thread, Some(call));
         let outcome = match self.handle_call(thread, call)? {
             Outcome::Free(next) => return Ok(self.after_free_call(thread, next)),
             Outcome::Exited => return Ok(Turn::Exited),
@@ -324,8 +328,12 @@ impl Supervisor {
     fn on_watchdog(&mut self, thread: &mut Thread) -> Result<Turn, Gone> {
         match self.waiter.watchdog.finding() {
             None => return Ok(Turn::Continues),
-            Some(Finding::Spins) => self.suspend(thread, 1),
+            Some(Finding::Spins) => {
+                self.spend_clock_reads(thread);
+                self.suspend(thread, 1);
+            }
             Some(Finding::Sleeps) => {
+                self.spend_clock_reads(thread);
                 let call = format!("`{}`", thread.tracee.registers()?.call().name());
                 self.caveats.insert(Caveat::Unhandled { thread: thread.name(), call });
                 // The kernel restarts the call, and the other threads run meanwhile.

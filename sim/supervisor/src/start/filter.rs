@@ -1,7 +1,7 @@
 //! The seccomp filter, which stops a thread before each call that the supervisor handles.
 
 use crate::arch;
-use crate::calls::{Call, FCNTL_COMMANDS, IOCTL_REQUESTS};
+use crate::calls::{Call, FCNTL_COMMANDS, IOCTL_REQUESTS, looks_up};
 use crate::linux::raw::RawCall;
 use crate::trace::OBSERVED_CALLS;
 use seccompiler::SeccompCmpArgLen::Dword;
@@ -12,13 +12,14 @@ use std::collections::BTreeMap;
 /// No system call has a higher number.
 const HIGHEST_NUMBER: i64 = 511;
 
-/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows.
-pub fn program(is_traced: bool) -> Result<BpfProgram, BackendError> {
+/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows. If a
+/// temporary directory `is_crowded`, it also stops at each call that looks up a path.
+pub fn program(is_traced: bool, is_crowded: bool) -> Result<BpfProgram, BackendError> {
     // A call without rules always stops.
     let mut rules = BTreeMap::new();
     for number in 0..=HIGHEST_NUMBER {
         let is_observed = is_traced && OBSERVED_CALLS.contains(&number);
-        if is_observed || Call::of(RawCall::new(number, &[])).is_some() {
+        if is_observed || is_crowded && looks_up(number) || Call::of(RawCall::new(number, &[])).is_some() {
             rules.insert(number, Vec::new());
         }
     }

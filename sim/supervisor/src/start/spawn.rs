@@ -1,6 +1,7 @@
 //! Starts a command as a traced process. If the system allows it, the process has its own namespaces for process ids,
 //! mounts and IPC.
 
+use crate::files::walk::{Visited, follow, follow_program};
 use crate::launch::steps::{OnFailure, Script, Step, Strings, c_path};
 use crate::launch::{Init, Launch};
 use crate::linux::tracee::{Stop, Tracee, field};
@@ -34,12 +35,11 @@ pub struct Spawner {
 }
 
 impl Spawner {
-    /// `directory` is any directory on which something may be mounted in a namespace.
-    pub fn new(waiter: &mut Waiter, directory: &Path, is_traced: bool) -> io::Result<Spawner> {
+    pub fn new(has_namespaces: bool, is_traced: bool, is_crowded: bool) -> io::Result<Spawner> {
         crate::start::exec::vdso_functions()?;
         Ok(Spawner {
-            filter: filter::program(is_traced).map_err(io::Error::other)?,
-            has_namespaces: allows_namespaces(waiter, directory),
+            filter: filter::program(is_traced, is_crowded).map_err(io::Error::other)?,
+            has_namespaces,
             starts: BTreeMap::new(),
         })
     }
@@ -68,8 +68,8 @@ fn namespace_steps(last_id: u64) -> Script {
     steps.into_iter().map(|step| (step, OnFailure::End("a namespace"))).collect()
 }
 
-/// Returns whether a process can set up its namespaces, and mount a file system in them.
-fn allows_namespaces(waiter: &mut Waiter, directory: &Path) -> bool {
+/// Returns whether a process can set up its namespaces, and mount a file system on `directory` in them.
+pub fn allows_namespaces(waiter: &mut Waiter, directory: &Path) -> bool {
     let mut steps = namespace_steps(FIRST_IDS.start);
     let mount = Step::Mount { source: c"tmpfs".into(), target: c_path(directory), kind: c"tmpfs", flags: 0 };
     steps.push((mount, OnFailure::End("a mount")));
@@ -151,7 +151,41 @@ fn locate(command: &Command) -> io::Result<PathBuf> {
         .ok_or(Errno::ENOENT)?)
 }
 
+/// Returns the entries that are looked up before a command runs.
+fn needed_entries(command: &Command) -> io::Result<Visited> {
+    let mut visited = Visited::default();
+    let mut working = std::env::current_dir().unwrap_or_default();
+    follow(&mut visited, &working);
+    if let Some(directory) = &command.directory {
+        working.push(directory);
+        follow(&mut visited, &working);
+    }
+    follow_program(&mut visited, &working.join(locate(command)?), &working);
+    Ok(visited)
+}
+
 impl Supervisor {
+    /// Lets a new process take steps among the mounts of a running group.
+    pub(crate) fn take_steps_in(&mut self, group: GroupId, steps: Script) {
+        if steps.is_empty() {
+            return;
+        }
+        let init = self.groups[&group].init.as_ref().expect("only a group with namespaces has mounts");
+        let enter = |name| (Step::Enter(c_path(init.tracee.in_procfs(name))), OnFailure::End("a namespace"));
+        let mut script = Vec::new();
+        if namespace_flags() & libc::CLONE_NEWUSER != 0 {
+            script.push(enter("ns/user"));
+        }
+        script.push(enter("ns/mnt"));
+        script.extend(steps);
+        let launch = Launch::new(0, script, Vec::new());
+        let _starting = STARTING.write().unwrap_or_else(PoisonError::into_inner);
+        // SAFETY: the process has ended before `launch` is dropped.
+        if let Ok(child) = unsafe { launch.start() } {
+            self.waiter.reap(child);
+        }
+    }
+
     /// Starts a command in a new group. It runs in the next call of [`Supervisor::run`].
     ///
     /// # Errors
@@ -217,7 +251,12 @@ impl Supervisor {
             flags = namespace_flags();
             setup.extend(namespace_steps(last_id));
         }
-        setup.extend(self.temporary.prepare(command.container, &mut command.environment)?);
+        let needed = if self.temporary.has_crowded_directory() {
+            needed_entries(command)?
+        } else {
+            Visited::default()
+        };
+        setup.extend(self.temporary.prepare(command.container, &mut command.environment, needed)?);
         let launch = Launch::new(flags, setup, command_steps(command, &self.spawner.filter)?);
         let _starting = STARTING.write().unwrap_or_else(PoisonError::into_inner);
         // SAFETY: below, the child either executes the command, or keeps `launch` as an `Init`, or is awaited.

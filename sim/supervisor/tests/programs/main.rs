@@ -3,6 +3,7 @@
 #![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod containers;
+mod crowded;
 mod files;
 mod limits;
 mod network;
@@ -121,8 +122,18 @@ impl Run {
     }
 
     fn traced(config: Config, words: &[String], trace: Option<std::fs::File>) -> Run {
+        Run::with_temporary(config, words, trace, &std::env::temp_dir())
+    }
+
+    /// `temporary` stands for the user's temporary directory.
+    fn with_temporary(
+        config: Config,
+        words: &[String],
+        trace: Option<std::fs::File>,
+        temporary: &std::path::Path,
+    ) -> Run {
         let folder = tempfile::tempdir().unwrap();
-        let directory = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir_in(temporary).unwrap();
         let files = Files {
             directory: directory.path().to_owned(),
             alias: "supervised-run".into(),
