@@ -89,7 +89,7 @@ fn concern_of(caveat: &supervisor::Caveat) -> Concern {
         Outside(_) => Concern::RealData,
         SharedDirectory(_) | SharedIpc => Concern::Sharing,
         Private(_) => Concern::Discarded,
-        RealProcessIds | RealUdp => Concern::Minor,
+        HardwareEntropy | RealProcessIds | RealUdp => Concern::Minor,
         Refused { .. } => Concern::RefusedCall,
         Isolated(_) => Concern::RefusedConnection,
     }

@@ -23,6 +23,10 @@ const ONLY_FIRST_DIFFERS: &str =
 
 const ONLY_FIRST_PASSES: &str = "the first of three runs did NOT fail, so it may have left something behind that makes the other two fail";
 
+/// The causes of a difference that Trial cannot observe.
+const UNSEEN_CAUSES: &str = "a program may depend on files that an earlier run has left, on inode numbers, or on the \
+                             instructions `rdrand` and `rdseed`, which Trial can hide but not intercept";
+
 /// What further runs of a seed have shown.
 pub(crate) enum Repeat {
     /// Two runs have the same hash and result.
@@ -198,6 +202,10 @@ impl Repeat {
                     ) {
                         lines.push(format!("it may matter that {}", caveat.text));
                     }
+                }
+                if !caveats.iter().any(|caveat| matches!(caveat.concern, Concern::Repeat | Concern::RealData))
+                {
+                    lines.push(UNSEEN_CAUSES.to_owned());
                 }
             }
         }

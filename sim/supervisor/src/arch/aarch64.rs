@@ -22,6 +22,9 @@ pub const NO_HARDWARE_ENTROPY: &[(&str, &str)] = &[];
 /// The bits of `AT_HWCAP2` that announce those random numbers.
 pub const HARDWARE_ENTROPY_CAPABILITY: u64 = 1 << 16;
 
+/// No call is needed to intercept a program's questions about the processor, because it asks the kernel.
+pub const TRAP_FEATURES: Option<RawCall> = None;
+
 /// Before Linux 6.12, no option of `prctl` lets reading the cycle counter raise a signal. [`super::trap_counter_reads`]
 /// changes the program's code instead.
 pub const TRAP_COUNTER: Option<[i32; 2]> = None;
@@ -135,6 +138,11 @@ impl Registers {
     pub fn calling(mut self, site: Address, call: RawCall) -> Registers {
         self.general.pc = site.0;
         self.replaced(call).skipped(call.arguments[0] as i64)
+    }
+
+    /// No signal is raised by a question about the processor's features.
+    pub fn after_feature_query(self, _: Tracee, _: &SignalInfo) -> Option<Registers> {
+        None
     }
 
     /// If reading the cycle counter has raised this signal, executes that instruction.

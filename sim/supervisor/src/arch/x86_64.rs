@@ -15,11 +15,23 @@ pub const SECCOMP: seccompiler::TargetArch = seccompiler::TargetArch::x86_64;
 pub const PAGE: usize = 4096;
 
 /// The environment variables that keep libraries from using the processor's random numbers, which cannot be
-/// intercepted.
+/// intercepted. They matter where [`TRAP_FEATURES`] fails.
 pub const NO_HARDWARE_ENTROPY: &[(&str, &str)] = &[("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000")];
 
 /// The bits of `AT_HWCAP2` that announce those random numbers.
 pub const HARDWARE_ENTROPY_CAPABILITY: u64 = 0;
+
+/// The call `arch_prctl(ARCH_SET_CPUID, 0)`, after which `cpuid` raises [`COUNTER_SIGNAL`] until the next `execve`. That
+/// instruction announces those random numbers too. Not every processor allows the call.
+pub const TRAP_FEATURES: Option<RawCall> =
+    Some(RawCall { number: libc::SYS_arch_prctl, arguments: [0x1012, 0, 0, 0, 0, 0] });
+
+/// The instruction `cpuid`.
+const CPUID: [u8; 2] = [0x0f, 0xa2];
+
+/// The bit for `rdrand` in ecx of its leaf 1, and that for `rdseed` in ebx of its leaf 7.
+const RDRAND: u32 = 1 << 30;
+const RDSEED: u32 = 1 << 18;
 
 /// The option of `prctl`, and its value, with which reading the cycle counter raises a signal.
 pub const TRAP_COUNTER: Option<[i32; 2]> = Some([libc::PR_SET_TSC, libc::PR_TSC_SIGSEGV]);
@@ -125,6 +137,30 @@ impl Registers {
         self.0.rip = site.0;
         // The instruction takes the number from the register for results.
         self.replaced(call).skipped(call.number)
+    }
+
+    /// If asking for the processor's features has raised this signal, executes that instruction. The answer lacks the
+    /// instructions for random numbers.
+    pub fn after_feature_query(mut self, tracee: Tracee, signal: &SignalInfo) -> Option<Registers> {
+        if signal.code != libc::SI_KERNEL || tracee.bytes(self.instruction(), CPUID.len()).ok()? != CPUID {
+            return None;
+        }
+        let leaf = self.0.rax as u32;
+        let subleaf = self.0.rcx as u32;
+        #[allow(unused_unsafe, reason = "the function is unsafe in the oldest supported Rust")]
+        // SAFETY: every x86-64 processor has the instruction.
+        let mut answer = unsafe { std::arch::x86_64::__cpuid_count(leaf, subleaf) };
+        if leaf == 1 {
+            answer.ecx &= !RDRAND;
+        }
+        if leaf == 7 && subleaf == 0 {
+            answer.ebx &= !RDSEED;
+        }
+        let all = &mut self.0;
+        [all.rax, all.rbx, all.rcx, all.rdx] =
+            [answer.eax, answer.ebx, answer.ecx, answer.edx].map(u64::from);
+        all.rip += CPUID.len() as u64;
+        Some(self)
     }
 
     /// If reading the cycle counter has raised this signal, executes that instruction. The counter runs at 1 GHz.

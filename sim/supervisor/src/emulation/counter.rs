@@ -1,4 +1,5 @@
-//! Executes the instruction that reads the processor's cycle counter, which raises a signal in a supervised program.
+//! Executes the instructions that raise a signal in a supervised program: the one that reads the processor's cycle
+//! counter, and the one that asks for its features.
 
 use crate::emulation::signals;
 use crate::linux::raw::raw_call;
@@ -11,6 +12,21 @@ use crate::{Supervisor, arch};
 const READS_PER_CALL: u64 = 16;
 
 impl Supervisor {
+    /// Handles a thread that is about to receive a signal. Returns whether a question about the processor's features
+    /// has raised it. That takes no time, because it raises none on other machines.
+    pub(crate) fn execute_feature_query(&mut self, thread: &Thread, signal: i32) -> Result<bool, Gone> {
+        let tracee = thread.tracee;
+        if signal != arch::COUNTER_SIGNAL {
+            return Ok(false);
+        }
+        let Some(registers) = tracee.registers()?.after_feature_query(tracee, &tracee.signal_info()?) else {
+            return Ok(false);
+        };
+        tracee.set_registers(registers)?;
+        self.restore_handler(thread)?;
+        Ok(true)
+    }
+
     /// Handles a thread that is about to receive a signal. Returns whether a read of the counter has raised it.
     pub(crate) fn execute_counter_read(
         &mut self,

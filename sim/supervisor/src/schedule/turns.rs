@@ -193,6 +193,9 @@ impl Supervisor {
             Stop::Signal(libc::SIGSTOP) if watchdog::has_sent(&thread.tracee.signal_info()?) => {
                 return self.on_watchdog(thread);
             }
+            Stop::Signal(signal) if self.execute_feature_query(thread, signal)? => {
+                return Ok(Turn::Continues);
+            }
             _ => self.spend_clock_reads(thread),
         }
         match stop {

@@ -10,6 +10,7 @@ use crate::linux::clock_page::ClockPage;
 use crate::linux::raw::{Address, raw_call};
 use crate::linux::tracee::{Gone, Tracee};
 use crate::state::ProcessId;
+use crate::state::caveat::Caveat;
 use nix::errno::Errno;
 use object::{Object, ObjectSymbol};
 use std::fs::File;
@@ -70,7 +71,14 @@ impl Supervisor {
         let site = registers.instruction();
         let first_instruction = tracee.patch(site, &arch::SYSCALL)?;
         let date = self.date_at_zero();
-        let (code, page) = self.waiter.make_calls(tracee, tracee, site, |caller| map_clock(caller, date))?;
+        let (code, page) = self.waiter.make_calls(tracee, tracee, site, |caller| {
+            if let Some(call) = arch::TRAP_FEATURES
+                && caller.call(call)? < 0
+            {
+                self.caveats.insert(Caveat::HardwareEntropy);
+            }
+            map_clock(caller, date)
+        })?;
         tracee.patch(site, &first_instruction)?;
         for entry in auxiliary_vector(tracee, registers.stack()).map_err(|_| Gone)? {
             match entry.kind {

@@ -42,6 +42,8 @@ pub enum Caveat {
     Unreadable(String),
     /// The system does not allow switching off address space layout randomization.
     RandomAddresses,
+    /// The system does not allow hiding the processor's instructions for random numbers.
+    HardwareEntropy,
     /// The system does not allow a PID namespace.
     RealProcessIds,
     /// A program has created a file in this temporary directory, and the system does not allow a mount namespace.
@@ -89,6 +91,11 @@ impl fmt::Display for Caveat {
             Caveat::RandomAddresses => {
                 write!(f, "memory addresses are random, because this system refuses the call `personality`")
             }
+            Caveat::HardwareEntropy => write!(
+                f,
+                "programs may draw random numbers with the instructions `rdrand` and `rdseed`, as `std::random_device` \
+                 of C++ and MongoDB do, because this machine lacks the CPUID faulting that would hide them"
+            ),
             Caveat::RealProcessIds => {
                 write!(f, "process ids vary, because this system refuses a PID namespace")
             }

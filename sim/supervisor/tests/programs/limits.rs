@@ -45,7 +45,8 @@ fn programs_run_in_a_container() {
         let _inheritable = nix::unistd::dup(std::io::stderr()).unwrap();
         let mut run = Run::start(CONFIG, &shell("(sleep 60; date +%s) | cat; ls /proc/self/fd"));
         assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "1700000060; 0; 1; 2; 3"));
-        let caveats: Vec<_> = run.supervisor.caveats().collect();
+        let caveats: Vec<_> =
+            run.supervisor.caveats().filter(|one| **one != Caveat::HardwareEntropy).collect();
         assert_eq!(caveats, [&Caveat::RandomAddresses, &Caveat::RealProcessIds]);
     });
 }

@@ -4,6 +4,8 @@
 
 mod containers;
 mod crowded;
+#[cfg(target_arch = "x86_64")]
+mod features;
 mod files;
 mod limits;
 mod network;
@@ -184,7 +186,13 @@ impl Run {
         let matters = |caveat: &&Caveat| {
             !matches!(
                 caveat,
-                RandomAddresses | RealProcessIds | RealUdp | SharedDirectory(_) | SharedIpc | Private(_)
+                RandomAddresses
+                    | HardwareEntropy
+                    | RealProcessIds
+                    | RealUdp
+                    | SharedDirectory(_)
+                    | SharedIpc
+                    | Private(_)
             )
         };
         self.supervisor.caveats().filter(matters).cloned().collect()

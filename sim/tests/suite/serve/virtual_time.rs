@@ -43,7 +43,8 @@ fn twice_names_the_first_difference() {
     twice("echo $TRIAL_DIR; sleep 1").has(0, &["seed 1 ok", "repeats exactly"]);
     twice("echo >> lines; wc -l < lines")
         .has(0, &["line 1 of the output of instance 1 is `1`, and then `2`"]);
-    twice("echo >> exits; exit $(wc -l < exits)").has(1, &["does NOT repeat", "exits with code 2"]);
+    twice("echo >> exits; exit $(wc -l < exits)")
+        .has(1, &["does NOT repeat", "exits with code 2", "`rdrand`"]);
     let difference = ["seed 1 DIFFERS", "exits with code 0 at 6.0", "exits with code 0 at 7.0"];
     twice("echo >> runs; sleep $(wc -l < runs)").has(1, &difference);
     let call = [
