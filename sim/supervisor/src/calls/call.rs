@@ -92,6 +92,17 @@ pub enum Call {
     },
 }
 
+impl Call {
+    /// Returns whether the call only tells the time, or the CPU time.
+    pub fn reads_clock(self) -> bool {
+        matches!(
+            self,
+            Call::Clock(ClockCall::Read { .. })
+                | Call::Machine(MachineCall::Usage { .. } | MachineCall::Times(_))
+        )
+    }
+}
+
 #[derive(Copy, Clone)]
 pub struct Futex {
     pub address: Address,

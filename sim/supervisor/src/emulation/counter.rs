@@ -46,6 +46,8 @@ impl Supervisor {
         tracee.set_registers(registers)?;
         self.restore_handler(thread)?;
         self.spend(thread, 1);
+        self.spend_stopped_read(thread);
+        thread.wake_at = self.now;
         thread.counter_reads += 1;
         if thread.counter_reads.is_multiple_of(READS_PER_CALL) {
             let pause = thread.polling.on_idle_call();

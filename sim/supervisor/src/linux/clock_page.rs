@@ -1,11 +1,17 @@
 //! The memory that the supervisor shares with a program, from which the program reads the time without a system call.
 //!
-//! Each read advances the clock: the first few after a system call by a nanosecond, and later ones by more and more, up
-//! to a microsecond. So a single measurement costs no time, and a loop that waits for the clock to advance ends.
+//! Each read advances the clock: the first few after a system call by a nanosecond, and later ones by twice as much as the
+//! one before, up to a peak of about 2 ms. From then on each takes a microsecond. So a single measurement costs no
+//! time, and a loop that waits for the clock to advance ends. So does one that doubles its work until the clock shows
+//! that it takes long enough, as runtimes do to calibrate a spin.
+//!
+//! A program that only reads the clock often must not lose much time by this. Each rise is therefore paid from a small
+//! credit, which grows as time passes, and the peak is lower if that is used up.
 
 use crate::Time;
 use crate::linux::raw::Address;
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
+use std::cell::Cell;
 use std::ffi::c_void;
 use std::fs::File;
 use std::io;
@@ -22,14 +28,26 @@ pub const ADVANCE: usize = 8;
 pub const READS: usize = 16;
 /// The offset of the difference between the date and the monotonic clocks, in nanoseconds.
 pub const DATE: usize = 24;
+/// The offset of the number of times that the step of a read doubles.
+pub const PEAK: usize = 32;
 /// The offset of the memory for the arguments of the calls that the supervisor makes in the program.
 const SCRATCH: usize = 64;
 
 const SIZE: NonZero<usize> = NonZero::new(4096).unwrap();
 
-/// The reads that advance the clock by a nanosecond. The step then doubles with each read, `DOUBLINGS` times.
+/// The reads that advance the clock by a nanosecond. The step then doubles with each read.
 pub const FINE_READS: u64 = 16;
+
+/// The step after the peak, and the lowest and the highest peak, as powers of two in nanoseconds.
 pub const DOUBLINGS: u64 = 10;
+const LOWEST_PEAK: u64 = 14;
+const HIGHEST_PEAK: u64 = 21;
+
+/// The nanoseconds that four rises to the highest peak take.
+const MOST_CREDIT: u64 = 8 << HIGHEST_PEAK;
+
+/// The credit grows by this part of the time that passes.
+const CREDIT_DIVISOR: u64 = 256;
 
 /// The most reads between two system calls. Then the thread yields.
 pub const MOST_READS: u64 = 999;
@@ -54,6 +72,8 @@ pub struct ClockPage {
     address: Address,
     /// The address of an instruction in the program that makes a system call.
     call_site: Address,
+    /// The nanoseconds that rises of the step may take.
+    credit: Cell<u64>,
 }
 
 impl ClockPage {
@@ -68,7 +88,7 @@ impl ClockPage {
         let rights = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
         // SAFETY: the kernel chooses an address, so no memory of this process is replaced.
         let mapped = unsafe { mmap(None, SIZE, rights, MapFlags::MAP_SHARED, file, 0) }?;
-        let page = ClockPage { mapped, address, call_site };
+        let page = ClockPage { mapped, address, call_site, credit: Cell::new(MOST_CREDIT) };
         page.word(DATE).store(date_at_zero, Relaxed);
         Ok(page)
     }
@@ -82,16 +102,41 @@ impl ClockPage {
     /// Sets the reading of the monotonic clocks. While that stays the same, the program keeps what its reads have
     /// added.
     pub fn set(&self, nanos: u64) {
-        if self.word(BASE).swap(nanos, Relaxed) != nanos {
-            self.word(ADVANCE).store(0, Relaxed);
-            self.word(READS).store(0, Relaxed);
+        let before = self.word(BASE).load(Relaxed);
+        if before == nanos {
+            return;
         }
+        let doublings = self.word(READS).load(Relaxed).saturating_sub(FINE_READS).min(self.peak());
+        let spent = if doublings > DOUBLINGS { 2 << doublings } else { 0 };
+        let earned = nanos.saturating_sub(before) / CREDIT_DIVISOR;
+        self.credit.set((self.credit.get().saturating_sub(spent) + earned).min(MOST_CREDIT));
+        self.word(BASE).store(nanos, Relaxed);
+        self.word(ADVANCE).store(0, Relaxed);
+        self.word(READS).store(0, Relaxed);
+        self.word(PEAK).store(self.peak(), Relaxed);
+    }
+
+    /// Returns the highest peak for which the credit suffices. A whole rise takes twice as long as its last step.
+    fn peak(&self) -> u64 {
+        let affordable = (self.credit.get() / 2).checked_ilog2().unwrap_or(0);
+        u64::from(affordable).clamp(LOWEST_PEAK, HIGHEST_PEAK)
+    }
+
+    /// Returns the further time that a read takes which stops the thread, if it is the last of `reads` in a row. These
+    /// steps rise as those in the program do.
+    pub fn rise(&self, reads: u64) -> Time {
+        let doublings = reads.saturating_sub(FINE_READS);
+        if doublings <= DOUBLINGS || doublings > self.peak() {
+            return 0;
+        }
+        self.credit.set(self.credit.get().saturating_sub(1 << doublings));
+        (1 << doublings) / 1000
     }
 
     /// Returns how much time must pass because of the program's reads. Less than a microsecond counts as none.
     pub fn advance(&self) -> Time {
         // The program can write anything here.
-        match self.word(ADVANCE).load(Relaxed).min(MOST_READS << DOUBLINGS) {
+        match self.word(ADVANCE).load(Relaxed).min((MOST_READS << DOUBLINGS) + (2 << HIGHEST_PEAK)) {
             0..1000 => 0,
             nanos => nanos.div_ceil(1000),
         }

@@ -139,6 +139,7 @@ impl Supervisor {
             polling: Polling::default(),
             free_calls: 0,
             counter_reads: 0,
+            stopped_reads: 0,
             timeouts: 0,
             interruptions: 0,
             has_slept_in_kernel: false,
@@ -182,6 +183,7 @@ impl Supervisor {
         thread.tracee = process.leader;
         thread.own_id = process.own_id;
         process.counter_action = None;
+        thread.stopped_reads = 0;
         self.keep_descriptors_across_exec(thread);
         self.timers.on_executed(thread.process);
         self.release_parent(thread.process);

@@ -145,6 +145,12 @@ impl Supervisor {
         thread.wake_at = self.now;
     }
 
+    /// Lets the further time pass that a read of a clock takes which has stopped the thread.
+    pub(crate) fn spend_stopped_read(&mut self, thread: &mut Thread) {
+        thread.stopped_reads += 1;
+        self.spend(thread, thread.page.rise(thread.stopped_reads));
+    }
+
     /// Lets a thread run until its next stop.
     fn resume(&mut self, thread: &mut Thread) -> Result<Stop, Gone> {
         let tracee = thread.tracee;
@@ -240,6 +246,11 @@ impl Supervisor {
             outcome => outcome,
         };
         thread.free_calls = 0;
+        if call.reads_clock() {
+            self.spend_stopped_read(thread);
+        } else {
+            thread.stopped_reads = 0;
+        }
         self.charge(thread);
         let is_ready = matches!(outcome, Outcome::Done(Next::Execute) | Outcome::Woke(Next::Execute));
         let ends = self.apply(thread, outcome)

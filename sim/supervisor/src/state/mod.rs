@@ -146,6 +146,8 @@ pub struct Thread {
     pub free_calls: u64,
     /// How often it has read the processor's cycle counter.
     pub counter_reads: u64,
+    /// How often it has stopped to read a clock or that counter since its last other call that has taken time.
+    pub stopped_reads: u64,
     /// The number of waits in a row that have timed out.
     pub timeouts: u32,
     /// How often the thread was interrupted because it was spinning.

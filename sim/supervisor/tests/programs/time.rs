@@ -91,8 +91,29 @@ fn a_loop_that_reads_the_clock_sees_it_advance_and_one_reading_costs_nothing() {
     let code = "
         sleep(1); readings = [time.monotonic_ns() for _ in range(3000)]
         steps = [later - earlier for earlier, later in zip(readings, readings[1:])]
-        print(steps[0], min(steps), steps[30])";
+        print(steps[0], min(steps), steps[40])";
     check(code, "1 1 1024");
+}
+
+#[test]
+fn a_loop_that_doubles_its_work_until_the_clock_shows_it_ends_soon() {
+    let code = "
+        def doublings(clock, nanos):
+            sleep(10)
+            for count in range(99):
+                start = clock()
+                if clock() - start >= nanos: return count
+        for clock in time.monotonic_ns, time.process_time_ns:
+            print(doublings(clock, 2_000) < 15, doublings(clock, 1_000_000) < 20)";
+    check(code, "True True; True True");
+}
+
+#[test]
+fn a_program_that_often_reads_the_clock_many_times_loses_little_time() {
+    let code = "
+        for _ in range(1000): sleep(0.001); [time.time() for _ in range(50)]
+        say()";
+    check(code, "1.1");
 }
 
 #[test]
