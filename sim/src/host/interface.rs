@@ -71,6 +71,8 @@ pub(crate) enum Concern {
     Sharing,
     /// A file that the command names does not outlast the run.
     Discarded,
+    /// Runs could be faster.
+    Advice,
     /// Most programs repeat in spite of it.
     Minor,
     /// A system call was refused. Most programs then use another.

@@ -88,6 +88,7 @@ fn concern_of(caveat: &supervisor::Caveat) -> Concern {
         Unhandled { .. } | Spins(_) | NeverIdle(_) | Unreadable(_) | RandomAddresses => Concern::Repeat,
         Outside(_) => Concern::RealData,
         SharedDirectory(_) | SharedIpc => Concern::Sharing,
+        SlowJar(_) => Concern::Advice,
         Private(_) => Concern::Discarded,
         HardwareEntropy | RealProcessIds | RealUdp => Concern::Minor,
         Refused { .. } => Concern::RefusedCall,

@@ -227,7 +227,9 @@ impl<'a> Printer<'a> {
         for caveat in &history.caveats {
             let heading = match caveat.concern {
                 Concern::Repeat => "warning: a run may not repeat",
-                Concern::RefusedConnection | Concern::Sharing | Concern::Discarded => "note",
+                Concern::RefusedConnection | Concern::Sharing | Concern::Discarded | Concern::Advice => {
+                    "note"
+                }
                 // The host has warned of real data at once. The others matter only if something goes wrong.
                 Concern::RealData | Concern::Minor | Concern::RefusedCall => continue,
             };

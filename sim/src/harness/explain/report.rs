@@ -141,7 +141,7 @@ fn about_virtual_time(caveats: &[Caveat]) -> Vec<String> {
                 lines.push(format!("`--clock real` shows whether it matters that {}", caveat.text));
             }
             Concern::RefusedConnection => lines.push(caveat.text.clone()),
-            Concern::Sharing | Concern::Discarded | Concern::Minor => {}
+            Concern::Sharing | Concern::Discarded | Concern::Advice | Concern::Minor => {}
         }
     }
     lines.truncate(MOST_CAVEATS);

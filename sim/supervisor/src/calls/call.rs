@@ -93,6 +93,11 @@ pub enum Call {
 }
 
 impl Call {
+    /// Returns whether the call reads from a descriptor.
+    pub fn reads_bytes(self) -> bool {
+        matches!(self, Call::ReadAt { .. } | Call::Transfer(Transfer { direction: Direction::In, .. }))
+    }
+
     /// Returns whether the call only tells the time, or the CPU time.
     pub fn reads_clock(self) -> bool {
         matches!(

@@ -6,6 +6,7 @@ pub mod memory;
 pub mod pace;
 pub mod pinning;
 pub mod raw;
+pub mod stepping;
 pub mod tracee;
 pub mod waiter;
 pub mod watchdog;

@@ -7,9 +7,7 @@ use nix::time::ClockId;
 use nix::unistd::Pid;
 use std::time::Duration;
 
-/// A thread spins if it uses this much CPU time within a [`WINDOW`] of virtual time. The limit is generous, because a
-/// program computes a lot while it starts, and a run with a thread that spins may not repeat.
-const MOST_CPU: Duration = Duration::from_secs(15);
+/// The virtual time over which the CPU time of a thread is added up.
 const WINDOW: Time = 5_000_000;
 
 /// The real time that a thread runs between two readings of its CPU time.
@@ -30,18 +28,23 @@ pub struct Pace {
 }
 
 impl Pace {
-    /// Adds a turn of a thread that was never interrupted, which `took` this real time. Returns whether it spins.
-    pub fn spins(&mut self, tracee: Tracee, now: Time, took: Duration) -> bool {
+    /// Adds a turn of a thread that was never interrupted, which `took` this real time. Now and then, returns the CPU
+    /// time that the thread has used in the current window.
+    pub fn used_in_window(&mut self, tracee: Tracee, now: Time, took: Duration) -> Option<Duration> {
         if now >= self.began + WINDOW {
             *self = Pace { began: now, ..Pace::default() };
         }
         self.since_reading += took;
         if self.since_reading < READING_INTERVAL {
-            return false;
+            return None;
         }
         self.since_reading = Duration::ZERO;
         let reading = cpu_time_of_thread(tracee);
-        reading.saturating_sub(*self.first_reading.get_or_insert(reading)) >= MOST_CPU
+        Some(reading.saturating_sub(*self.first_reading.get_or_insert(reading)))
+    }
+
+    pub fn window_began(&self) -> Time {
+        self.began
     }
 
     /// Adds a turn of a thread that was interrupted before, which has `used` this CPU time. Returns how many slices

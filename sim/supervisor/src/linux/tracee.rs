@@ -78,6 +78,7 @@ enum Request {
     Seize { options: i32 },
     Continue { signal: i32 },
     RunToBoundary,
+    Step,
     Poke { address: Address, word: u64 },
 }
 
@@ -87,6 +88,7 @@ impl Tracee {
             Request::Seize { options } => (libc::PTRACE_SEIZE, 0, options as u64),
             Request::Continue { signal } => (libc::PTRACE_CONT, 0, signal as u64),
             Request::RunToBoundary => (libc::PTRACE_SYSCALL, 0, 0),
+            Request::Step => (libc::PTRACE_SINGLESTEP, 0, 0),
             Request::Poke { address, word } => (libc::PTRACE_POKETEXT, address.0, word),
         };
         // SAFETY: none of these requests reads or writes the memory of this process.
@@ -139,6 +141,11 @@ impl Tracee {
     /// Lets the thread run until the next start or end of a system call.
     pub fn run_to_boundary(self) -> Result<(), Gone> {
         self.request(Request::RunToBoundary).map_err(|_| Gone)
+    }
+
+    /// Lets the thread execute one instruction. It then stops with SIGTRAP.
+    pub fn step(self) -> Result<(), Gone> {
+        self.request(Request::Step).map_err(|_| Gone)
     }
 
     /// Sets the signals that the thread blocks. Returns the previous set.

@@ -91,6 +91,7 @@ impl Supervisor {
             leader,
             own_id: own_id(leader, &leader.procfs("status")),
             parent,
+            started: self.now,
             seed,
             children: 0,
             entropy: seed.entropy(),
@@ -138,9 +139,11 @@ impl Supervisor {
             delay: 0,
             polling: Polling::default(),
             free_calls: 0,
+            starting_reads: 0,
             counter_reads: 0,
             stopped_reads: 0,
             timeouts: 0,
+            long_computations: 0,
             interruptions: 0,
             has_slept_in_kernel: false,
             pace: Pace::default(),
@@ -179,7 +182,9 @@ impl Supervisor {
         for other in self.threads.extract_if(.., |other| other.process == thread.process) {
             self.waiter.forget(other.tracee);
         }
+        let now = self.now;
         let process = self.process_of(thread);
+        process.started = now;
         thread.tracee = process.leader;
         thread.own_id = process.own_id;
         process.counter_action = None;

@@ -2,4 +2,5 @@
 
 pub mod lifecycle;
 pub mod scheduler;
+mod spins;
 pub mod turns;

@@ -5,8 +5,10 @@
 
 use crate::calls::{Call, Outcome};
 use crate::linux::pace::cpu_time_of_process;
+use crate::linux::stepping::Observed;
 use crate::linux::tracee::{Gone, Stop};
 use crate::linux::watchdog::{self, Finding};
+use crate::schedule::spins::has_blocked;
 use crate::state::caveat::Caveat;
 use crate::state::clocks::monotonic;
 use crate::state::stalls;
@@ -22,6 +24,9 @@ const CALLS_PER_TURN: u64 = 16;
 /// [`FREE_CALLS_PER_PAUSE`].
 const MOST_FREE_CALLS: u64 = 50_000;
 const FREE_CALLS_PER_PAUSE: u64 = 200;
+
+/// A program that is starting loads its code and data in many small reads, so this many count as one such call.
+const READS_PER_FREE_CALL: u64 = 16;
 
 /// A call costs one more microsecond after each time that this many were made without all threads waiting.
 const CALLS_PER_INCREASE: u64 = 5_000;
@@ -64,7 +69,7 @@ impl Supervisor {
                         let used = cpu_time_of_process(thread.leader).saturating_sub(before);
                         thread.pace.slices(used, has_blocked(&thread))
                     }
-                    None => thread.pace.spins(thread.tracee, self.now, began.elapsed()).into(),
+                    None => self.spins_between_calls(&mut thread, began.elapsed()).into(),
                 };
                 self.suspend(&mut thread, slices);
                 thread.handicap = stalls::handicap(&mut self.process_of(&thread).timing);
@@ -77,20 +82,6 @@ impl Supervisor {
             }
         }
         self.reap_killed();
-    }
-
-    /// Keeps a thread from running for about as long as it has computed, which is this many slices.
-    fn suspend(&mut self, thread: &mut Thread, slices: u32) {
-        if slices == 0 {
-            return;
-        }
-        self.caveats.insert(Caveat::Spins(thread.name()));
-        thread.interruptions += slices;
-        let span = stalls::suspension(thread.interruptions) * Time::from(slices);
-        thread.add_cpu_time(span);
-        if !has_blocked(thread) {
-            thread.wake_at = thread.wake_at.max(self.now + span);
-        }
     }
 
     fn run_thread(&mut self, thread: &mut Thread, cause: Cause) -> Result<Turn, Gone> {
@@ -240,8 +231,9 @@ impl Supervisor {
         };
         self.spend_clock_reads(thread);
         self.trace_start(thread, Some(call));
+        thread.long_computations = 0;
         let outcome = match self.handle_call(thread, call)? {
-            Outcome::Free(next) => return Ok(self.after_free_call(thread, next)),
+            Outcome::Free(next) => return Ok(self.after_free_call(thread, call, next)),
             Outcome::Exited => return Ok(Turn::Exited),
             outcome => outcome,
         };
@@ -263,7 +255,14 @@ impl Supervisor {
         Ok(if ends { Turn::Ends } else { Turn::Continues })
     }
 
-    fn after_free_call(&mut self, thread: &mut Thread, next: Next) -> Turn {
+    fn after_free_call(&mut self, thread: &mut Thread, call: Call, next: Next) -> Turn {
+        if call.reads_bytes() && self.is_starting(thread, self.now) {
+            thread.starting_reads += 1;
+            if !thread.starting_reads.is_multiple_of(READS_PER_FREE_CALL) {
+                thread.next = next;
+                return Turn::Continues;
+            }
+        }
         thread.free_calls += 1;
         let pauses = thread.free_calls >= MOST_FREE_CALLS + FREE_CALLS_PER_PAUSE;
         // During the pause, another thread may change what the supervisor has found.
@@ -342,10 +341,14 @@ impl Supervisor {
     fn on_watchdog(&mut self, thread: &mut Thread) -> Result<Turn, Gone> {
         match self.waiter.watchdog.finding() {
             None => return Ok(Turn::Continues),
-            Some(Finding::Spins) => {
-                self.spend_clock_reads(thread);
-                self.suspend(thread, 1);
-            }
+            Some(Finding::Spins) => match self.examine_computation(thread)? {
+                Observed::Progress => return Ok(Turn::Continues),
+                Observed::Stop(stop) => return self.on_stop(thread, stop),
+                Observed::Loop => {
+                    self.spend_clock_reads(thread);
+                    self.suspend(thread, 1);
+                }
+            },
             Some(Finding::Sleeps) => {
                 self.spend_clock_reads(thread);
                 let call = format!("`{}`", thread.tracee.registers()?.call().name());
@@ -358,14 +361,5 @@ impl Supervisor {
             }
         }
         Ok(Turn::Ends)
-    }
-}
-
-/// Returns whether a thread has begun a wait in which it would use no CPU time.
-fn has_blocked(thread: &Thread) -> bool {
-    match thread.next {
-        Next::Wait(Wait::Retry) => false,
-        Next::Wait(_) | Next::Loose => true,
-        _ => false,
     }
 }

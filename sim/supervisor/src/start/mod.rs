@@ -2,4 +2,5 @@
 
 pub mod exec;
 pub mod filter;
+pub mod jar;
 pub mod spawn;

@@ -32,6 +32,9 @@ pub enum Caveat {
     },
     /// This thread has computed for a long time, and was interrupted.
     Spins(String),
+    /// A JVM has used seconds of CPU time to start the jar with this name, and has no class archive. Unlike the run
+    /// itself, this depends on the speed of the machine.
+    SlowJar(String),
     /// This thread was running when the threads had not all waited for a very long time.
     NeverIdle(String),
     /// A program has reached this server.
@@ -78,6 +81,11 @@ impl fmt::Display for Caveat {
                 write!(f, "virtual time refuses the system call {call} with {error}")
             }
             Caveat::Spins(thread) => write!(f, "{thread} spins or computes for seconds, and is interrupted"),
+            Caveat::SlowJar(jar) => write!(
+                f,
+                "the start of `java -jar {jar}` is slow: it takes seconds of CPU time, in each run and after each \
+                 restart. `trial init` writes a set-up that unpacks the jar and makes a class archive"
+            ),
             Caveat::NeverIdle(thread) => {
                 write!(f, "{thread} keeps making system calls, and the program never waits")
             }

@@ -88,6 +88,8 @@ pub struct Process {
     /// The process id that the process itself sees.
     pub own_id: i32,
     pub parent: Option<ProcessId>,
+    /// When it was created, or has last executed a program.
+    pub started: Time,
     pub seed: Seed,
     /// The number of processes that it has started.
     pub children: u32,
@@ -144,12 +146,16 @@ pub struct Thread {
     pub polling: Polling,
     /// The calls on files that it has made in a row.
     pub free_calls: u64,
+    /// Its reads of files while its process was starting.
+    pub starting_reads: u64,
     /// How often it has read the processor's cycle counter.
     pub counter_reads: u64,
     /// How often it has stopped to read a clock or that counter since its last other call that has taken time.
     pub stopped_reads: u64,
     /// The number of waits in a row that have timed out.
     pub timeouts: u32,
+    /// How often the watchdog has found it computing since its last call.
+    pub long_computations: u32,
     /// How often the thread was interrupted because it was spinning.
     pub interruptions: u32,
     /// Whether it has waited in a call that the supervisor does not handle.

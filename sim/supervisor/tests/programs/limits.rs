@@ -10,6 +10,37 @@ fn a_spinning_thread_is_named_and_others_run() {
 }
 
 #[test]
+fn a_long_computation_at_the_start_takes_no_time_and_a_slow_jar_is_named() {
+    // The kernel sends SIGXCPU after this much real CPU time. Python finds its library by the name of its command.
+    let code = "
+        import resource
+        over, count = [], 0
+        signal.signal(signal.SIGXCPU, lambda *_: over.append(1))
+        resource.setrlimit(resource.RLIMIT_CPU, (5, 99))
+        while not over: count += 1
+        say(); sleep(1)";
+    let [program, options @ ..] = &python(code)[..] else { unreachable!("a command has a program") };
+    let launcher = format!(
+        "os.execve({program:?}, ['java', *sys.argv[1:], '-jar', 'target/app.jar'], {{'PYTHONHOME': sys.base_prefix}})"
+    );
+    let mut words = python(&launcher);
+    words.push("-SB".to_owned());
+    words.extend_from_slice(&options[1..]);
+    let mut run = Run::start(CONFIG, &words);
+    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "0.0"));
+    assert_eq!(run.caveats(), [Caveat::SlowJar("app.jar".into())]);
+}
+
+#[test]
+fn many_small_reads_at_the_start_take_no_time() {
+    let code = "
+        fd = os.open(sys.executable, os.O_RDONLY)
+        for position in range(70_000): os.pread(fd, 1, position)
+        say()";
+    assert_eq!(once(CONFIG, &python(code)).0, "0.0");
+}
+
+#[test]
 fn an_unhandled_call_is_named_and_others_run() {
     let code = "
         reader, writer = os.pipe()
@@ -55,7 +86,8 @@ fn programs_run_in_a_container() {
 #[ignore = "takes 17 s of CPU time"]
 fn a_thread_that_spins_between_its_calls_is_named_too() {
     let code = "
-        while time.monotonic() < began + 4: sum(range(1000000)); os.sched_yield()";
+        sleep(40)
+        while time.monotonic() < began + 44: sum(range(1000000)); os.sched_yield()";
     let mut run = Run::start(CONFIG, &python(code));
     assert_eq!(run.finish(), Exit::Code(0));
     assert!(matches!(run.caveats()[..], [Caveat::Spins(_)]));
