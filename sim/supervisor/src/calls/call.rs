@@ -81,6 +81,8 @@ pub enum Call {
         flags: i32,
     },
     ExitThread,
+    /// `io_uring_setup`.
+    NewRing,
     Execute {
         path: Address,
     },

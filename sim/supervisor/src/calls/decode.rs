@@ -436,7 +436,7 @@ fn process(number: i64, next: &mut Arguments) -> Option<Call> {
         }
         // With this call, the kernel would tell a thread its real processor.
         libc::SYS_rseq => Call::Refused { error: Errno::ENOSYS, is_routine: true },
-        libc::SYS_io_uring_setup => Call::Refused { error: Errno::ENOSYS, is_routine: false },
+        libc::SYS_io_uring_setup => Call::NewRing,
         // A thread can have only one tracer.
         libc::SYS_ptrace => Call::Refused { error: Errno::EPERM, is_routine: false },
         _ if NEW_FUTEX_CALLS.iter().any(|call| *call as i64 == number) => {

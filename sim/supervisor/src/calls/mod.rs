@@ -18,6 +18,7 @@ mod paths;
 mod polls;
 mod procfs;
 mod real_sockets;
+mod rings;
 mod signals;
 mod stat;
 mod syncs;
@@ -31,6 +32,7 @@ pub use call::{Buffers, Call, Direction, PathCall, SocketCall};
 pub use decode::{FCNTL_COMMANDS, IOCTL_REQUESTS};
 pub use lookups::looks_up;
 pub use outcome::Outcome;
+pub use rings::Rings;
 
 use crate::linux::raw::FdNumber;
 use crate::linux::tracee::Gone;
@@ -100,6 +102,9 @@ impl Supervisor {
     }
 
     fn dispatch(&mut self, thread: &mut Thread, call: Call) -> Handled {
+        if matches!(call, Call::Poll { .. } | Call::Select { .. } | Call::EpollWait { .. }) {
+            self.on_coping_without_ring(thread.process);
+        }
         match call {
             Call::Futex(futex) => self.futex(thread, futex),
             Call::Yield => Ok(Outcome::Yield),
@@ -154,6 +159,7 @@ impl Supervisor {
                 Ok(Outcome::Free(Next::Continue))
             }
             Call::SetDumpable(_) | Call::MapCode { .. } | Call::Execute { .. } => Err(Failed::LeftToKernel),
+            Call::NewRing => Ok(self.refuse_ring(thread)),
             Call::ExitThread => Ok(self.exit_thread(thread)?),
             Call::Refused { error: errno, is_routine: true } => Ok(Outcome::Free(error(errno))),
             Call::Refused { error, is_routine: false } => Ok(self.refuse(thread, error)),

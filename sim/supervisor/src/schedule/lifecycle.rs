@@ -259,6 +259,9 @@ impl Supervisor {
             }
         }
         let exit = self.waiter.reap(leader).unwrap_or(Exit::Signal(libc::SIGKILL));
+        if exit == Exit::Code(0) {
+            self.on_coping_without_ring(id);
+        }
         if let Some(init) = &self.groups[&group].init {
             init.settle();
         }

@@ -52,14 +52,21 @@ fn an_unhandled_call_is_named_and_others_run() {
 }
 
 #[test]
-fn a_refused_call_is_named() {
-    let code = format!(
-        "load_libc(); say(libc.syscall({}, 8, longs()), ctypes.get_errno())",
-        libc::SYS_io_uring_setup
-    );
-    let mut run = Run::start(CONFIG, &python(&code));
-    assert_eq!((run.finish(), run.lines()), (Exit::Code(0), format!("0.0 -1 {}", libc::ENOSYS)));
-    assert_eq!(run.caveats(), [Caveat::Refused { call: "`io_uring_setup`".into(), error: "ENOSYS".into() }]);
+fn a_refused_ring_is_named_unless_the_program_does_without() {
+    let caveats_after = |rest: &str| {
+        let code = format!(
+            "load_libc(); ask = lambda: say(libc.syscall({}, 8, longs()), ctypes.get_errno()); ask(); {rest}",
+            libc::SYS_io_uring_setup
+        );
+        let mut run = Run::start(CONFIG, &python(&code));
+        run.finish();
+        assert!(run.lines().starts_with(&format!("0.0 -1 {}", libc::ENOSYS)), "{}", run.output);
+        run.caveats()
+    };
+    let refusal = Caveat::Refused { call: "`io_uring_setup`".into(), error: "ENOSYS".into() };
+    assert_eq!(caveats_after("sys.exit(1)"), [refusal]);
+    assert_eq!(caveats_after("select.epoll().poll(1); ask(); sys.exit(1)"), []);
+    assert_eq!(caveats_after("sys.exit(0)"), []);
 }
 
 #[test]
