@@ -25,6 +25,14 @@ pub const HARDWARE_ENTROPY_CAPABILITY: u64 = 1 << 16;
 /// No call is needed to intercept a program's questions about the processor, because it asks the kernel.
 pub const TRAP_FEATURES: Option<RawCall> = None;
 
+/// Clearing [`HARDWARE_ENTROPY_CAPABILITY`] works on every machine.
+pub fn can_hide_entropy() -> bool {
+    true
+}
+
+/// Nothing in a program's code must change for that.
+pub fn replace_random_device(_: Tracee, _: Option<Address>) {}
+
 /// Before Linux 6.12, no option of `prctl` lets reading the cycle counter raise a signal. [`super::trap_counter_reads`]
 /// changes the program's code instead.
 pub const TRAP_COUNTER: Option<[i32; 2]> = None;

@@ -10,6 +10,8 @@ mod aarch64;
 mod aarch64_counter;
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
+#[cfg(target_arch = "x86_64")]
+mod x86_64_entropy;
 
 #[cfg(target_arch = "aarch64")]
 pub use aarch64::*;
@@ -17,6 +19,8 @@ pub use aarch64::*;
 pub use aarch64_counter::trap_counter_reads;
 #[cfg(target_arch = "x86_64")]
 pub use x86_64::*;
+#[cfg(target_arch = "x86_64")]
+pub use x86_64_entropy::{can_hide_entropy, replace_random_device};
 
 use crate::linux::raw::Address;
 

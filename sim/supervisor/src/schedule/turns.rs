@@ -229,6 +229,13 @@ impl Supervisor {
             thread.next = Next::Execute;
             return Ok(Turn::Continues);
         };
+        // On other machines with this processor, the thread would not have stopped.
+        if let Call::MapCode { flags } = call
+            && !self.spawner.hides_entropy
+        {
+            thread.next = self.prepare_library(thread, flags)?;
+            return Ok(Turn::Continues);
+        }
         self.spend_clock_reads(thread);
         self.trace_start(thread, Some(call));
         thread.long_computations = 0;

@@ -9,8 +9,8 @@ use crate::emulation::injection::Caller;
 use crate::linux::clock_page::ClockPage;
 use crate::linux::raw::{Address, raw_call};
 use crate::linux::tracee::{Gone, Tracee};
-use crate::state::ProcessId;
 use crate::state::caveat::Caveat;
+use crate::state::{Next, ProcessId, Thread};
 use nix::errno::Errno;
 use object::{Object, ObjectSymbol};
 use std::fs::File;
@@ -72,10 +72,9 @@ impl Supervisor {
         let first_instruction = tracee.patch(site, &arch::SYSCALL)?;
         let date = self.date_at_zero();
         let (code, page) = self.waiter.make_calls(tracee, tracee, site, |caller| {
-            if let Some(call) = arch::TRAP_FEATURES
-                && caller.call(call)? < 0
-            {
-                self.caveats.insert(Caveat::HardwareEntropy);
+            // The call is harmless where it fails.
+            if let Some(call) = arch::TRAP_FEATURES {
+                caller.call(call)?;
             }
             map_clock(caller, date)
         })?;
@@ -96,7 +95,22 @@ impl Supervisor {
             }
         }
         arch::trap_counter_reads(tracee);
+        if !self.spawner.hides_entropy {
+            self.caveats.insert(Caveat::HardwareEntropy);
+            arch::replace_random_device(tracee, None);
+        }
         Ok(Rc::new(page))
+    }
+
+    /// Executes a call that maps code, on a machine that cannot hide its random numbers, and prepares that code.
+    pub(crate) fn prepare_library(&mut self, thread: &Thread, flags: i32) -> Result<Next, Gone> {
+        if flags & libc::MAP_ANONYMOUS != 0 {
+            return Ok(Next::Execute);
+        }
+        if let Ok(start) = u64::try_from(self.execute(thread)?) {
+            arch::replace_random_device(thread.tracee, Some(Address(start)));
+        }
+        Ok(Next::Continue)
     }
 }
 

@@ -13,8 +13,9 @@ use std::collections::BTreeMap;
 const HIGHEST_NUMBER: i64 = 511;
 
 /// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows. If a
-/// temporary directory `is_crowded`, it also stops at each call that looks up a path.
-pub fn program(is_traced: bool, is_crowded: bool) -> Result<BpfProgram, BackendError> {
+/// temporary directory `is_crowded`, it also stops at each call that looks up a path. Unless the machine
+/// `hides_entropy`, it also stops at each call that maps code.
+pub fn program(is_traced: bool, is_crowded: bool, hides_entropy: bool) -> Result<BpfProgram, BackendError> {
     // A call without rules always stops.
     let mut rules = BTreeMap::new();
     for number in 0..=HIGHEST_NUMBER {
@@ -23,7 +24,7 @@ pub fn program(is_traced: bool, is_crowded: bool) -> Result<BpfProgram, BackendE
             rules.insert(number, Vec::new());
         }
     }
-    for (number, conditions) in conditional_stops()? {
+    for (number, conditions) in conditional_stops(hides_entropy)? {
         let any: Result<_, _> =
             conditions.into_iter().map(|condition| SeccompRule::new(vec![condition])).collect();
         rules.insert(number, any?);
@@ -33,7 +34,7 @@ pub fn program(is_traced: bool, is_crowded: bool) -> Result<BpfProgram, BackendE
 
 /// Returns the calls that stop only if one of some conditions holds. Otherwise they cannot wait, and change nothing
 /// that the supervisor keeps track of.
-fn conditional_stops() -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError> {
+fn conditional_stops(hides_entropy: bool) -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError> {
     let is = |argument, value: u32| SeccompCondition::new(argument, Dword, Eq, value.into());
     let mut all = vec![
         (libc::SYS_rt_sigaction, vec![is(0, arch::COUNTER_SIGNAL as u32)?]),
@@ -44,7 +45,7 @@ fn conditional_stops() -> Result<Vec<(i64, Vec<SeccompCondition>)>, BackendError
         (libc::SYS_ioctl, IOCTL_REQUESTS.iter().map(|request| is(1, *request)).collect::<Result<_, _>>()?),
         (libc::SYS_prctl, vec![is(0, libc::PR_SET_DUMPABLE as u32)?]),
     ];
-    if arch::TRAP_COUNTER.is_none() {
+    if arch::TRAP_COUNTER.is_none() || !hides_entropy {
         let executable = libc::PROT_EXEC as u64;
         all.push((libc::SYS_mmap, vec![SeccompCondition::new(2, Dword, MaskedEq(executable), executable)?]));
     }

@@ -30,6 +30,8 @@ const FIRST_IDS: std::ops::Range<u64> = 1_000..30_000;
 pub struct Spawner {
     filter: seccompiler::BpfProgram,
     pub has_namespaces: bool,
+    /// Whether the machine can hide the processor's instructions for random numbers.
+    pub hides_entropy: bool,
     /// The number of groups that were started in each container.
     starts: BTreeMap<ContainerId, u32>,
 }
@@ -37,8 +39,10 @@ pub struct Spawner {
 impl Spawner {
     pub fn new(has_namespaces: bool, is_traced: bool, is_crowded: bool) -> io::Result<Spawner> {
         crate::start::exec::vdso_functions()?;
+        let hides_entropy = arch::can_hide_entropy();
         Ok(Spawner {
-            filter: filter::program(is_traced, is_crowded).map_err(io::Error::other)?,
+            hides_entropy,
+            filter: filter::program(is_traced, is_crowded, hides_entropy).map_err(io::Error::other)?,
             has_namespaces,
             starts: BTreeMap::new(),
         })

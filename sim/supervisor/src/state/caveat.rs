@@ -101,8 +101,8 @@ impl fmt::Display for Caveat {
             }
             Caveat::HardwareEntropy => write!(
                 f,
-                "programs may draw random numbers with the instructions `rdrand` and `rdseed`, as `std::random_device` \
-                 of C++ and MongoDB do, because this machine lacks the CPUID faulting that would hide them"
+                "programs may draw random numbers with the instructions `rdrand` and `rdseed`, because this machine \
+                 lacks the CPUID faulting that would hide them"
             ),
             Caveat::RealProcessIds => {
                 write!(f, "process ids vary, because this system refuses a PID namespace")
