@@ -146,6 +146,10 @@ impl Supervisor {
             let waiter = &mut self.threads[position];
             let is_meant = futex_of(waiter).and_then(|wait| wait.bits).is_some_and(|own| own & bits != 0);
             if is_meant && woken < most as usize {
+                if waiter.compiles() {
+                    waiter.delay = 0;
+                    self.scheduler.has_woken_compiler = true;
+                }
                 waiter.wake(Next::Return(0), self.now);
                 woken += 1;
             }

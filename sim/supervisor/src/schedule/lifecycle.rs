@@ -147,6 +147,7 @@ impl Supervisor {
             interruptions: 0,
             has_slept_in_kernel: false,
             pace: Pace::default(),
+            is_compiler: None,
         })
     }
 

@@ -35,6 +35,8 @@ pub struct Scheduler {
     pub has_signals: bool,
     /// Whether a process may have been sent SIGKILL in the current turn.
     pub has_killed: bool,
+    /// Whether the current call has woken a compiler thread of a JVM.
+    pub has_woken_compiler: bool,
     /// Keeps its memory from one scan to the next.
     polled: Vec<libc::pollfd>,
 }
@@ -132,6 +134,9 @@ impl Supervisor {
 
     /// A thread that receives a signal runs first. Of the others, the one runs that has been ready for the longest
     /// time, after its handicap. So the order is random, but no thread is passed over for long.
+    ///
+    /// A JVM's compiler threads go before the others. A hot loop makes no call that would end its turn, so it would
+    /// stay in the interpreter, and take a hundred times as long.
     fn choose(&mut self) -> Choice {
         if let Some(position) = self.thread_with_signal() {
             let thread = &self.threads[position];
@@ -150,7 +155,9 @@ impl Supervisor {
             }
             earliest = earliest.min(thread.wake_at);
             if thread.wake_at <= self.now {
-                let candidate = (thread.wake_at + thread.handicap, thread.number, position);
+                let rank =
+                    if thread.is_compiler == Some(true) { 0 } else { thread.wake_at + thread.handicap };
+                let candidate = (rank, thread.number, position);
                 best = Some(candidate.min(best.unwrap_or(candidate)));
             }
         }

@@ -252,7 +252,9 @@ impl Supervisor {
         }
         self.charge(thread);
         let is_ready = matches!(outcome, Outcome::Done(Next::Execute) | Outcome::Woke(Next::Execute));
+        let has_woken_compiler = std::mem::take(&mut self.scheduler.has_woken_compiler);
         let ends = self.apply(thread, outcome)
+            || has_woken_compiler
             || self.scheduler.has_signals
             || self.process_of(thread).timing.below(CALLS_PER_TURN) == 0;
         // Another thread may take the data or the room that this call has found.

@@ -21,6 +21,9 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+/// The beginnings of the names of a JVM's compiler threads.
+const COMPILER_THREADS: [&str; 2] = ["C1 Compiler", "C2 Compiler"];
+
 /// A place with ports and temporary files of its own, in which one group runs after another.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ContainerId(pub u32);
@@ -161,6 +164,8 @@ pub struct Thread {
     /// Whether it has waited in a call that the supervisor does not handle.
     pub has_slept_in_kernel: bool,
     pub pace: Pace,
+    /// Whether it is one of a JVM's compiler threads. That is found out when it is first woken.
+    pub is_compiler: Option<bool>,
 }
 
 /// The system call before which a thread has last stopped.
@@ -262,6 +267,14 @@ impl Thread {
         self.next = next;
         self.wake_at = self.wake_at.min(now + self.delay);
         self.timeouts = 0;
+    }
+
+    /// Returns whether the thread compiles code for a JVM.
+    pub fn compiles(&mut self) -> bool {
+        *self.is_compiler.get_or_insert_with(|| {
+            let name = self.tracee.procfs(&format!("task/{}/comm", self.tracee.0));
+            COMPILER_THREADS.iter().any(|prefix| name.starts_with(prefix))
+        })
     }
 
     /// Ends the thread's wait, so that its call is handled again.
