@@ -99,6 +99,7 @@ impl Supervisor {
             cpu: CpuTime::default(),
             cpu_of_children: 0,
             counter_action: parent.and_then(|parent| self.processes[&parent].counter_action),
+            pending_trap: None,
             descriptors: BTreeMap::new(),
             has_new_signal: false,
             has_blocked_signal: false,

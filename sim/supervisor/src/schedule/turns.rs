@@ -220,6 +220,7 @@ impl Supervisor {
     fn on_call(&mut self, thread: &mut Thread) -> Result<Turn, Gone> {
         thread.call = CallState { registers: thread.tracee.registers()?, ..CallState::default() };
         let call = Call::of(thread.call.registers.call());
+        self.set_pending_trap(thread)?;
         self.show_entries_for(thread, call);
         // A trace, a crowded directory or the program's own filter has stopped the thread. None may change the run.
         let Some(call) = call else {

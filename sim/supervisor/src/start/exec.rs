@@ -71,15 +71,21 @@ impl Supervisor {
         let site = registers.instruction();
         let first_instruction = tracee.patch(site, &arch::SYSCALL)?;
         let date = self.date_at_zero();
+        let entries = auxiliary_vector(tracee, registers.stack()).map_err(|_| Gone)?;
+        // Before its first call, the dynamic loader asks about the processor so often that intercepting that would
+        // almost double the cost of a small program. The loader draws no random numbers.
+        let has_loader = entries.iter().any(|entry| entry.kind == libc::AT_BASE && entry.value != 0);
+        let trap = arch::TRAP_FEATURES.filter(|_| self.spawner.hides_entropy);
+        self.processes.get_mut(&process).expect("the process exists").pending_trap =
+            trap.filter(|_| has_loader);
         let (code, page) = self.waiter.make_calls(tracee, tracee, site, |caller| {
-            // The call is harmless where it fails.
-            if let Some(call) = arch::TRAP_FEATURES {
+            if let Some(call) = trap.filter(|_| !has_loader) {
                 caller.call(call)?;
             }
             map_clock(caller, date)
         })?;
         tracee.patch(site, &first_instruction)?;
-        for entry in auxiliary_vector(tracee, registers.stack()).map_err(|_| Gone)? {
+        for entry in entries {
             match entry.kind {
                 libc::AT_RANDOM => {
                     let mut bytes = [0; 16];
@@ -100,6 +106,14 @@ impl Supervisor {
             arch::replace_random_device(tracee, None);
         }
         Ok(Rc::new(page))
+    }
+
+    /// Hides the processor's random numbers from a program whose loader has stopped before its first call.
+    pub(crate) fn set_pending_trap(&mut self, thread: &Thread) -> Result<(), Gone> {
+        if let Some(call) = self.process_of(thread).pending_trap.take() {
+            self.before_call(thread, |caller| caller.call(call))?;
+        }
+        Ok(())
     }
 
     /// Executes a call that maps code, on a machine that cannot hide its random numbers, and prepares that code.

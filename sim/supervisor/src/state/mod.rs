@@ -11,7 +11,7 @@ use crate::arch::Registers;
 use crate::launch::Init;
 use crate::linux::clock_page::ClockPage;
 use crate::linux::pace::Pace;
-use crate::linux::raw::{Address, FdNumber};
+use crate::linux::raw::{Address, FdNumber, RawCall};
 use crate::linux::tracee::{Tracee, field};
 use crate::state::descriptors::Descriptor;
 use crate::state::polling::Polling;
@@ -104,6 +104,8 @@ pub struct Process {
     /// The kernel's `struct sigaction` for the signal that a read of the cycle counter raises, if it has a handler: the
     /// handler, the flags, the restorer and the mask.
     pub counter_action: Option<[u64; 4]>,
+    /// The call that hides the processor's random numbers, if it must still be made.
+    pub pending_trap: Option<RawCall>,
     /// What is known about the descriptors that the process has used since it has opened them.
     pub descriptors: BTreeMap<FdNumber, Rc<Descriptor>>,
     /// Whether a signal may be pending that no thread blocks.
