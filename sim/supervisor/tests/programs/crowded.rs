@@ -26,13 +26,16 @@ fn run_in(directory: &Path, code: &str) -> (String, Time) {
 #[test]
 fn only_the_entries_that_a_program_uses_are_mounted() {
     let directory = directory_with(MANY);
-    let code = "
-        mounts = lambda: open('/proc/self/mountinfo').read().count(' ' + top + '/file-')
-        print(mounts(), open('file-7').read(), mounts(), sum('file-' in name for name in os.listdir()), mounts())";
-    if !Run::start(CONFIG, &shell(":")).has_namespaces() {
-        return eprintln!("not tested: this system refuses namespaces");
+    for (script, output, mounts) in [("cat file-7", "7", 1), ("ls | grep -c file-", "200", MANY)] {
+        let words = shell(&format!("cd {:?}; {script}", directory.path()));
+        let mut run = Run::with_temporary(CONFIG, &words, None, directory.path());
+        if !run.has_namespaces() {
+            return eprintln!("not tested: this system refuses namespaces");
+        }
+        assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), output));
+        // The alias of the run's directory has a mount point too.
+        assert_eq!(fs::read_dir(run.directory.path().join("tmp-1")).unwrap().count(), mounts + 1);
     }
-    assert_eq!(run_in(directory.path(), code).0, format!("0 7 1 {MANY} {MANY}"));
 }
 
 #[test]
