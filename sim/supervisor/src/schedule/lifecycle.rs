@@ -148,7 +148,8 @@ impl Supervisor {
             interruptions: 0,
             has_slept_in_kernel: false,
             pace: Pace::default(),
-            is_compiler: None,
+            is_compiler: false,
+            name_checks: 0,
         })
     }
 

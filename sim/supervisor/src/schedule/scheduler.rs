@@ -155,8 +155,7 @@ impl Supervisor {
             }
             earliest = earliest.min(thread.wake_at);
             if thread.wake_at <= self.now {
-                let rank =
-                    if thread.is_compiler == Some(true) { 0 } else { thread.wake_at + thread.handicap };
+                let rank = if thread.is_compiler { 0 } else { thread.wake_at + thread.handicap };
                 let candidate = (rank, thread.number, position);
                 best = Some(candidate.min(best.unwrap_or(candidate)));
             }

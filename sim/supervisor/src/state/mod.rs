@@ -24,6 +24,9 @@ use std::rc::Rc;
 /// The beginnings of the names of a JVM's compiler threads.
 const COMPILER_THREADS: [&str; 2] = ["C1 Compiler", "C2 Compiler"];
 
+/// A thread gets its name only after the first waits of its start, so the name is read at this many wake-ups.
+const NAME_CHECKS: u32 = 8;
+
 /// A place with ports and temporary files of its own, in which one group runs after another.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct ContainerId(pub u32);
@@ -166,8 +169,10 @@ pub struct Thread {
     /// Whether it has waited in a call that the supervisor does not handle.
     pub has_slept_in_kernel: bool,
     pub pace: Pace,
-    /// Whether it is one of a JVM's compiler threads. That is found out when it is first woken.
-    pub is_compiler: Option<bool>,
+    /// Whether it is one of a JVM's compiler threads.
+    pub is_compiler: bool,
+    /// How often its name was read to find that out.
+    pub name_checks: u32,
 }
 
 /// The system call before which a thread has last stopped.
@@ -271,12 +276,14 @@ impl Thread {
         self.timeouts = 0;
     }
 
-    /// Returns whether the thread compiles code for a JVM.
+    /// Returns whether a thread that is being woken compiles code for a JVM.
     pub fn compiles(&mut self) -> bool {
-        *self.is_compiler.get_or_insert_with(|| {
+        if !self.is_compiler && self.name_checks < NAME_CHECKS {
+            self.name_checks += 1;
             let name = self.tracee.procfs(&format!("task/{}/comm", self.tracee.0));
-            COMPILER_THREADS.iter().any(|prefix| name.starts_with(prefix))
-        })
+            self.is_compiler = COMPILER_THREADS.iter().any(|prefix| name.starts_with(prefix));
+        }
+        self.is_compiler
     }
 
     /// Ends the thread's wait, so that its call is handled again.

@@ -103,9 +103,9 @@ fn a_compiler_thread_of_a_jvm_runs_as_soon_as_it_is_woken() {
         load_libc(); word, compiled, promptly = ctypes.c_int(), [], 0
         futex = lambda operation, value: libc.syscall({}, ctypes.byref(word), operation, value, None)
         def compiler():
-            libc.prctl(15, b'C2 CompilerThread0')
+            futex(128, 0); libc.prctl(15, b'C2 CompilerThread0')
             while True: futex(128, 0); compiled.append(1)
-        thread(compiler)
+        thread(compiler); sleep(1); futex(129, 1)
         for count in range(1, 21): sleep(1); futex(129, 1); promptly += len(compiled) == count
         print(promptly)",
         libc::SYS_futex
