@@ -21,8 +21,8 @@ pub const NO_HARDWARE_ENTROPY: &[(&str, &str)] = &[("OPENSSL_ia32cap", "~0x40000
 /// The bits of `AT_HWCAP2` that announce those random numbers.
 pub const HARDWARE_ENTROPY_CAPABILITY: u64 = 0;
 
-/// The call `arch_prctl(ARCH_SET_CPUID, 0)`, after which `cpuid` raises [`COUNTER_SIGNAL`] until the next `execve`. That
-/// instruction announces those random numbers too. Not every processor allows the call.
+/// The call `arch_prctl(ARCH_SET_CPUID, 0)`, after which `cpuid` raises [`COUNTER_SIGNAL`] until the next `execve`.
+/// That instruction announces those random numbers too. Not every processor allows the call.
 pub const TRAP_FEATURES: Option<RawCall> =
     Some(RawCall { number: libc::SYS_arch_prctl, arguments: [0x1012, 0, 0, 0, 0, 0] });
 

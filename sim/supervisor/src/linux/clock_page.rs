@@ -1,7 +1,7 @@
 //! The memory that the supervisor shares with a program, from which the program reads the time without a system call.
 //!
-//! Each read advances the clock: the first few after a system call by a nanosecond, and later ones by twice as much as the
-//! one before, up to a peak of about 2 ms. From then on each takes a microsecond. So a single measurement costs no
+//! Each read advances the clock: the first few after a system call by a nanosecond, and later ones by twice as much as
+//! the one before, up to a peak of about 2 ms. From then on each takes a microsecond. So a single measurement costs no
 //! time, and a loop that waits for the clock to advance ends. So does one that doubles its work until the clock shows
 //! that it takes long enough, as runtimes do to calibrate a spin.
 //!

@@ -7,8 +7,9 @@ use crate::arch::SYSCALL;
 use crate::linux::tracee::{Gone, Stop, Tracee};
 use crate::linux::waiter::Waiter;
 
-/// The instructions that are watched. A loop is recognized if it has at most half as many.
-const STEPS: usize = 4096;
+/// The instructions that are watched. A loop is recognized if it has at most half as many, as an empty one in a shell
+/// has.
+const STEPS: usize = 10_000;
 
 /// No set of registers that is compared has more bytes.
 const LARGEST_SET: usize = 1024;

@@ -64,7 +64,8 @@ impl Supervisor {
         self.run_unless(until, &|| false)
     }
 
-    /// Like [`Supervisor::run`], but returns `None` early if `is_cancelled` says so, which it asks after each turn.
+    /// Like [`Supervisor::run`], but returns `None` early if `is_cancelled` says so, which it asks after each turn
+    /// and during a long computation. The run cannot be repeated after that.
     pub fn run_unless(&mut self, until: Time, is_cancelled: &dyn Fn() -> bool) -> Option<Event> {
         loop {
             if let Some(event) = self.events.pop_front() {
@@ -82,7 +83,7 @@ impl Supervisor {
                 Choice::Run(position, cause) => {
                     let thread = self.threads.swap_remove(position);
                     self.scheduler.last_thread = thread.number;
-                    self.take_turn(thread, cause);
+                    self.take_turn(thread, cause, is_cancelled);
                     self.scheduler.touch();
                     self.scheduler.turns_since_scan += 1;
                     if self.scheduler.turns_since_scan >= TURNS_PER_SCAN {

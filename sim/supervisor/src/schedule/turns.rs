@@ -56,12 +56,17 @@ enum Turn {
 }
 
 impl Supervisor {
-    pub(crate) fn take_turn(&mut self, mut thread: Box<Thread>, cause: Cause) {
+    pub(crate) fn take_turn(
+        &mut self,
+        mut thread: Box<Thread>,
+        cause: Cause,
+        is_cancelled: &dyn Fn() -> bool,
+    ) {
         assert!(!thread.is_held, "a thread that is held does not run");
         let began = Instant::now();
         // Reading the CPU time is too slow for every turn.
         let cpu_before = (thread.interruptions > 0).then(|| cpu_time_of_process(thread.leader));
-        match self.run_thread(&mut thread, cause) {
+        match self.run_thread(&mut thread, cause, is_cancelled) {
             Ok(Turn::Exited) => {}
             Ok(Turn::Continues | Turn::Ends) => {
                 let slices = match cpu_before {
@@ -84,7 +89,12 @@ impl Supervisor {
         self.reap_killed();
     }
 
-    fn run_thread(&mut self, thread: &mut Thread, cause: Cause) -> Result<Turn, Gone> {
+    fn run_thread(
+        &mut self,
+        thread: &mut Thread,
+        cause: Cause,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Turn, Gone> {
         if let Next::Loose = thread.next {
             thread.wake_at = self.now + LOOSE_INTERVAL;
             let Some(stop) = self.waiter.poll(thread.tracee) else { return Ok(Turn::Ends) };
@@ -123,6 +133,7 @@ impl Supervisor {
             thread.page.set(monotonic(self.now));
             let stop = self.resume(thread)?;
             match self.on_stop(thread, stop)? {
+                Turn::Continues if thread.long_computations > 0 && is_cancelled() => return Ok(Turn::Ends),
                 Turn::Continues => {}
                 turn => return Ok(turn),
             }

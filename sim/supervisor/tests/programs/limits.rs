@@ -32,6 +32,14 @@ fn a_long_computation_at_the_start_takes_no_time_and_a_slow_jar_is_named() {
 }
 
 #[test]
+fn a_long_computation_can_be_cancelled() {
+    let mut run = Run::start(CONFIG, &shell("count=0; while :; do count=$((count + 1)); done"));
+    let began = std::time::Instant::now();
+    assert_eq!(run.supervisor.run_unless(LIMIT, &|| began.elapsed().as_secs() >= 1), None);
+    assert_eq!(run.caveats(), []);
+}
+
+#[test]
 fn many_small_reads_at_the_start_take_no_time() {
     let code = "
         fd = os.open(sys.executable, os.O_RDONLY)
