@@ -163,6 +163,9 @@ fn new_reads_the_clients_of_spring_and_refuses_helm_values() {
     ran.says(0, &["these profiles are not active: test"]);
     let clients = &cluster(&folder)["clients"];
     assert_eq!(clients["producer-1"], json!({"acks": "all", "batch.size": 32768, "linger.ms": 7}));
-    assert_has(&clients.to_string(), &[r#""auto.offset.reset":"earliest""#, r#""fetch.max.wait.ms":1000"#]);
+    assert_has(
+        &cluster(&folder).to_string(),
+        &[r#""auto.offset.reset":"earliest""#, r#""fetch.max.wait.ms":1000"#],
+    );
     new(&files, "--server-properties values.yaml").1.says(2, &["values.yaml:1", "nested YAML"]);
 }

@@ -165,7 +165,7 @@ fn a_file_from_which_nothing_is_understood_is_refused() {
     for (text, error) in [
         ("Dear colleague,\nhere is the file.", "s1 has no settings"),
         ("KAFKA_HEAP_OPTS=-Xmx1G", "s1 has no settings"),
-        ("spring.kafka.producer.acks=all", "s1 has no settings"),
+        ("spring.kafka.producer.acks=all", "s1 has the settings of a Spring application"),
         ("bootstrap.servers=a:1\nrequest.timeout.ms=1000", "s1 has the settings of a client"),
         ("services:\n  db:\n    image: postgres", "s1 describes no Kafka server"),
         ("kind: StatefulSet", "s1 describes no Kafka server"),

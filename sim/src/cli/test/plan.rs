@@ -14,6 +14,8 @@ use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date, Warn, supervised};
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{counted, harmless};
+use simulator::scenarios::cluster::TopicSpec;
+use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::{Service, Step};
 use simulator::scenarios::syntax::parsed::Parsed;
@@ -65,7 +67,11 @@ pub(super) fn search<'a>(
     }
     let mut step = arguments.service(file.scenario.service().cloned(), system.as_ref())?;
     step.warm_up = step.warm_up.or_else(|| warm_up(&step, &file, arguments));
-    let (mut setup, ready) = cluster.setup(with_service(&file, step.clone()), out)?;
+    let (mut setup, mut ready) = cluster.setup(with_service(&file, step.clone()), out)?;
+    if let Some(system) = system.as_ref().filter(|system| !system.partitions.is_empty()) {
+        setup.scenario = with_topics(&setup.scenario, &system.partitions, ready.names.brokers.len());
+        ready = setup.validate()?;
+    }
     let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
     for secret in system.iter().flat_map(|read| system::secrets_of(&read.system)) {
@@ -146,6 +152,23 @@ pub(super) fn search<'a>(
         on_overdue: print_suspected(out),
         interrupted,
     })
+}
+
+/// Adds topics with their numbers of partitions to a scenario, unless it declares them.
+fn with_topics(parsed: &Parsed, topics: &[(String, u16)], brokers: usize) -> Parsed {
+    let mut scenario = Scenario::clone(&parsed.scenario);
+    for (name, partitions) in topics {
+        if scenario.cluster.topics.get(name).is_none() {
+            let replication_factor = Some(brokers.min(3) as i16);
+            let spec = TopicSpec {
+                partitions: Some((*partitions).into()),
+                replication_factor,
+                ..TopicSpec::default()
+            };
+            scenario.cluster.topics.put(name, spec);
+        }
+    }
+    Parsed::of(&parsed.source.name, scenario)
 }
 
 /// Returns the longest warm-up of a search with random faults. Steps that the user has written keep their timing, so

@@ -29,7 +29,8 @@ pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
 
 /// Returns a clause for each likely cause of a lack, the most certain first.
 pub(super) fn of_lack(lack: &Lack<'_>, service: &ServiceHistory, cluster: &ClusterHistory) -> Vec<String> {
-    let mut causes = Vec::new();
+    let refused = service.observed.conduct.refused.iter();
+    let mut causes = Vec::from_iter(refused.map(|reason| format!("a connection was closed: {reason}")));
     if let Lack::Output(flow) = lack {
         causes.extend(failed_store(flow, service));
         causes.extend(unread_input(flow, service));

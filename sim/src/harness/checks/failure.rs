@@ -3,12 +3,12 @@
 use super::baseline::named;
 use super::finding::{Breach, Delay, Finding};
 use super::flow::Flow;
-use super::stalls::Stall;
+use super::stalls::{Stall, in_seconds};
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::ids::Topic;
-use kafka::time::Micros;
+use kafka::time::{Micros, Time};
 use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
@@ -246,6 +246,12 @@ impl ServiceFailure {
 pub(super) fn sentence(finding: &Finding, flow: &Flow) -> String {
     let id = named(&finding.id);
     let outputs = flow.outputs();
+    if let Some((store, at)) = flow.vanished.get(&finding.id) {
+        return format!(
+            "{id} was in {store} at {}, and is gone at the end",
+            in_seconds(at.since(Time::ZERO))
+        );
+    }
     match (&finding.breach, finding.without_faults) {
         (Breach::Missing { .. }, Some(count @ 2..)) => {
             format!("{id} lacks some of the {count} outputs that it has in {outputs} without faults")

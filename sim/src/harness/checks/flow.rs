@@ -12,6 +12,7 @@ use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
+use simulator::base::part_name::PartName;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,6 +51,8 @@ pub(crate) struct Flow {
     pub other_ids: Vec<Option<Box<str>>>,
     /// The ids with more outputs than they need.
     pub repeated: Vec<Box<str>>,
+    /// The missing ids that a store had at an earlier reading, with that store and the time of the reading.
+    pub vanished: BTreeMap<Box<str>, (PartName, Time)>,
     /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
     pub split_keys: BTreeSet<Bytes>,
     /// Under `in-order`: what was compared.
@@ -137,6 +140,7 @@ impl Flow {
             unfed: 0,
             other_ids: Vec::new(),
             repeated: Vec::new(),
+            vanished: BTreeMap::new(),
             split_keys: BTreeSet::new(),
             order: (expectation.guarantee == Guarantee::InOrder).then(Order::default),
             journeys: Vec::new(),
@@ -239,6 +243,7 @@ impl Flow {
                 continue;
             }
             if copies.is_empty() {
+                self.note_if_vanished(id, service);
                 findings.push((entry, self.finding(id, Some(entry), Breach::Missing { is_passed })));
                 continue;
             }
@@ -266,6 +271,16 @@ impl Flow {
         let breach = Breach::Duplicated(copies.iter().map(|copy| copy.position).collect());
         (self.expectation.guarantee == Guarantee::ExactlyOnce)
             .then(|| (entry, self.finding(id, Some(entry), breach)))
+    }
+
+    fn note_if_vanished(&mut self, id: &str, service: &ServiceHistory) {
+        for output in &self.expectation.outputs {
+            if let Dataset::Store(store) = output
+                && let Some(arrival) = service.observed.system.arrivals.get(store).and_then(|own| own.get(id))
+            {
+                self.vanished.insert(id.into(), (*store, arrival.latest));
+            }
+        }
     }
 
     fn count(&mut self, copies: &[&Entry]) {

@@ -36,6 +36,8 @@ pub(crate) struct Conduct {
     pub client_ids: BTreeSet<Arc<str>>,
     /// Why Trial has first refused a request that Kafka would have served.
     pub unserved: Option<String>,
+    /// Why a connection was first closed as Kafka would have closed it, such as for an unsupported version.
+    pub refused: Option<String>,
     /// The last line of an instance that reads like an error.
     pub printed_error: Option<(InstanceId, String)>,
     /// The highest offset that each group has tried to commit.

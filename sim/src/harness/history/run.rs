@@ -123,7 +123,7 @@ impl ClusterHistory {
     }
 }
 
-/// Returns whether Trial has disturbed an instance. Ending the session of one that has exited by itself only saves time.
+/// Returns whether Trial has disturbed an instance. Ending a session after an exit only saves time.
 pub(crate) fn has_fault(incidents: &[Incident]) -> bool {
     let follows_exit = |expiry: &Incident| {
         let is_its_exit = |other: &Incident| {

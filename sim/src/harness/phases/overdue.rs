@@ -32,7 +32,12 @@ impl Overdue {
 
     /// Returns how the run would end if it gave up now, provided that it has waited long enough to be examined.
     pub fn ending(&self, catch_up: &CatchUp, situation: &Situation<'_>) -> Option<Ending> {
-        let least = self.after?.max(self.first_output + self.first_output);
+        let inputs = situation.service.inputs();
+        let mut work = situation.cluster.observations().conduct.work.values();
+        // Trial does not follow the offsets in a topic that no expectation has as its input.
+        let may_have_input = work.any(|work| work.groups.keys().any(|topic| !inputs.contains(topic)));
+        let after = if may_have_input { self.after?.max(WITH_INPUT_LEFT) } else { self.after? };
+        let least = after.max(self.first_output + self.first_output);
         catch_up.early_ending(least, situation)
     }
 

@@ -127,9 +127,9 @@ impl ServiceObserver {
 
     /// Notes why Trial has closed a connection instead of answering a request.
     pub fn on_refusal(&mut self, refusal: &str) {
-        if refusal.starts_with(UNSERVED) {
-            self.observed().conduct.unserved.get_or_insert_with(|| refusal.to_owned());
-        }
+        let Conduct { unserved, refused, .. } = &mut self.observed().conduct;
+        let first = if refusal.starts_with(UNSERVED) { unserved } else { refused };
+        first.get_or_insert_with(|| refusal.to_owned());
     }
 
     /// Notes what an event says about the controls of the run.

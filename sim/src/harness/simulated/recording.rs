@@ -60,7 +60,8 @@ impl InFile {
 
     fn journal(&self) -> Option<Journal> {
         let recorded = SessionFile::read(&self.path).ok()?.clusters.into_iter().nth(self.cluster)?;
-        matches!(recorded.ending, Ending::Complete(_)).then_some(recorded.journal)
+        // The file of a cluster that is still running has all its inputs so far.
+        (recorded.ending != Ending::Limit).then_some(recorded.journal)
     }
 }
 

@@ -1,6 +1,6 @@
 //! The keys of a system file. Their comments are the descriptions in its JSON Schema.
 //!
-//! `node` reads `env_file` and `directory`, which all commands have, from the tree.
+//! `node` reads `env_file` and `directory`, which all commands have, from the tree. `reading` does so for `topics`.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -49,9 +49,11 @@ pub(super) struct SystemFile {
     pub expect: Vec<String>,
     /// A command that must succeed at the end. `TRIAL_ACCEPTED` is a file with one accepted id on each line.
     pub check: Option<TextOr<Command>>,
-    /// Further topics to create.
+    /// Further topics to create, as a list, or with the number of partitions of each.
     #[serde(default)]
-    pub topics: Vec<String>,
+    #[schemars(schema_with = "topics")]
+    #[serde(rename = "topics")]
+    pub _topics: Option<serde::de::IgnoredAny>,
 }
 
 /// The records of a topic that meet some conditions.
@@ -215,6 +217,14 @@ pub(super) struct Feed {
 
 fn only_id() -> Option<Scalar> {
     Some(Scalar("{id}".to_owned()))
+}
+
+fn topics(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": ["string", "array", "object"],
+        "items": { "type": "string" },
+        "additionalProperties": { "type": "integer", "minimum": 1 },
+    })
 }
 
 fn one_or_more(_: &mut SchemaGenerator) -> Schema {

@@ -5,6 +5,7 @@ use super::file::{SystemFile, TextOr};
 use super::node::Node;
 use super::{feeds, habits, with};
 use crate::formats::properties::Place;
+use crate::formats::yaml::tree::{Value, Yaml};
 use crate::formats::yaml::{self, Repeated};
 use crate::gateway::is_virtual_port_of_cluster;
 use crate::gateway::system::Served;
@@ -23,12 +24,17 @@ use std::path::Path;
 /// The largest system file, in bytes.
 const LARGEST: u64 = 1 << 20;
 
+/// The most partitions of a topic in `topics`.
+const MOST_PARTITIONS: u16 = 100;
+
 const QUOTES: &str = "indent with spaces. Within `{ }` or `[ ]`, a text with a comma or a placeholder such as {dir} needs quotes";
 
 pub struct ReadSystem {
     pub system: System,
     pub outline: Outline,
     pub expect: Vec<Expectation>,
+    /// The topics for which the file gives a number of partitions.
+    pub partitions: Vec<(String, u16)>,
     /// The line that declares each port, and the name of what has it.
     ports: BTreeMap<u16, (Place, PartName)>,
 }
@@ -78,6 +84,7 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         system: System { directory: Some(absolute.components().collect()), ..System::default() },
         outline: Outline::default(),
         expect: Vec::new(),
+        partitions: Vec::new(),
         ports: BTreeMap::new(),
     };
     read.add_companions(&file, &databases, node.at("with"))?;
@@ -258,9 +265,27 @@ impl ReadSystem {
             }
         }
         self.outline.ids = file.ids.clone();
-        for (index, name) in file.topics.iter().enumerate() {
-            topic_named(name).map_err(|what| root.at("topics").item(index).problem(what))?;
-            self.outline.topics.push(name.clone());
+        self.add_topics(root)
+    }
+
+    fn add_topics(&mut self, root: Node<'_>) -> Result<(), Problem> {
+        let Some(all) = root.yaml.get("topics") else { return Ok(()) };
+        let mut topics: Vec<(String, &Yaml)> = Vec::new();
+        if let Value::Map(entries) = &all.value {
+            for (name, count) in entries {
+                let partitions = count.read::<u16>()?;
+                if !(1..=MOST_PARTITIONS).contains(&partitions) {
+                    return Err(count.place.problem(format!("expected 1 to {MOST_PARTITIONS} partitions")));
+                }
+                self.partitions.push((name.clone(), partitions));
+                topics.push((name.clone(), count));
+            }
+        } else {
+            topics.extend(all.read::<Vec<String>>()?.into_iter().zip(all.items()));
+        }
+        for (name, value) in topics {
+            topic_named(&name).map_err(|what| value.place.problem(what))?;
+            self.outline.topics.push(name);
         }
         Ok(())
     }

@@ -55,6 +55,17 @@ pub fn secrets_of(system: &System) -> BTreeSet<String> {
             }
         }
     }
+    // In a Compose file, the password is often the name of the user too. Hiding each such word would garble the logs.
+    secrets.retain(|secret| {
+        let as_user = format!("://{secret}:");
+        !system.scripts().any(|script| {
+            let Script::Shell { environment, .. } = script else { return false };
+            environment.iter().any(|(name, value)| {
+                value.contains(&as_user)
+                    || name.contains("USER") && value == secret && !is_secret(name, value)
+            })
+        })
+    });
     secrets
 }
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 /// The endings of the jars that a build makes besides the application.
 const OTHER_JARS: [&str; 4] = ["-plain.jar", "-sources.jar", "-javadoc.jar", "-tests.jar"];
 
-/// With these options, a JVM starts in about half the CPU time. A run is too short to gain from the optimizing compiler.
+/// These options make the start of a JVM cheap. A run is too short to gain from the optimizing compiler.
 const JVM_OPTIONS: &str = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1";
 
 /// The virtual seconds for which a JVM runs to load the classes for its archive.

@@ -6,7 +6,6 @@ pub mod memory;
 pub mod pace;
 pub mod pinning;
 pub mod raw;
-pub mod stepping;
 pub mod tracee;
 pub mod waiter;
 pub mod watchdog;

@@ -3,4 +3,5 @@
 pub mod lifecycle;
 pub mod scheduler;
 mod spins;
+mod stepping;
 pub mod turns;

@@ -3,8 +3,8 @@
 //! CPU time differs between runs, so a run with a suspended thread may not repeat. A program often computes for many
 //! seconds while it starts, and the limits are much higher then.
 
+use super::stepping::Observed;
 use crate::linux::pace::cpu_time_of_process;
-use crate::linux::stepping::Observed;
 use crate::linux::tracee::Gone;
 use crate::start::jar::jar_without_archive;
 use crate::state::caveat::Caveat;
@@ -21,6 +21,14 @@ const START_FACTOR: u32 = 10;
 /// A thread spins if it uses this much CPU time within a window of its [`crate::linux::pace::Pace`].
 const MOST_CPU: Duration = Duration::from_secs(15);
 
+/// The first pause of a thread in a short loop, and the number of pauses, each twice as long, before it counts as
+/// spinning.
+const FIRST_PAUSE: Time = 200;
+const MOST_SHORT_LOOPS: u32 = 12;
+
+/// How often the watchdog examines one computation in a process with short loops. Together that takes about a minute.
+const MOST_EARLY_LOOKS: u32 = 3000;
+
 /// The CPU time from which the start of a JVM is called slow.
 const SLOW_START: Duration = Duration::from_secs(4);
 
@@ -32,6 +40,17 @@ impl Supervisor {
 
     /// Examines a thread that the watchdog has interrupted, because it has made no call for seconds.
     pub(super) fn examine_computation(&mut self, thread: &mut Thread) -> Result<Observed, Gone> {
+        let may_pause = thread.interruptions == 0 && thread.short_loops < MOST_SHORT_LOOPS;
+        if may_pause {
+            let observed = self.waiter.observe(thread.tracee, thread.leader, true)?;
+            thread.short_computations += 1;
+            // In a process with short loops, the watchdog comes long before its usual limit.
+            let is_early = self.processes[&thread.process].has_short_loops
+                && thread.short_computations < MOST_EARLY_LOOKS;
+            if is_early || !matches!(observed, Observed::Progress) {
+                return Ok(observed);
+            }
+        }
         thread.long_computations += 1;
         if thread.interruptions > 0
             || thread.long_computations >= START_FACTOR
@@ -39,7 +58,19 @@ impl Supervisor {
         {
             return Ok(Observed::Loop);
         }
-        self.waiter.observe(thread.tracee, thread.leader)
+        Ok(match self.waiter.observe(thread.tracee, thread.leader, false)? {
+            Observed::ShortLoop if !may_pause => Observed::Loop,
+            observed => observed,
+        })
+    }
+
+    /// Lets the other threads run, because only they can end a short loop. The loop changes nothing, so the moment of
+    /// the interruption does not matter, and the run repeats.
+    pub(super) fn pause_short_loop(&mut self, thread: &mut Thread) {
+        self.process_of(thread).has_short_loops = true;
+        thread.pause(self.now, FIRST_PAUSE << thread.short_loops);
+        thread.short_loops += 1;
+        thread.short_computations = 0;
     }
 
     /// Adds a turn of a thread that was never suspended, which `took` this real time. Returns whether it spins.

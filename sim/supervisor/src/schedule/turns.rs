@@ -3,9 +3,9 @@
 //! A call costs a microsecond, and may end the thread's turn. Calls on files cost nothing and draw no random number,
 //! so a run repeats even if a cache on disk or the length of a log line has changed.
 
+use super::stepping::Observed;
 use crate::calls::{Call, Outcome};
 use crate::linux::pace::cpu_time_of_process;
-use crate::linux::stepping::Observed;
 use crate::linux::tracee::{Gone, Stop};
 use crate::linux::watchdog::{self, Finding};
 use crate::schedule::spins::has_blocked;
@@ -164,9 +164,10 @@ impl Supervisor {
             Next::Wait(_) | Next::Loose => unreachable!("a thread that waits does not run"),
         }
         self.trace_decided_result(thread)?;
+        let has_short_loops = self.processes[&thread.process].has_short_loops;
         self.waiter.watchdog.begin(tracee, thread.leader, |finding| match finding {
             Finding::Sleeps => thread.has_slept_in_kernel,
-            Finding::Spins => thread.interruptions > 0,
+            Finding::Spins => thread.interruptions > 0 || has_short_loops,
         });
         let stop = self.run_to_stop(thread);
         self.waiter.watchdog.end();
@@ -251,6 +252,8 @@ impl Supervisor {
         self.spend_clock_reads(thread);
         self.trace_start(thread, Some(call));
         thread.long_computations = 0;
+        thread.short_loops = 0;
+        thread.short_computations = 0;
         let outcome = match self.handle_call(thread, call)? {
             Outcome::Free(next) => return Ok(self.after_free_call(thread, call, next)),
             Outcome::Exited => return Ok(Turn::Exited),
@@ -365,6 +368,10 @@ impl Supervisor {
             Some(Finding::Spins) => match self.examine_computation(thread)? {
                 Observed::Progress => return Ok(Turn::Continues),
                 Observed::Stop(stop) => return self.on_stop(thread, stop),
+                Observed::ShortLoop => {
+                    self.spend_clock_reads(thread);
+                    self.pause_short_loop(thread);
+                }
                 Observed::Loop => {
                     self.spend_clock_reads(thread);
                     self.suspend(thread, 1);

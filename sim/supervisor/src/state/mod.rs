@@ -96,6 +96,8 @@ pub struct Process {
     pub parent: Option<ProcessId>,
     /// When it was created, or has last executed a program.
     pub started: Time,
+    /// Whether one of its threads has waited in a short loop without a system call.
+    pub has_short_loops: bool,
     pub seed: Seed,
     /// The number of processes that it has started.
     pub children: u32,
@@ -164,6 +166,9 @@ pub struct Thread {
     pub timeouts: u32,
     /// How often the watchdog has found it computing since its last call.
     pub long_computations: u32,
+    /// How often it was found in a short loop since that call, and how often it was not.
+    pub short_loops: u32,
+    pub short_computations: u32,
     /// How often the thread was interrupted because it was spinning.
     pub interruptions: u32,
     /// Whether it has waited in a call that the supervisor does not handle.

@@ -10,6 +10,21 @@ fn a_spinning_thread_is_named_and_others_run() {
 }
 
 #[test]
+fn a_short_loop_that_waits_for_another_thread_takes_little_time_and_repeats() {
+    let code = "
+        import ctypes, threading
+        libc, lock = ctypes.CDLL(None), ctypes.pointer(ctypes.c_int())
+        for _ in range(5):
+            libc.pthread_spin_init(lock, 0); libc.pthread_spin_lock(lock)
+            waiter = threading.Thread(target=libc.pthread_spin_lock, args=[lock]); waiter.start()
+            sleep(0.001); libc.pthread_spin_unlock(lock); waiter.join()
+        say()";
+    let mut run = Run::start(CONFIG, &python(code));
+    assert_eq!((run.finish(), &*run.lines()), (Exit::Code(0), "0.0"));
+    assert_eq!(run.caveats(), []);
+}
+
+#[test]
 fn a_long_computation_at_the_start_takes_no_time_and_a_slow_jar_is_named() {
     // The kernel sends SIGXCPU after this much real CPU time. Python finds its library by the name of its command.
     let code = "

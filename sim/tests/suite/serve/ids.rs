@@ -6,10 +6,18 @@ use super::systems::{DIRECT, WRITTEN, prepare, run, tested};
 #[test]
 fn a_numeric_id_is_followed_to_a_store() {
     let numeric = DIRECT.replace("rate: 1", "rate: 1, numeric: true");
-    together(&[&|_| tested(&numeric, "right", "").has(0, &["exactly-once kept for 4 records"]), &|_| {
+    together(&[&|_| tested(&numeric, "right", "").has(0, &["exactly-once kept for 5 records"]), &|_| {
         let losing = numeric.replace("cat {dir}/rows", "grep -v 1207000001 {dir}/rows");
         tested(&losing, "right", "").has(1, &["1207000001 was accepted from writes, but never reached rows"]);
     }]);
+}
+
+#[test]
+fn an_id_that_leaves_its_store_is_not_said_to_have_never_reached_it() {
+    let folder = tempfile::tempdir().unwrap();
+    prepare(folder.path(), &DIRECT.replace("cat {dir}/rows", "tail -n 2 {dir}/rows"), "");
+    run(folder.path(), "right", "--for 3s --seed 1 --no-shrink")
+        .has(1, &["was in rows at", "is gone at the end"]);
 }
 
 #[test]
@@ -23,7 +31,7 @@ fn an_id_can_come_from_a_response() {
         format!("{store}ids: {{ writes: json:order.id, rows: column:2 }}")
     };
     let cases = [
-        (system("$(({number} + 1))", "cat"), 0, "exactly-once kept for 4 records"),
+        (system("$(({number} + 1))", "cat"), 0, "exactly-once kept for 5 records"),
         (system("$(({number} + 1))", "grep -v 2"), 1, "2 was accepted from writes, but never reached rows"),
         (system("$(({number} % 2))", "sort -u"), 1, "two calls of writes got the same id 0"),
         (system("null", "cat"), 1, "has printed no id in the place that `ids` names"),
@@ -46,6 +54,7 @@ feed:
   all: {{ topic: orders, key: "{{id:int64}}", numeric: true, value: ['{{"even": true}}', '{{}}'], rate: 2 }}
 stores:
   rows: cat {{dir}}/rows
+topics: {{ orders: 1, invoices: 1 }}
 select:
   even: {{ topic: orders, where: {{ json:even: true }} }}
   chosen: {{ topic: invoices, where: {{ value: order-99 }} }}
@@ -70,8 +79,7 @@ select:
     for (rest, code, part) in cases {
         let folder = tempfile::tempdir().unwrap();
         prepare(folder.path(), &system(rest), "");
-        std::fs::write(folder.path().join("faults.json"), format!("{{{}}}", super::services::CLUSTER))
-            .unwrap();
+        std::fs::write(folder.path().join("faults.json"), r#"{"cluster": {"brokers": 1}}"#).unwrap();
         run(folder.path(), "copies", WRITTEN).has(code, &[part]);
     }
 }

@@ -30,6 +30,11 @@ fn a_suspected_loss_is_printed_at_once_and_only_its_shrunk_run_waits() {
         1,
         &["may fail:", "the request is LOST", "shrinks the faults, and then waits", "to 1 (lose_request)"],
     );
+    let (_, suspicion) = ran.output.split_once("may fail:").unwrap();
+    assert!(
+        suspicion.split("a client can recover").next().unwrap().contains("the request is LOST"),
+        "{suspicion}"
+    );
     let mut seeds =
         ran.output.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let failure = seeds.find(|seed| seed["ok"] == false).unwrap();
@@ -55,7 +60,7 @@ fn a_stopped_seed_keeps_its_logs_and_says_what_it_awaited() {
     let folder = tempfile::tempdir().unwrap();
     let system = r#"
 services:
-  idle: "echo cannot open the list; sleep 9; touch ../stuck; while true; do sleep 0.001; done"
+  idle: "echo cannot open the list; sleep 60; touch ../stuck; while true; do sleep 0.001; done"
 feed:
   calls: { run: "true" }
 expect: [calls:invoices:at-least-once]

@@ -1,6 +1,6 @@
 //! The shell commands and the variables of each database product.
 
-use super::Database;
+use super::database::Database;
 use super::installed::Product;
 use crate::formats::shell::quoted;
 use std::path::Path;
@@ -12,7 +12,7 @@ const WITHOUT_ROOT: &str = r#"run_as=; [ "$(id -u)" != 0 ] || run_as="setpriv --
 /// seed cheap, and virtual time can follow neither asynchronous I/O nor spinning.
 const OPTIONS_OF_MYSQL: &str = "--loose-innodb-log-file-size=8M --loose-innodb-redo-log-capacity=8M \
     --loose-innodb-use-native-aio=0 --innodb-buffer-pool-size=32M --innodb-flush-log-at-trx-commit=2 \
-    --loose-innodb-log-writer-threads=0 --innodb-sync-spin-loops=0 --performance-schema=0 --skip-name-resolve";
+    --innodb-sync-spin-loops=0 --performance-schema=0 --skip-name-resolve";
 
 pub(in super::super) struct Commands {
     /// Creates the files, unless the server does.

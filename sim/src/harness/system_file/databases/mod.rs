@@ -4,7 +4,10 @@
 //! loopback, keeps its files in `{dir}`, and does not sync them, because no fault takes its machine's power.
 
 mod commands;
+mod database;
 mod installed;
+
+pub(super) use database::Database;
 
 use super::file::{Companion, TextOr};
 use super::node::Node;
@@ -13,19 +16,6 @@ use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::words::Table;
 use std::path::PathBuf;
-
-pub(super) struct Database {
-    pub name: PartName,
-    pub port: u16,
-    installed: Installed,
-    databases: Vec<String>,
-    user: Option<String>,
-    password: Option<String>,
-    root_password: Option<String>,
-    /// The scripts that fill the database, in their order.
-    scripts: Vec<PathBuf>,
-    options: String,
-}
 
 pub(super) struct Databases(Vec<Database>);
 

@@ -11,12 +11,17 @@ use crate::linux::waiter::Waiter;
 /// has.
 const STEPS: usize = 10_000;
 
+/// The same for a loop that does nothing but read one value.
+const STEPS_OF_SHORT_LOOP: usize = 100;
+
 /// No set of registers that is compared has more bytes.
 const LARGEST_SET: usize = 1024;
 
 pub enum Observed {
     /// The thread is in a loop that changes nothing.
     Loop,
+    /// It is in such a loop of a few instructions.
+    ShortLoop,
     /// It may be computing.
     Progress,
     /// It has stopped for another reason.
@@ -25,20 +30,20 @@ pub enum Observed {
 
 impl Waiter {
     /// Lets a stopped thread of the process of `leader` execute some instructions. It does what it would have done
-    /// anyway, so this does not change a run.
-    pub fn observe(&mut self, tracee: Tracee, leader: Tracee) -> Result<Observed, Gone> {
+    /// anyway, so this does not change a run. With `is_brief`, only a short loop is recognized.
+    pub fn observe(&mut self, tracee: Tracee, leader: Tracee, is_brief: bool) -> Result<Observed, Gone> {
         // Each step raises SIGTRAP. If that were blocked, the kernel would remove the program's handler.
         let mask = tracee.replace_signal_mask(u64::MAX)?;
         tracee.replace_signal_mask(mask & !(1 << (libc::SIGTRAP - 1)))?;
-        let observed = self.take_steps(tracee, leader)?;
+        let observed = self.take_steps(tracee, leader, if is_brief { STEPS_OF_SHORT_LOOP } else { STEPS })?;
         // A thread that has ended has no mask, and its stop must still be handled.
         tracee.replace_signal_mask(mask).ok();
         Ok(observed)
     }
 
-    fn take_steps(&mut self, tracee: Tracee, leader: Tracee) -> Result<Observed, Gone> {
-        let mut states = Vec::with_capacity(STEPS);
-        while states.len() < STEPS {
+    fn take_steps(&mut self, tracee: Tracee, leader: Tracee, steps: usize) -> Result<Observed, Gone> {
+        let mut states = Vec::with_capacity(steps);
+        while states.len() < steps {
             if is_at_call(tracee)? {
                 return Ok(Observed::Progress);
             }
@@ -48,6 +53,9 @@ impl Waiter {
                 stop => return Ok(Observed::Stop(stop)),
             }
             states.push(hash_of_registers(tracee)?);
+            if states.len() == STEPS_OF_SHORT_LOOP && is_periodic(&states) {
+                return Ok(Observed::ShortLoop);
+            }
         }
         Ok(if is_periodic(&states) { Observed::Loop } else { Observed::Progress })
     }

@@ -1,0 +1,18 @@
+//! One entry of `with` that names a database.
+
+use super::installed::Installed;
+use simulator::base::part_name::PartName;
+use std::path::PathBuf;
+
+pub(in super::super) struct Database {
+    pub name: PartName,
+    pub port: u16,
+    pub(super) installed: Installed,
+    pub(super) databases: Vec<String>,
+    pub(super) user: Option<String>,
+    pub(super) password: Option<String>,
+    pub(super) root_password: Option<String>,
+    /// The scripts that fill the database, in their order.
+    pub(super) scripts: Vec<PathBuf>,
+    pub(super) options: String,
+}
