@@ -85,6 +85,7 @@ fn a_compose_file_becomes_a_system_with_rewritten_addresses() {
         &draft,
         &[
             "Replaced by Trial's own: broker, registry, zoo.",
+            "era: 3.5  #",
             "their address: web, topics, ui.",
             "  db: { postgres: 5432, database: shop, user: app, init: [sql] }",
             "  registry: { registry: 8081 }",

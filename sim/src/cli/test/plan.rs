@@ -15,6 +15,7 @@ use crate::host::{Clock, Date, Warn, supervised};
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::cluster::TopicSpec;
+use simulator::scenarios::eras;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::{Service, Step};
@@ -52,15 +53,16 @@ pub(super) fn search<'a>(
             Problem::new(format!("`{}` is a second file", word.display())).help("give only one before `--`")
         );
     }
+    let clock = clock(arguments, out)?;
+    let system = read_system(arguments, clock, out)?;
+    let era_of_system = system.as_ref().and_then(|system| system.era.clone());
     let cluster = ClusterOptions {
         file: arguments.file.as_deref(),
-        era: arguments.which.era.as_deref(),
+        era: arguments.which.era.as_deref().or(era_of_system.as_deref().filter(|_| arguments.file.is_none())),
         brokers: arguments.brokers,
         set: &arguments.settings.set,
     };
     let file = cluster.read()?;
-    let clock = clock(arguments, out)?;
-    let system = read_system(arguments, clock, out)?;
     if system.is_none() && file.scenario.service().is_some_and(|step| step.system.is_some()) {
         let problem = Problem::new("the scenario is about a system, and has none of its commands");
         return Err(problem.help("give the system file with `--system`, in place of the command"));
@@ -71,6 +73,13 @@ pub(super) fn search<'a>(
     if let Some(system) = system.as_ref().filter(|system| !system.partitions.is_empty()) {
         setup.scenario = with_topics(&setup.scenario, &system.partitions, ready.names.brokers.len());
         ready = setup.validate()?;
+    }
+    if let Some(era) = era_of_system.as_deref().filter(|_| cluster.era.is_none())
+        && eras::read(era)?.release != setup.era.release
+    {
+        out.warnings(&[format!(
+            "warning: `era: {era}` has no effect, because the scenario file decides; use `--era`"
+        )]);
     }
     let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");

@@ -296,6 +296,13 @@ impl Remarks<'_> {
         if plan.written_faults == WrittenFaults::Aimed && !self.cluster.had_fault() {
             self.add(RemarkKind::NoFault, None, "none of the file's faults took effect".to_owned());
         }
+        // Only a search with random faults has a warm-up.
+        let has_passed_warm_up = self.service.observed.controls.has_warmed_up;
+        if has_passed_warm_up && plan.written_faults == WrittenFaults::None && !self.cluster.had_fault() {
+            let message =
+                "any fault, because none begins while the service is behind; lower the rate, or raise --for";
+            self.add(RemarkKind::NoFault, None, message.to_owned());
+        }
         let is_judged = self.cluster.audit.application.as_ref().is_some_and(|account| account.has_reports);
         if plan.is_fed() && plan.expectations.is_empty() && !is_judged && !plan.has_check() {
             let message = "the service's output, because there is no --expect".to_owned();

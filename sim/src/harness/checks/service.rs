@@ -221,6 +221,12 @@ impl ServiceVerdict {
             return self.fail_control(symptom, causes, history);
         }
         self.has_failed_control = history.is_warming_up() && has_failed;
+        // A client that is too old for the release fails in ways that its owner never sees.
+        if let Some((failure, reason)) =
+            self.failures.first_mut().zip(history.observed.conduct.refused.as_ref())
+        {
+            failure.message += &format!("; a connection was closed: {reason}");
+        }
         // A service that cannot go on may be waiting for a missing topic, or may have said why it gives up.
         let has_stopped = |failure: &&mut ServiceFailure| {
             matches!(

@@ -87,7 +87,8 @@ impl FailureReport {
         }
         lines.extend(cluster.kafka_failures.iter().take(MOST_FLAWS).map(|failure| flaw(failure, cluster)));
         lines.extend(history.warnings.iter().map(|warning| format!("warning: {warning}")));
-        if history.is_random && history.fault_count() == 0 && !judged.outcome.is_failure() {
+        let is_said = service.remarks.iter().any(|remark| remark.kind == RemarkKind::NoFault);
+        if history.is_random && history.fault_count() == 0 && !is_said && !judged.outcome.is_failure() {
             lines.push(format!("warning: {NO_FAULT}"));
         }
         report

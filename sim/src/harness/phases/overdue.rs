@@ -44,7 +44,12 @@ impl Overdue {
     /// Takes the failure that the run would have with that ending, and returns whether its output is overdue.
     pub fn examine(&mut self, failure: Option<Kind>) -> bool {
         let is_first_look = self.after == Some(AFTER_INPUT);
-        let is_overdue = failure.is_some_and(|kind| kind != Kind::Behind || !is_first_look);
+        let is_overdue = match failure {
+            Some(Kind::Lost | Kind::Differs | Kind::CheckFailed | Kind::NotJudged) => true,
+            Some(Kind::Behind) => !is_first_look,
+            // No wait can undo another failure, so it is not a suspicion.
+            _ => false,
+        };
         self.after = Some(WITH_INPUT_LEFT).filter(|_| is_first_look && !is_overdue);
         is_overdue
     }

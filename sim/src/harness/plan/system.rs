@@ -1,6 +1,7 @@
 //! The commands of a run. They come only from the command line or from `--system`, and never from a scenario.
 
 use crate::gateway::system::Served;
+use kafka::time::Micros;
 use simulator::base::part_name::PartName;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -90,6 +91,8 @@ pub(crate) enum Companion {
     SetUp {
         script: Script,
         is_once: bool,
+        /// The time that it has even if the time to catch up is shorter.
+        least_time: Micros,
     },
     Served {
         port: u16,

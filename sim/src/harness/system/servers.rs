@@ -112,9 +112,9 @@ impl<'a> Servers<'a> {
                     });
                 }
                 Companion::SetUp { is_once: true, .. } if turn.jobs.program.is_prepared => {}
-                Companion::SetUp { script, .. } => {
-                    self.set_up =
-                        Some(turn.start(Role::SetUp(*name), script, Vec::new(), Some(turn.plan.catch_up))?);
+                Companion::SetUp { script, least_time, .. } => {
+                    let limit = turn.plan.catch_up.max(*least_time);
+                    self.set_up = Some(turn.start(Role::SetUp(*name), script, Vec::new(), Some(limit))?);
                 }
                 Companion::Served { .. } => {}
             }

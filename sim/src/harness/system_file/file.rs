@@ -19,6 +19,8 @@ pub(super) struct SystemFile {
     /// The path of this schema, for editors.
     #[serde(rename = "$schema")]
     pub _schema: Option<String>,
+    /// The Kafka release, such as `3.9`, unless `--era` or a scenario file names one. Default: the newest.
+    pub era: Option<Scalar>,
     /// Variables for all commands.
     #[serde(default)]
     pub env: Environment,

@@ -10,8 +10,10 @@ use crate::formats::yaml::{self, Repeated};
 use crate::gateway::is_virtual_port_of_cluster;
 use crate::gateway::system::Served;
 use crate::harness::plan::system::{Companion, Daemon, Script, Service, System};
+use kafka::time::Micros;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::MOST_INSTANCES;
+use simulator::scenarios::eras;
 use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
@@ -27,12 +29,17 @@ const LARGEST: u64 = 1 << 20;
 /// The most partitions of a topic in `topics`.
 const MOST_PARTITIONS: u16 = 100;
 
+/// The time in which a database is created or filled. In virtual time, MySQL takes a second for each table, and has
+/// hundreds of its own.
+const TIME_FOR_DATABASE: Micros = Micros(1_200_000_000);
+
 const QUOTES: &str = "indent with spaces. Within `{ }` or `[ ]`, a text with a comma or a placeholder such as {dir} needs quotes";
 
 pub struct ReadSystem {
     pub system: System,
     pub outline: Outline,
     pub expect: Vec<Expectation>,
+    pub era: Option<String>,
     /// The topics for which the file gives a number of partitions.
     pub partitions: Vec<(String, u16)>,
     /// The line that declares each port, and the name of what has it.
@@ -84,9 +91,13 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         system: System { directory: Some(absolute.components().collect()), ..System::default() },
         outline: Outline::default(),
         expect: Vec::new(),
+        era: file.era.as_ref().map(|era| era.0.clone()),
         partitions: Vec::new(),
         ports: BTreeMap::new(),
     };
+    if let Some(era) = &read.era {
+        eras::read(era).map_err(|problem| node.at("era").locate(problem))?;
+    }
     read.add_companions(&file, &databases, node.at("with"))?;
     read.add_services(&file, node.at("services"))?;
     read.add_datasets(&file, rate, node)?;
@@ -159,9 +170,13 @@ impl ReadSystem {
         let commands = database.commands();
         if let Some(text) = commands.create {
             // The files need no other entry, so they are always created once.
-            self.system
-                .with
-                .insert(0, (name_of("files")?, Companion::SetUp { script: script(text)?, is_once: true }));
+            self.system.with.insert(
+                0,
+                (
+                    name_of("files")?,
+                    Companion::SetUp { script: script(text)?, is_once: true, least_time: TIME_FOR_DATABASE },
+                ),
+            );
         }
         let ready = commands.ready.map(script).transpose()?;
         let daemon = Daemon { script: script(commands.serve)?, port: Some(database.port), ready };
@@ -172,7 +187,10 @@ impl ReadSystem {
                 .with
                 .iter()
                 .any(|(_, other)| matches!(other, Companion::SetUp { is_once: false, .. }));
-            self.system.with.push((name_of("init")?, Companion::SetUp { script: script(text)?, is_once }));
+            self.system.with.push((
+                name_of("init")?,
+                Companion::SetUp { script: script(text)?, is_once, least_time: TIME_FOR_DATABASE },
+            ));
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use crate::gateway::system::{FixedAnswer, IdempotencyKey, LARGEST_SCHEMA, Regist
 use crate::harness::plan::system::{Companion, Daemon};
 use hyper::StatusCode;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use kafka::time::Micros;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::path::Path;
@@ -14,7 +15,7 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
     match (&entry.run, entry.stub, entry.registry) {
         (Some(run), None, None) if entry.port.is_none() && entry.ready.is_none() => {
             node.allow("without `port`, this is a set-up command, which", &["run", "env", "env_file", "directory", "once"])?;
-            Ok(Companion::SetUp { script: node.script("run", run, &entry.env)?, is_once: entry.once })
+            Ok(Companion::SetUp { script: node.script("run", run, &entry.env)?, is_once: entry.once, least_time: Micros::ZERO })
         }
         (Some(run), None, None) => {
             node.allow("a server", &["run", "env", "env_file", "directory", "port", "ready", "killable"])?;

@@ -27,6 +27,8 @@ pub(super) struct Container {
     /// The name of its image, without the tag.
     pub image: String,
     pub is_kafka: bool,
+    /// The release of Kafka in its image.
+    pub release: Option<String>,
     /// The directory of the build, and its Dockerfile.
     pub build: Option<(PathBuf, PathBuf)>,
     pub entrypoint: Option<String>,
@@ -157,6 +159,7 @@ impl Reader<'_> {
             hosts,
             image: image.as_deref().map(untagged).unwrap_or_default(),
             is_kafka: service.is_kafka_server(image.as_deref(), variables.clone()),
+            release: image.as_deref().and_then(Service::release_of),
             build: self.build(),
             entrypoint: self.command("entrypoint"),
             command: self.command("command"),

@@ -72,6 +72,7 @@ pub fn draft(root: &Path, compose: &[PathBuf], home: &Path) -> Result<Draft, Pro
         ));
     }
     let topics = topics::find(&containers, &services);
-    let plan = text::Plan { servers, services, topics, left_out, home };
+    let era = containers.iter().filter(|own| own.is_kafka).find_map(|own| own.release.clone());
+    let plan = text::Plan { era, servers, services, topics, left_out, home };
     Ok(Draft { text: plan.text(), summary: plan.summary(), notes: notes.into_sentences() })
 }

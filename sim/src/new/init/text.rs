@@ -15,6 +15,8 @@ const HEADING: &str = "\
 # Replace each text in angle brackets. Trial provides Kafka, and {bootstrap} stands for the list of its brokers.";
 
 pub(super) struct Plan<'a> {
+    /// The release of the project's own Kafka.
+    pub era: Option<String>,
     pub servers: Vec<Server>,
     pub services: Vec<Service>,
     pub topics: Topics,
@@ -190,6 +192,9 @@ impl Plan<'_> {
             self.services.iter().map(|own| (own, launch::of(own, self.home))).collect();
         let mut lines = vec![HEADING.to_owned()];
         lines.extend(self.summary().iter().map(|sentence| format!("# {}", in_comment(sentence))));
+        lines.extend(
+            self.era.as_ref().map(|era| format!("era: {}  # the release in your Kafka's image", scalar(era))),
+        );
         let mut with: Vec<String> =
             self.servers.iter().filter_map(|server| self.server_line(server)).collect();
         let mut services = Vec::new();

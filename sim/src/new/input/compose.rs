@@ -8,6 +8,7 @@ use crate::formats::properties::Property;
 use crate::formats::variables::Values;
 use crate::formats::yaml::tree::Yaml;
 use crate::new::notes::Notes;
+use simulator::scenarios::eras;
 use simulator::scenarios::limits::BROKERS;
 use simulator::scenarios::problem::Problem;
 
@@ -36,6 +37,11 @@ impl Service {
         let image = image.map(Image::parse);
         let settings = images::settings(variables, image, &mut Notes::default());
         self.evidence(image, &settings) >= Evidence::ServerOfProfile
+    }
+
+    /// Returns the release of Kafka that an image's tag stands for, if Trial simulates it.
+    pub fn release_of(image: &str) -> Option<String> {
+        Image::parse(image).release().filter(|release| eras::read(release).is_ok())
     }
 
     fn evidence(&self, image: Option<Image<'_>>, settings: &[Property]) -> Evidence {
