@@ -175,7 +175,7 @@ fn a_file_from_which_nothing_is_understood_is_refused() {
         assert!(!ran.says(2, &[error]).errors.contains("hunter2"));
         assert_eq!(folder.read("x.json"), None);
     }
-    new(&[("p", "spring.kafka.producer.acks=1")], "--producer-properties p")
+    new(&[("p", "spring.kafka.consumer.group-id=a")], "--producer-properties p")
         .1
         .says(2, &["p has no settings"]);
 }

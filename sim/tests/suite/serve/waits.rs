@@ -67,7 +67,7 @@ expect: [calls:invoices:at-least-once]
 "#;
     prepare(folder.path(), system, "");
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
-    command.args(&SEARCH[..3]).args(["--chaos", "none", "--for", "2s", "--catch-up", "24h", "--seed", "0"]);
+    command.args(&SEARCH[..3]).args(["--chaos", "none", "--for", "2s", "--catch-up", "200s", "--seed", "0"]);
     let child =
         command.current_dir(folder.path()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     for _ in 0..3000 {

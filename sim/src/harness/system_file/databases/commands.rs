@@ -14,7 +14,7 @@ const OPTIONS_OF_MYSQL: &str = "--loose-innodb-log-file-size=8M --loose-innodb-r
     --loose-innodb-use-native-aio=0 --innodb-buffer-pool-size=32M --innodb-flush-log-at-trx-commit=2 \
     --innodb-sync-spin-loops=0 --performance-schema=0 --skip-name-resolve";
 
-pub(in super::super) struct Commands {
+pub struct Commands {
     /// Creates the files, unless the server does.
     pub create: Option<String>,
     pub serve: String,
@@ -34,7 +34,7 @@ fn within(quote: char, text: &str) -> String {
 }
 
 impl Database {
-    pub(in super::super) fn commands(&self) -> Commands {
+    pub fn commands(&self) -> Commands {
         let mut commands = match self.installed.product {
             Product::PostgreSql => self.of_postgresql(),
             Product::MySql | Product::MariaDb => self.of_mysql(),

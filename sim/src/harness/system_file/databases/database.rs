@@ -4,7 +4,7 @@ use super::installed::Installed;
 use simulator::base::part_name::PartName;
 use std::path::PathBuf;
 
-pub(in super::super) struct Database {
+pub struct Database {
     pub name: PartName,
     pub port: u16,
     pub(super) installed: Installed,
