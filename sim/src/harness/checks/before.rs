@@ -89,10 +89,11 @@ pub(crate) fn has_worked(service: &ServiceHistory, waited: Micros) -> bool {
     let may_get_output = |flow: &Flow| {
         flow.expectation.guarantee != Guarantee::Never && !has_entry(flow.expectation.outputs[0], service)
     };
-    Lack::of(service, &flows).is_none()
-        && !has_unread_store(service)
-        && !(is_early && flows.all.iter().any(may_get_output))
-        && !awaits_commit(service, waited, is_early)
+    if Lack::of(service, &flows).is_some() || has_unread_store(service) {
+        return false;
+    }
+    let awaits_output = is_early && flows.all.iter().any(may_get_output);
+    !awaits_output && !awaits_commit(service, waited, is_early)
 }
 
 /// Without a committed offset, `auto.offset.reset` decides where the next consumer of a partition begins. A group in

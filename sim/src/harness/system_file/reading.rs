@@ -42,6 +42,8 @@ pub struct ReadSystem {
     pub era: Option<String>,
     /// The topics for which the file gives a number of partitions.
     pub partitions: Vec<(String, u16)>,
+    /// The warnings about the databases.
+    stand_ins: Vec<String>,
     /// The line that declares each port, and the name of what has it.
     ports: BTreeMap<u16, (Place, PartName)>,
 }
@@ -93,6 +95,7 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         expect: Vec::new(),
         era: file.era.as_ref().map(|era| era.0.clone()),
         partitions: Vec::new(),
+        stand_ins: databases.stand_ins(),
         ports: BTreeMap::new(),
     };
     if let Some(era) = &read.era {
@@ -377,7 +380,7 @@ impl ReadSystem {
 
     /// Returns what may be a mistake in the names of `expect`.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
+        let mut warnings = self.stand_ins.clone();
         let own = self.outline.datasets();
         let expectations: Vec<Expectation> =
             self.expect.iter().map(|one| self.outline.resolve(one.clone())).collect();

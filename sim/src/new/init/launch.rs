@@ -15,6 +15,9 @@ const JVM_OPTIONS: &str = "-XX:+UseSerialGC -XX:TieredStopAtLevel=1";
 /// The virtual seconds for which a JVM runs to load the classes for its archive.
 const TRAINING_SECONDS: u32 = 20;
 
+/// The exit code of `timeout` for a program that it has stopped. Any other is that of a JVM which has failed.
+const TIMED_OUT: u8 = 124;
+
 /// The JVM archives only classes from plain jars, so this unpacks those of Spring Boot, and packs its own classes.
 const UNPACKING: [&str; 5] = [
     r#"jar xf "$jar""#,
@@ -81,7 +84,7 @@ fn of_jar(service: &Service, home: &Path) -> Launch {
     };
     let arguments = format!("{} @options{}", words("-D"), words("--"));
     set_up.push(format!(
-        "timeout {TRAINING_SECONDS} java -XX:ArchiveClassesAtExit=classes.jsa{arguments} || true"
+        "timeout {TRAINING_SECONDS} java -XX:ArchiveClassesAtExit=classes.jsa{arguments} || [ $? = {TIMED_OUT} ]"
     ));
     let build = if service.project.language == Language::Maven {
         "mvn package -DskipTests"

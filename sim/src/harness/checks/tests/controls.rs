@@ -69,7 +69,7 @@ impl Run {
     }
 
     /// Makes a fault hinder the service between two seconds.
-    fn is_hindered(mut self, from: u64, until: u64) -> Run {
+    fn hindered(mut self, from: u64, until: u64) -> Run {
         let calm = &mut self.observed().controls.calm;
         calm.set_hindered(true, second(from));
         calm.set_hindered(false, second(until));
@@ -243,7 +243,7 @@ fn a_service_that_does_not_work_after_the_faults_fails() {
             committer(&[4]),
         ),
     ]);
-    assert_eq!(api("yynn", "nnn").is_hindered(0, 100).kinds(), [Kind::NotJudged]);
+    assert_eq!(api("yynn", "nnn").hindered(0, 100).kinds(), [Kind::NotJudged]);
     assert!(committer(&[4]).remark_kinds().contains(&RemarkKind::NoCommit));
     assert!(!committer(&[4, 6]).remark_kinds().contains(&RemarkKind::NoCommit));
 }
@@ -335,10 +335,10 @@ fn a_stall_counts_only_while_the_service_could_work() {
         relay(400),
         Kind::Behind,
         "no id of orders reached invoices for 400.0 s",
-        relay(400).is_hindered(10, 100),
+        relay(400).hindered(10, 100),
     )]);
     let has_remark = |run: Run| run.verdict().totals()[0].starts_with("STALLED");
-    assert_eq!([relay(61), relay(60), relay(130).is_hindered(10, 135)].map(has_remark), [true, false, false]);
+    assert_eq!([relay(61), relay(60), relay(130).hindered(10, 135)].map(has_remark), [true, false, false]);
     let stall =
         PartitionStall { partition: "orders-0".to_owned(), since_ms: 0, until_ms: 90_000, waited_ms: 70_000 };
     let stalled =
@@ -356,7 +356,7 @@ fn a_stall_counts_only_while_the_service_could_work() {
     assert_eq!([stored(100), stored(50)].map(has_remark), [true, false]);
     let refusing = || api(&format!("y{}", "n".repeat(40)), "y").fails_on("refused");
     assert_eq!(refusing().kinds(), [Kind::Remarked(RemarkKind::Refused)]);
-    assert_eq!(refusing().is_hindered(5, 30).kinds(), []);
+    assert_eq!(refusing().hindered(5, 30).kinds(), []);
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! One entry of `with` that names a database.
 
-use super::installed::Installed;
+use super::installed::{Installed, Product};
 use simulator::base::part_name::PartName;
 use std::path::PathBuf;
 
 pub struct Database {
     pub name: PartName,
     pub port: u16,
+    /// The product that the entry names.
+    pub(super) wanted: Product,
     pub(super) installed: Installed,
     pub(super) databases: Vec<String>,
     pub(super) user: Option<String>,

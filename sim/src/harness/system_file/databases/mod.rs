@@ -85,6 +85,7 @@ impl Databases {
             databases.push(Database {
                 name: node.name(name)?,
                 port: node.port(key, port)?,
+                wanted: product,
                 installed: installed.map_err(|problem| node.locate(problem))?,
                 databases: entry.database.clone(),
                 root_password: entry.root_password.as_ref().map(|password| password.0.clone()),
@@ -95,6 +96,21 @@ impl Databases {
             });
         }
         Ok(Databases(databases))
+    }
+
+    /// Returns a warning for each entry whose server is another product than it names.
+    pub fn stand_ins(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for Database { name, wanted, installed, .. } in
+            self.0.iter().filter(|own| own.wanted != own.installed.product)
+        {
+            let [wanted, found] = [*wanted, installed.product].map(Product::name);
+            warnings.push(format!(
+                "warning: `{name}` is {found} in place of {wanted}: {}",
+                installed.server.display()
+            ));
+        }
+        warnings
     }
 
     pub fn named(&self, name: PartName) -> Option<&Database> {
