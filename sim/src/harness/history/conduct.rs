@@ -53,6 +53,8 @@ pub(crate) struct Conduct {
 pub(crate) struct Work {
     /// Whether the instance has tried to join a group of consumers that commits offsets.
     pub is_member: bool,
+    /// Whether it has sent a Fetch request, and so knows where it begins to read.
+    pub has_fetched: bool,
     /// When it has received records for the first and for the last time.
     pub received: Option<(Time, Time)>,
     pub has_produced: bool,

@@ -121,7 +121,7 @@ impl ServiceObserver {
                 note_commit(instance, &commit.group.group, &commit.partitions, conduct)
             }
             Request::Produce(_) => work.has_produced = true,
-            _ => {}
+            _ => work.has_fetched |= request.as_fetch().is_some(),
         }
     }
 

@@ -28,6 +28,10 @@ const LAST_LINES: usize = 3;
 /// The most bytes of a call's output in which its id is looked for.
 const LONGEST_RESPONSE: u64 = 1 << 20;
 
+/// The time in which a consumer that has connected asks to join its group, and the longest wait for its partitions.
+const TIME_TO_ASK: Micros = Micros(2_000_000);
+const LONGEST_JOIN: Micros = Micros(30_000_000);
+
 /// The shortest and the longest pause after a call of the last round, unless refusals make it longer.
 const PAUSES: (Micros, Micros) = (Micros(250_000), Micros(1_000_000));
 
@@ -46,6 +50,11 @@ pub(super) struct Feed<'a> {
 /// How the ids of the current round are sent.
 enum Sending {
     Nothing,
+    /// A warm-up of this `span` waits for the consumers. One that begins at `latest` would skip the first ids.
+    AfterConsumers {
+        began: Time,
+        span: Micros,
+    },
     /// At the rate of the feed, from the id `first` on. Those that are still waiting after `span` are left out.
     AtRate {
         began: Time,
@@ -57,6 +66,14 @@ enum Sending {
         began: Time,
         next_call: Time,
     },
+}
+
+/// Returns whether some service is joining a group, and none of its instances has begun to read.
+fn has_joining_service(turn: &Turn<'_, '_>) -> bool {
+    let work = &turn.observed.conduct.work;
+    let is_reading =
+        |service| work.iter().any(|(instance, own)| instance.service == service && own.has_fetched);
+    work.iter().any(|(instance, own)| own.is_member && !is_reading(instance.service))
 }
 
 /// Returns the entry of the run's directory with the standard output of one call.
@@ -104,6 +121,10 @@ impl<'a> Feed<'a> {
     pub fn begin(&mut self, round: Round, plan: &ServicePlan, now: Time) {
         let at_rate = |span| Sending::AtRate { began: now, span, first: self.next };
         self.sending = match round {
+            // The runs that are compared need the same ids.
+            Round::WarmUp if plan.needing_baseline().next().is_none() => {
+                Sending::AfterConsumers { began: now, span: plan.warm_up.unwrap_or(plan.span) }
+            }
             Round::WarmUp => at_rate(plan.warm_up.unwrap_or(plan.span)),
             Round::Main => at_rate(plan.span),
             Round::Last => Sending::UntilAccepted { began: now, next_call: now },
@@ -139,6 +160,18 @@ impl<'a> Feed<'a> {
         }
         match self.sending {
             Sending::Nothing => Ok(()),
+            Sending::AfterConsumers { began, span } => {
+                let waited = turn.now.since(began);
+                if waited < LONGEST_JOIN.min(Micros(span.0 / 2))
+                    && (waited < TIME_TO_ASK || has_joining_service(turn))
+                {
+                    turn.has_reached(turn.now + PAUSES.0);
+                    return Ok(());
+                }
+                let span = Micros(span.0.saturating_sub(waited.0));
+                self.sending = Sending::AtRate { began: turn.now, span, first: self.next };
+                self.send_at_rate(turn.now, span, self.next, turn)
+            }
             Sending::AtRate { began, span, first } => self.send_at_rate(began, span, first, turn),
             Sending::UntilAccepted { .. } if !self.running.is_empty() => Ok(()),
             Sending::UntilAccepted { began, .. } if was_running => {
