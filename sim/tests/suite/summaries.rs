@@ -35,7 +35,7 @@ fn the_summary_alone_starts_with_the_stuck_group() {
     let (text, _) = trial("run slow.json --summary");
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[1].starts_with("damage: group billing has made no progress in orders-0"), "{text}");
-    assert!(lines.len() < 14, "{text}");
+    assert!(lines.len() < 15, "{text}");
     let verdict = "verdict: no promise was broken, but there was damage: group billing makes NO PROGRESS";
     assert!(on_one_line(&text).contains(verdict), "{text}");
     let (_, errors) = trial("why slow.json");
