@@ -30,7 +30,7 @@ pub(super) struct Finished {
 }
 
 /// Returns whether a run whose output is overdue ends at once. A service that has input left often recovers, and
-/// shrinking would then be in vain.
+/// the time for shrinking would then be wasted.
 fn is_shrunk_before_wait(history: &RunHistory) -> bool {
     let SeedOutcome::Failed(SeedFailure::Service(kind)) = Judged::of(history).outcome else { return false };
     history.fault_count() > 0 && matches!(kind, Kind::Lost | Kind::Differs | Kind::CheckFailed)

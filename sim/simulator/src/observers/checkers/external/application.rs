@@ -182,7 +182,7 @@ impl Checks {
         self.external.application.record_id = Some(record_id);
     }
 
-    pub fn record_id(&self) -> Option<&RecordId> {
+    pub(crate) fn record_id(&self) -> Option<&RecordId> {
         self.external.application.record_id.as_ref()
     }
 
