@@ -31,6 +31,7 @@
 // 2. `era` and `rules` describe the differences between releases. `messages` has the requests and responses,
 //    `note` the events that nodes report, and `config` their settings. The private module `common` has the types
 //    that this base layer shares with the processes.
+//    `safety` lists the safety checks of the processes, and notices when they decide.
 // 3. `log` is a partition's log on disk. `broker` hosts partitions, `controller` elects their leaders, and
 //    `zookeeper` stores the cluster's metadata.
 // 4. `metadata` and `raft` are the replicated metadata log of KRaft clusters, and `quorum` is their controller.
@@ -95,6 +96,8 @@ mod quota;
 pub mod raft;
 #[doc(hidden)]
 pub mod rules;
+#[doc(hidden)]
+pub mod safety;
 #[doc(hidden)]
 pub mod security;
 #[doc(hidden)]
