@@ -36,6 +36,7 @@ use crate::rules::metadata_epochs::{MetadataEpochs, Told};
 use crate::rules::overtaken_metadata::OvertakenMetadata;
 use crate::rules::rebootstrap_epoch::RebootstrapEpoch;
 use crate::rules::unconfirmed_epoch::UnconfirmedEpoch;
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -319,7 +320,7 @@ impl Metadata {
             return;
         }
         if let Some(known) = self.partitions.get_mut(partition)
-            && known.seen.is_some_and(|seen| seen < epoch)
+            && ClientCheck::LeaderOlderThanSeenEpoch.decides(known.seen.is_some_and(|seen| seen < epoch))
         {
             known.seen = Some(epoch);
             self.requested = true;
@@ -356,7 +357,10 @@ impl Metadata {
     pub fn hear_of_leader(&mut self, partition: TopicPartition, named: CurrentLeader) -> Option<Leader> {
         self.node_of(named.leader?)?;
         let epoch = Some(named.epoch);
-        let known = self.partitions.get_mut(partition).filter(|known| known.seen < epoch)?;
+        let known = self.partitions.get_mut(partition)?;
+        if known.seen == epoch || ClientCheck::LeaderHintWithOldEpoch.decides(known.seen > epoch) {
+            return None;
+        }
         *known = KnownPartition { leader: named.leader, epoch, seen: epoch, is_doubted: false };
         self.leader(partition)
     }
@@ -495,7 +499,9 @@ impl Metadata {
                 self.forget_leaders(topic.topic);
                 continue;
             };
-            if self.rule.is_new_topic(known_as, topic.topic_id) {
+            if self.rule.is_new_topic(known_as, topic.topic_id)
+                && (known_as.is_none() || ClientCheck::EpochsOfDeletedTopic.decides(true))
+            {
                 self.partitions.retain(|partition| partition.topic != topic.topic);
             }
             *count = partitions.iter().map(|partition| partition.partition + 1).max();

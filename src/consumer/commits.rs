@@ -30,6 +30,7 @@ use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetF
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::rules::failed_commit::Refusal;
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 /// The timer for `enable.auto.commit`.
@@ -113,8 +114,12 @@ impl Consumer {
         let asked = matches!(commit, Commit::Sync | Commit::Async);
         let application = &self.member.as_ref().expect("only a group member commits offsets").application;
         let positions = self.subscriptions.partitions.iter();
-        let positions =
-            positions.filter_map(|assigned| Some((assigned.partition, assigned.valid_position()?)));
+        let positions = positions.filter_map(|assigned| {
+            let position = assigned.position()?;
+            let is_withheld =
+                ClientCheck::CommitOfUnvalidatedPosition.decides(assigned.valid_position().is_none());
+            (!is_withheld).then_some((assigned.partition, position))
+        });
         // The application's worker threads may not have processed all records that `poll` has returned. If the
         // application commits only processed records, commit only up to the first unprocessed one.
         let up_to = |(partition, position): (TopicPartition, Position)| {
@@ -141,12 +146,14 @@ impl Consumer {
         let offsets = positions.iter().map(|(partition, offset, _)| (*partition, *offset)).collect();
         let rule = self.era.rules.failed_commit;
         let member = self.member_mut();
-        let Some((id, generation)) = member.membership.committing() else {
+        if ClientCheck::CommitWithoutGeneration.decides(member.membership.committing().is_none()) {
             let joins = member.membership.phase() != Phase::Unjoined;
             let (_, error) = rule.decide(Refusal::NotSent { joins });
             report_commit(commit, offsets, Err(error), env);
             return false;
-        };
+        }
+        let (id, generation) = member.membership.generation();
+        let id = id.clone();
         let partition =
             |(partition, offset, leader_epoch): &(TopicPartition, Offset, _)| OffsetCommitPartition {
                 partition: *partition,
@@ -353,7 +360,7 @@ impl Consumer {
         env: &mut Env<'_>,
     ) {
         let member = self.member_mut();
-        if member.positions_asked != Some(generation) {
+        if ClientCheck::OffsetsOfFormerGeneration.decides(member.positions_asked != Some(generation)) {
             return;
         }
         member.positions_asked = None;
@@ -392,7 +399,7 @@ impl Consumer {
         let validates = leader.is_some_and(|leader| can_validate(&self.client, leader.node));
         let policy = self.config.auto_offset_reset;
         let Some(assigned) = self.subscriptions.find(partition) else { return };
-        if assigned.state != FetchState::AwaitCommitted {
+        if ClientCheck::CommittedOffsetAfterSeek.decides(assigned.state != FetchState::AwaitCommitted) {
             return;
         }
         if committed.offset < Offset(0) {

@@ -35,6 +35,7 @@ use crate::messages::ApiKey;
 use crate::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchedPartition, IsolationLevel};
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 /// The replica that a partition is currently fetched from.
@@ -192,7 +193,9 @@ impl Consumer {
             && assigned.preferred_replica.is_none_or(|(replica, _)| replica != broker);
         if let Some(error) = error {
             self.on_fetch_refused(fetched, error, fetch_offset, position, env);
-        } else if position.offset == fetch_offset && !is_discarded {
+        } else if !is_discarded
+            && !ClientCheck::FetchAtFormerPosition.decides(position.offset != fetch_offset)
+        {
             self.take_records(fetched, position, broker, env);
         }
     }
@@ -220,7 +223,7 @@ impl Consumer {
         }
         let release = self.era.release;
         let refuses = |batch: &RecordBatch| match CompressionType::of(batch.header.attributes) {
-            _ if !batch.is_valid() => Some(KafkaError::CorruptMessage),
+            _ if ClientCheck::CorruptBatch.decides(!batch.is_valid()) => Some(KafkaError::CorruptMessage),
             Some(compression) if compression.is_known_in(release) => None,
             _ => Some(KafkaError::UnsupportedCompressionType),
         };
@@ -302,8 +305,11 @@ impl Consumer {
             }
             // A follower has returned OFFSET_OUT_OF_RANGE, but may only lack records that the leader has. Fetch from
             // the leader before resetting the position.
-            ErrorCode::OFFSET_OUT_OF_RANGE if assigned.preferred_replica.take().is_some() => {}
-            ErrorCode::OFFSET_OUT_OF_RANGE if fetch_offset != position.offset => {}
+            ErrorCode::OFFSET_OUT_OF_RANGE
+                if ClientCheck::OutOfRangeOnFollower.decides(assigned.preferred_replica.take().is_some()) => {
+            }
+            ErrorCode::OFFSET_OUT_OF_RANGE
+                if ClientCheck::OutOfRangeAtFormerPosition.decides(fetch_offset != position.offset) => {}
             ErrorCode::OFFSET_OUT_OF_RANGE => {
                 if !assigned.reset_by_policy(policy) {
                     let position = position.offset;

@@ -9,6 +9,7 @@
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use crate::messages::fetch::{AbortedTransaction, IsolationLevel};
+use crate::safety::ClientCheck;
 
 /// Filters aborted batches and control batches out of one partition's data in a Fetch response.
 pub(crate) struct Isolation {
@@ -35,13 +36,22 @@ impl Isolation {
     ///
     /// Returns the visible batches, which may be none, and the header of the last batch that was removed.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
-        let given = batches.iter().take_while(|batch| self.gives(batch)).count();
-        let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();
+        let given = batches.iter().take_while(|batch| !self.skips(batch)).count();
+        let left_out = batches[given..].iter().take_while(|batch| self.skips(batch)).count();
         let last = batches[..given + left_out].last()?.header;
         let rest = batches.split_off(given + left_out);
         let mut taken = std::mem::replace(batches, rest);
         taken.truncate(given);
         Some((taken, last))
+    }
+
+    /// Returns whether a consumer withholds this batch from its application.
+    fn skips(&mut self, batch: &RecordBatch) -> bool {
+        let check = match batch.header.attributes & CONTROL {
+            0 => ClientCheck::AbortedRecords,
+            _ => ClientCheck::ControlRecords,
+        };
+        check.decides(!self.gives(batch))
     }
 
     /// Whether the application gets this batch: false for control batches, and for aborted batches with

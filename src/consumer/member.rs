@@ -29,6 +29,7 @@ use crate::log::batch::RecordBatch;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::random_member_id;
 use crate::node::{Effect, Env};
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -477,7 +478,9 @@ impl Consumer {
         }
         let assigned = member.membership.assigned();
         self.subscriptions.partitions.retain(|known| assigned.contains(&known.partition));
-        member.held.retain(|held| assigned.contains(&held.partition));
+        member.held.retain(|held| {
+            !ClientCheck::BufferOfFormerAssignment.decides(!assigned.contains(&held.partition))
+        });
         member.application.on_assignment(assigned);
         for partition in assigned {
             if self.subscriptions.find(*partition).is_none() {

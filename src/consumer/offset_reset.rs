@@ -21,6 +21,7 @@ use crate::messages::ApiKey;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, ListedOffset, OffsetQuery};
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 impl Consumer {
@@ -138,12 +139,11 @@ impl Consumer {
         }
         let leader = self.client.metadata.leader(partition).filter(|_| self.rule.tracks_epochs());
         let offset = listed.offset;
-        let Some(assigned) =
-            self.subscriptions.find(partition).filter(|assigned| assigned.asked == Some(call))
-        else {
-            return;
-        };
+        let Some(assigned) = self.subscriptions.find(partition) else { return };
         let FetchState::AwaitReset { to, from, by_policy } = assigned.state else { return };
+        if ClientCheck::StaleOffsetLookup.decides(assigned.asked != Some(call)) {
+            return;
+        }
         if offset == Offset::NONE {
             // ListOffsets found no record at or after the requested timestamp. Kafka's `offsetsForTimes` returns `null`
             // in this case, and the simulated application then seeks to the end of the partition.

@@ -35,6 +35,7 @@ use crate::error::KafkaError;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 impl Consumer {
@@ -164,7 +165,10 @@ impl Consumer {
                 again.min(Some(membership.not_before()).filter(|at| *at > env.now).unwrap_or(Time::NEVER));
         }
         let goes_on = self.era.rules.poll_without_coordinator.goes_on(knows_coordinator);
-        if is_settled || (rule.returns_records(goes_on, until <= env.now) && !waits_for_commit) {
+        if is_settled
+            || (rule.returns_records(goes_on, until <= env.now)
+                && !ClientCheck::RecordsDuringLastCommit.decides(waits_for_commit))
+        {
             if is_settled {
                 self.commit_if_due(env);
                 again = again.min(self.fetch_committed_offsets(env.now));
@@ -268,7 +272,9 @@ impl Consumer {
             _ => {}
         }
         let commits_first = member.auto_commit.is_some() && member.membership.is_about_to_join(env.now);
-        if commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again) {
+        let is_due = commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again);
+        let has_partitions = !member.membership.assigned().is_empty();
+        if is_due && (!has_partitions || ClientCheck::CommitBeforeRejoin.decides(true)) {
             // Do not send a second OffsetCommit request while one is pending. It would only wait behind the first,
             // because the coordinator handles one request per connection at a time.
             let is_pending = meanwhile.commits_again && member.has_pending(Commit::BeforeJoin);
@@ -413,7 +419,8 @@ impl Consumer {
                 self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
             let rule = self.era.rules.paused_records;
             let next = member.held.iter().position(|held| {
-                !member.membership.revoking().contains(&held.partition)
+                !ClientCheck::RecordsOfRevokedPartition
+                    .decides(member.membership.revoking().contains(&held.partition))
                     && (!paused(held) || env.decide(rule, |rule| rule.are_dropped()))
             });
             let Some(mut held) = next.and_then(|next| member.held.remove(next)) else { break };
@@ -425,7 +432,7 @@ impl Consumer {
                 env.note(|| Note::Client(ClientNote::FetchedInVain { partition, is_paused }));
                 continue;
             };
-            if position.offset != held.from {
+            if ClientCheck::BufferAtFormerPosition.decides(position.offset != held.from) {
                 continue;
             }
             let (count, next, batches) = held.take(position, most - given);

@@ -22,6 +22,7 @@ use crate::messages::offsets_for_leader_epoch::{
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::rules::position_validation::PositionCheck;
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 /// The first version of OffsetsForLeaderEpoch that clients have permission to use (KIP-320).
@@ -157,17 +158,19 @@ impl Consumer {
     ) {
         let policy = self.config.auto_offset_reset;
         let rule = self.rule;
-        let Some(assigned) =
-            self.subscriptions.find(partition).filter(|assigned| assigned.asked == Some(call))
-        else {
-            return;
-        };
+        let Some(assigned) = self.subscriptions.find(partition) else { return };
         let FetchState::AwaitValidation(position) = assigned.state else { return };
+        if ClientCheck::StaleValidation.decides(assigned.asked != Some(call)) {
+            return;
+        }
         if let Some(epoch) = position.offset_epoch {
             let (end_offset, position) = (end.end_offset, position.offset);
             env.note(|| Note::Client(ClientNote::PositionChecked { partition, epoch, end_offset, position }));
         }
-        let diverges_at = match rule.decide(position.offset, position.offset_epoch, end) {
+        let outcome = rule.decide(position.offset, position.offset_epoch, end);
+        let is_truncated = ClientCheck::TruncatedPosition.decides(outcome != PositionCheck::Valid);
+        let outcome = if is_truncated { outcome } else { PositionCheck::Valid };
+        let diverges_at = match outcome {
             PositionCheck::Valid => {
                 assigned.transition(FetchState::Fetching(position));
                 return;

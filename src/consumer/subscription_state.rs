@@ -20,6 +20,7 @@ use crate::command::StartAt;
 use crate::config::OffsetReset;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, Offset, TopicPartition};
+use crate::safety::ClientCheck;
 use crate::time::{Time, Timestamp};
 
 /// A consumer's position in a partition (`FetchPosition`).
@@ -221,7 +222,7 @@ impl AssignedPartition {
         let position = Position { leader: Some(leader), ..position };
         let must_ask = can_validate && position.offset_epoch.is_some() && leader.epoch.is_some();
         self.preferred_replica = None;
-        self.transition(if must_ask {
+        self.transition(if ClientCheck::PositionAfterLeaderChange.decides(must_ask) {
             FetchState::AwaitValidation(position)
         } else {
             FetchState::Fetching(position)

@@ -22,6 +22,7 @@ use crate::ids::TopicPartition;
 use crate::log::batch::MessageFormat;
 use crate::partition_map::PartitionMap;
 use crate::rules::wrapped_sequence::WrappedSequence;
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::collections::VecDeque;
 
@@ -85,7 +86,9 @@ impl Queue {
 
     /// Returns the first batch, if its back-off is over and the partition is not muted.
     fn sendable(&self, now: Time) -> Option<&ProducerBatch> {
-        self.batches.front().filter(|batch| !self.muted && batch.not_before <= now)
+        self.batches
+            .front()
+            .filter(|batch| batch.not_before <= now && !ClientCheck::MutedPartition.decides(self.muted))
     }
 
     /// Returns the time until which the first batch waits for more records (`linger.ms`).
@@ -257,7 +260,9 @@ impl Accumulator {
             other.sequence() >= 0 && batch.sequence() >= 0 && key(other) < key(&batch)
         };
         let place = queue.batches.iter().take_while(is_before).count();
-        queue.batches.insert(place, batch);
+        queue
+            .batches
+            .insert(if ClientCheck::RetryInSequenceOrder.decides(place > 0) { place } else { 0 }, batch);
     }
 
     /// Removes and returns all batches, by partition and oldest first.

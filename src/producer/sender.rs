@@ -32,6 +32,7 @@ use crate::messages::produce::{
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::rules::compacted_topic;
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 /// The request id of a placeholder Produce request that is never sent. In some Kafka releases, a bug prevents the
@@ -97,7 +98,10 @@ impl Producer {
                 }
                 let held = self.held_back(env.now, of_node);
                 let transactions = self.transactions.as_deref();
-                let is_open = |partition| transactions.is_none_or(|own| own.has(partition));
+                let is_open = |partition| {
+                    transactions
+                        .is_none_or(|own| !ClientCheck::BatchBeforeAddPartitions.decides(!own.has(partition)))
+                };
                 let is_led =
                     |partition| of_node(partition) && !held.contains(&partition) && is_open(partition);
                 let max_size = u64::from(self.config.max_request_size);

@@ -36,6 +36,7 @@ use crate::rules::denied_producer_id::DeniedProducerId;
 use crate::rules::lost_sequence::{LostSequence, Refused, Then};
 use crate::rules::next_epoch::NextEpoch;
 use crate::rules::refused_producer_id::RefusedProducerId;
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 /// A producer id and its producer epoch.
@@ -139,7 +140,7 @@ impl Sequences {
     fn number(&mut self, batch: &mut ProducerBatch) {
         let identity = self.identity().expect("batches are drained only when the producer has an id");
         batch.is_renumbered = false;
-        if batch.identity().is_some() {
+        if ClientCheck::RetryKeepsSequence.decides(batch.identity().is_some()) {
             return;
         }
         if self.is_transactional {
@@ -150,7 +151,7 @@ impl Sequences {
         if next_epoch.goes_on() && numbers.identity.is_some_and(|(id, _)| id == identity.0) {
             numbers.identity = Some(identity);
         }
-        if numbers.identity != Some(identity) {
+        if numbers.identity.is_none_or(|known| ClientCheck::SequencesOfNewEpoch.decides(known != identity)) {
             let (identity, last_offset) = (Some(identity), numbers.last_offset);
             *numbers =
                 PartitionSequences { identity, next: first, acked: first, last_offset, unresolved: None };
@@ -323,11 +324,14 @@ impl Producer {
                 let oldest = self.tracked(*partition).map(ProducerBatch::sequence);
                 let oldest =
                     oldest.min_by_key(|own| self.accumulator.sequence_order.sort_key(*own, first.sequence()));
-                return oldest.is_some_and(|oldest| first.sequence() != oldest);
+                return ClientCheck::RetryBehindEarlierBatch
+                    .decides(oldest.is_some_and(|oldest| first.sequence() != oldest));
             }
             sequences.partitions.get(*partition).is_some_and(|numbers| {
                 let is_stale = numbers.identity != sequences.identity();
-                numbers.unresolved.is_some() || (is_stale && self.tracked(*partition).next().is_some())
+                ClientCheck::BatchBehindUnresolved.decides(numbers.unresolved.is_some())
+                    || ClientCheck::BatchBehindOldEpoch
+                        .decides(is_stale && self.tracked(*partition).next().is_some())
             })
         };
         self.accumulator.sendable(now).filter(|partition| belongs(*partition)).filter(is_held).collect()
@@ -342,7 +346,7 @@ impl Producer {
             sequences.numbers(batch.partition).next = batch.sequence();
             return None;
         }
-        batch.identity()
+        batch.identity().filter(|_| ClientCheck::SplitKeepsSequences.decides(true))
     }
 
     /// Handles a late Produce response for a batch that has already expired.
@@ -441,14 +445,16 @@ impl Producer {
             ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber | KafkaError::UnknownProducerId)
         );
         if sequences.rule.bumps_the_epoch() {
-            if (is_gap || is_definite) && !sequences.restarts.contains(&partition) {
+            if !sequences.restarts.contains(&partition)
+                && ClientCheck::EpochAfterFailedBatch.decides(is_gap || is_definite)
+            {
                 sequences.restarts.push(partition);
             }
         } else if is_gap && !sequences.is_transactional {
             sequences.reset_producer_id(env.now, env);
         } else if sequences.rule.counts_what_is_acked() {
             sequences.numbers(partition).next = first;
-        } else if is_definite {
+        } else if ClientCheck::SequencesAfterFailedBatch.decides(is_definite) {
             let count = batch.records.count() as i32;
             sequences.numbers(partition).next -= count;
             let later = |batch: &ProducerBatch| batch.sequence() > first;
@@ -496,13 +502,15 @@ impl Producer {
             // leader appended it, so wait for those responses. In some Kafka releases, a transactional producer does
             // not wait.
             let waits = self.transactions.is_none() || self.waits_to_resolve();
-            if waits && self.tracked(partition).next().is_some() {
+            if ClientCheck::ResolutionBeforeResponses
+                .decides(waits && self.tracked(partition).next().is_some())
+            {
                 continue;
             }
             let sequences = self.sequences.as_mut().expect("the producer is idempotent, as checked above");
             let numbers = sequences.numbers(partition);
             numbers.unresolved = None;
-            if numbers.acked == numbers.next {
+            if !ClientCheck::EpochAfterExpiredBatch.decides(numbers.acked != numbers.next) {
                 continue;
             }
             if sequences.is_transactional {
@@ -524,8 +532,10 @@ impl Producer {
         let (Some((id, epoch)), false) = (sequences.identity(), restarts.is_empty()) else { return };
         let decided = Decided::by(sequences.rule);
         let identity = match sequences.rule.bumps_the_epoch() {
-            true if epoch == i16::MAX => return sequences.reset_producer_id(env.now, env),
-            true => (id, epoch + 1),
+            true if ClientCheck::ExhaustedEpoch.decides(epoch == i16::MAX) => {
+                return sequences.reset_producer_id(env.now, env);
+            }
+            true => (id, epoch.wrapping_add(1)),
             false => (id, epoch),
         };
         (sequences.id, sequences.first) = (ProducerId::Known(identity), 0);

@@ -23,6 +23,7 @@ use crate::node::Env;
 use crate::note::{Decided, Note, QuorumNote};
 use crate::rules::quorum::former_life::FormerLife;
 use crate::rules::quorum::valid_session::ValidSession;
+use crate::safety::ControllerCheck;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -78,9 +79,14 @@ impl QuorumController {
         contact.is_some_and(|contact| now.since(contact.last) < self.config.broker_session_timeout)
     }
 
-    pub(super) fn check_epoch(&self, broker: BrokerId, epoch: BrokerEpoch) -> Result<(), KafkaError> {
+    pub(super) fn check_epoch(
+        &self,
+        broker: BrokerId,
+        epoch: BrokerEpoch,
+        check: ControllerCheck,
+    ) -> Result<(), KafkaError> {
         match self.state.brokers.get(&broker) {
-            Some(registration) if registration.epoch == epoch => Ok(()),
+            Some(registration) if !check.decides(registration.epoch != epoch) => Ok(()),
             _ => Err(KafkaError::StaleBrokerEpoch),
         }
     }
@@ -102,7 +108,8 @@ impl QuorumController {
         let rule = self.era.rules.valid_session;
         if let Some(before) = existing
             && !is_same
-            && rule.blocks(self.has_valid_session(broker, env.now), before.fenced)
+            && ControllerCheck::DuplicateRegistration
+                .decides(rule.blocks(self.has_valid_session(broker, env.now), before.fenced))
         {
             let (fenced, decided) = (before.fenced, Decided::by(rule));
             env.note(|| Note::Quorum(QuorumNote::RegistrationRefused { broker, fenced, decided }));
@@ -110,11 +117,14 @@ impl QuorumController {
         }
         let version = self.state.metadata_version();
         let knows = |(name, level): (&Arc<str>, &i16)| features::allows(&request.features, name, *level);
-        if !self.state.features.iter().all(knows) {
+        if ControllerCheck::RegistrationWithoutFeature.decides(!self.state.features.iter().all(knows)) {
             return refuse(KafkaError::UnsupportedVersion);
         }
+        let continued = existing.filter(|before| {
+            is_same || (!before.fenced && !ControllerCheck::NewIncarnationIsFenced.decides(true))
+        });
         let (fenced, in_controlled_shutdown) =
-            existing.filter(|_| is_same).map_or((true, false), |it| (it.fenced, it.in_controlled_shutdown));
+            continued.map_or((true, false), |it| (it.fenced, it.in_controlled_shutdown));
         let epoch = match existing {
             Some(before) if is_same => before.epoch,
             _ => BrokerEpoch((self.written_to + 1).0),
@@ -181,7 +191,8 @@ impl QuorumController {
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let broker = request.broker;
-        if let Err(error) = self.check_epoch(broker, request.epoch) {
+        if let Err(error) = self.check_epoch(broker, request.epoch, ControllerCheck::HeartbeatWithStaleEpoch)
+        {
             env.note(|| Note::Quorum(QuorumNote::HeartbeatRejected { broker, epoch: request.epoch }));
             let response = BrokerHeartbeatResponse { state: Err(error) }.into();
             return ControllerResult { records: Vec::new(), response };
@@ -241,7 +252,7 @@ impl QuorumController {
         if registration.fenced {
             let next = match (request.want_shut_down, request.want_fence) {
                 (true, _) => ShutDownNow,
-                (false, false) if is_caught_up => Unfenced,
+                (false, false) if !ControllerCheck::UnfencingBeforeCatchUp.decides(!is_caught_up) => Unfenced,
                 _ => Fenced,
             };
             return (Fenced, next);
@@ -249,11 +260,13 @@ impl QuorumController {
         let contact = self.sessions.0.get(&request.broker);
         let goal = contact.and_then(|contact| contact.shutdown_offset);
         if registration.in_controlled_shutdown || goal.is_some() {
-            let waits = leads() || goal.is_some_and(|goal| goal > self.lowest_active_offset());
+            let waits = leads()
+                || ControllerCheck::ShutdownBeforeOthersKnow
+                    .decides(goal.is_some_and(|goal| goal > self.lowest_active_offset()));
             return (ControlledShutdown, if waits { ControlledShutdown } else { ShutDownNow });
         }
         let next = match (request.want_shut_down, request.want_fence) {
-            (true, false) if leads() => ControlledShutdown,
+            (true, false) if ControllerCheck::ShutdownOfLeader.decides(leads()) => ControlledShutdown,
             (true, _) => ShutDownNow,
             (false, true) => Fenced,
             (false, false) => Unfenced,
@@ -348,6 +361,7 @@ impl QuorumController {
                 .filter(is_silent);
             silent.min_by_key(|(broker, contact)| (contact.last, **broker)).map(|(broker, _)| *broker)
         });
+        let stale = stale.filter(|_| ControllerCheck::ExpiredSession.decides(true));
         if let Some(broker) = stale {
             self.fence(broker, &mut records);
             self.sessions.0.remove(&broker);
@@ -364,7 +378,9 @@ impl QuorumController {
     /// Allocates the next block of producer ids to a broker.
     pub(super) fn allocate_producer_ids(&self, request: &AllocateProducerIdsRequest) -> ControllerResult {
         let (broker_id, broker_epoch) = (request.broker, request.epoch);
-        if let Err(error) = self.check_epoch(broker_id, broker_epoch) {
+        if let Err(error) =
+            self.check_epoch(broker_id, broker_epoch, ControllerCheck::ProducerIdsWithStaleEpoch)
+        {
             let response = AllocateProducerIdsResponse { block: Err(error) }.into();
             return ControllerResult { records: Vec::new(), response };
         }

@@ -20,6 +20,7 @@ use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::metadata::entity_records::Float64;
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::records::{ClearElrRecord, ConfigRecord, MetadataRecord};
+use crate::safety::ControllerCheck;
 
 pub(super) const MIN_ISR: &str = "min.insync.replicas";
 
@@ -139,17 +140,19 @@ impl QuorumController {
     /// enabled. The current ELR was computed from the old value, so it is no longer valid.
     fn clear_elr(&self, changed: &str, of: Option<Topic>) -> Option<MetadataRecord> {
         let counts = self.state.is_elr_enabled() && changed == MIN_ISR;
-        counts.then(|| ClearElrRecord { topic_name: of }.into())
+        ControllerCheck::ElrAfterMinIsrChange
+            .decides(counts)
+            .then(|| ClearElrRecord { topic_name: of }.into())
     }
 
     /// Validates changes to one broker's configuration or to the cluster-wide default, and returns the records.
     fn reconfigure(&self, broker: Option<BrokerId>, changes: &Changes) -> Outcome {
         validate_broker_changes(changes, &self.config, &self.era)?;
         if let Some(value) = changes.get(MIN_ISR).filter(|_| self.state.is_elr_enabled()) {
-            if broker.is_some() {
+            if ControllerCheck::BrokerMinIsrWithElr.decides(broker.is_some()) {
                 let message = "Broker-level min.insync.replicas cannot be altered while ELR is enabled.";
                 return refuse(KafkaError::InvalidConfig, message);
-            } else if value.is_none() {
+            } else if ControllerCheck::ClusterMinIsrWithElr.decides(value.is_none()) {
                 let message = "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.";
                 return refuse(KafkaError::InvalidConfig, message);
             }

@@ -17,6 +17,7 @@ use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::{BrokerRegistrationChangeRecord, MetadataRecord};
+use crate::safety::ControllerCheck;
 
 impl QuorumController {
     /// Returns the directory for a new replica: the broker's log directory, if it has exactly one.
@@ -40,7 +41,8 @@ impl QuorumController {
     /// Handles AssignReplicasToDirs. A broker sends this request to report replicas that are in a different log
     /// directory than the cluster metadata says.
     pub(super) fn assign_directories(&self, request: &AssignReplicasToDirsRequest) -> ControllerResult {
-        if let Err(error) = self.check_epoch(request.broker, request.epoch) {
+        let check = ControllerCheck::AssignmentWithStaleEpoch;
+        if let Err(error) = self.check_epoch(request.broker, request.epoch, check) {
             let response = AssignReplicasToDirsResponse { partitions: Err(error) }.into();
             return ControllerResult { records: Vec::new(), response };
         }
@@ -72,7 +74,8 @@ impl QuorumController {
             return;
         }
         for (id, partition, state) in self.state.partitions() {
-            if failed.contains(&state.directory(broker_id)) {
+            if ControllerCheck::ReplicaInFailedDirectory.decides(failed.contains(&state.directory(broker_id)))
+            {
                 records.extend(self.remove_from_isr(broker_id, (id, partition), state));
             }
         }
@@ -99,7 +102,9 @@ impl QuorumController {
         let is_active = |other: BrokerId| self.state.is_active(other);
         let partition = TopicPartition { topic: topic.name, partition };
         let is_offline = !self.state.brokers[&broker].has_online(directory);
-        let removal = is_offline.then(|| self.remove_from_isr(broker, (id, partition), state)).flatten();
+        let leaves_isr =
+            ControllerCheck::AssignmentToFailedDirectory.decides(is_offline && state.isr.contains(&broker));
+        let removal = leaves_isr.then(|| self.remove_from_isr(broker, (id, partition), state)).flatten();
         Ok([self.change((id, partition), change, Some(Election::Online), &is_active), removal])
     }
 }

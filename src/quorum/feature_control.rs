@@ -28,6 +28,7 @@ use crate::metadata::records::{
 use crate::metadata::version::MetadataVersion;
 use crate::node::Env;
 use crate::raft::client::RaftClient;
+use crate::safety::ControllerCheck;
 use std::sync::Arc;
 
 fn level(name: &Arc<str>, feature_level: i16) -> MetadataRecord {
@@ -123,12 +124,16 @@ impl QuorumController {
         }
         for (broker_id, registration) in &self.state.brokers {
             let reason = why_unsupported(&registration.features, feature, *wanted);
-            if let Some(why_feature_is_unsupported) = reason {
+            if let Some(why_feature_is_unsupported) = reason
+                && ControllerCheck::FeatureUnknownToBroker.decides(true)
+            {
                 return refuse(&format!("Broker {broker_id} {why_feature_is_unsupported}"));
             }
         }
         let of_controller = |it: &ControllerRegistration| why_unsupported(&it.features, feature, *wanted);
-        if let Some(why) = self.unsupported_by_controller(raft, of_controller) {
+        if let Some(why) = self.unsupported_by_controller(raft, of_controller)
+            && ControllerCheck::FeatureUnknownToController.decides(true)
+        {
             return refuse(&why);
         }
         let is_kraft_version = &**feature == KRAFT_FEATURE && self.era.rules.fixed_voters.can_change();
@@ -194,7 +199,9 @@ impl QuorumController {
         if version < minimum {
             return invalid(format!("Unable to set a metadata.version less than {minimum}"));
         }
-        if version < present && present.check_if_metadata_changed(version) {
+        if ControllerCheck::LossyDowngrade
+            .decides(version < present && present.check_if_metadata_changed(version))
+        {
             return invalid(match how {
                 UpgradeType::UnsafeDowngrade => {
                     "Unsafe metadata downgrade is not supported in this version.".to_owned()

@@ -57,6 +57,7 @@ use crate::node::{Effect, Env, ExitReason, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
+use crate::safety::ControllerCheck;
 use crate::time::{Micros, Time, Timers};
 use cluster_control::BrokerSessions;
 use feature_control::bootstrap_records;
@@ -273,8 +274,11 @@ impl QuorumController {
     /// (`FeatureControlManager.replay`).
     fn check_own_support(&mut self, env: &mut Env<'_>) {
         let Some(&level) = self.committed.features.get(MetadataVersion::FEATURE_NAME) else { return };
-        if !features::allows(&features::supported_by(self.era.release), MetadataVersion::FEATURE_NAME, level)
-        {
+        if ControllerCheck::UnsupportedMetadataVersion.decides(!features::allows(
+            &features::supported_by(self.era.release),
+            MetadataVersion::FEATURE_NAME,
+            level,
+        )) {
             env.note(|| Note::Quorum(QuorumNote::MetadataVersionUnsupported { level }));
             self.has_unsupported_version = true;
         }
@@ -304,7 +308,10 @@ impl QuorumController {
             self.active
         );
         self.active = Some(epoch);
-        if self.state.features.is_empty() || !self.era.rules.planted_in_quorum.keeps_its_memory() {
+        if self.state.features.is_empty()
+            || ControllerCheck::StateOfEarlierEpoch
+                .decides(!self.era.rules.planted_in_quorum.keeps_its_memory())
+        {
             self.state = self.committed.clone();
         }
         self.written_to = self.committed_to;
@@ -332,7 +339,8 @@ impl QuorumController {
             self.tasks = Timers::default();
             for Waiting { reply_to, response, .. } in std::mem::take(&mut self.waiting) {
                 let request = response.api().expect("a waiting response belongs to an API");
-                env.reply(reply_to, request.not_controller());
+                let fails = ControllerCheck::ResponseAfterResignation.decides(true);
+                env.reply(reply_to, if fails { request.not_controller() } else { response });
             }
         }
         assert!(
@@ -413,7 +421,9 @@ impl QuorumController {
         // Delay the response until all metadata records written so far are committed, even if this request itself wrote
         // no record.
         let (until, response) = (self.written_to, screened.complete(decision.response).in_form(form));
-        if until <= self.committed_to || self.era.rules.planted_in_quorum.answers_at_once() {
+        if self.era.rules.planted_in_quorum.answers_at_once()
+            || !ControllerCheck::ResponseBeforeCommit.decides(until > self.committed_to)
+        {
             env.reply(reply_to, response);
         } else {
             self.waiting.push_back(Waiting { until, reply_to, response });

@@ -21,6 +21,7 @@ use crate::rules::quorum::eligible_replicas::EligibleReplicas;
 use crate::rules::quorum::last_known_leader::LastKnownLeader;
 use crate::rules::quorum::planted::PlantedInQuorum;
 use crate::rules::quorum::reassignment_end::ReassignmentEnd;
+use crate::safety::ControllerCheck;
 
 /// The type of a leader election, which determines the replicas that may be elected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -122,10 +123,12 @@ impl<'a> PartitionChange<'a> {
         self.update_elr(of);
         self.elect(&mut record, of);
         let all_stay = self.now.replicas.iter().all(|replica| self.replicas.contains(replica));
-        if record.leader.is_none() && !all_stay {
+        if ControllerCheck::EpochAfterReplicaRemoval.decides(record.leader.is_none() && !all_stay) {
             record.leader = Some(self.now.leader);
         }
-        if record.isr.is_some() || !of.elr {
+        if !of.elr
+            || ControllerCheck::ElrAfterUncleanElection.decides(record.isr.is_some() && !self.elr.is_empty())
+        {
             self.elr.clear();
         }
         if self.elr != self.now.elr {
@@ -179,9 +182,8 @@ impl<'a> PartitionChange<'a> {
             replicas.iter().copied().filter(|replica| !self.removing.contains(replica)).collect()
         };
         let (isr, replicas) = (stays(&self.isr), stays(&self.replicas));
-        if !isr.is_empty()
-            && of.reassignment_end.is_reached(&replicas, &self.adding, self.removing.len(), &isr)
-        {
+        let is_reached = of.reassignment_end.is_reached(&replicas, &self.adding, self.removing.len(), &isr);
+        if !isr.is_empty() && !ControllerCheck::ReassignmentBeforeCatchUp.decides(!is_reached) {
             (self.isr, self.replicas) = (isr, replicas);
             (self.removing, self.adding) = (Vec::new(), Vec::new());
         }
@@ -194,22 +196,43 @@ impl<'a> PartitionChange<'a> {
             return;
         }
         if self.isr.len() >= of.min_isr {
-            self.elr.clear();
+            self.elr.retain(|one| !self.isr.contains(one) && !ControllerCheck::ElrAtMinIsr.decides(true));
             return;
         }
-        let mut eligible: Vec<BrokerId> = self.elr.iter().chain(&self.now.isr).copied().collect();
+        let leaving = self
+            .now
+            .isr
+            .iter()
+            .filter(|one| ControllerCheck::EligibleReplica.decides(!self.isr.contains(one)));
+        let mut eligible: Vec<BrokerId> = self.elr.iter().chain(leaving).copied().collect();
         eligible.sort_unstable();
         eligible.dedup();
         let gone = self.unclean_shutdown.filter(|_| !of.planted.trusts_after_unclean_shutdown());
-        eligible.retain(|one| !self.isr.contains(one) && gone != Some(*one));
+        eligible.retain(|one| {
+            !self.isr.contains(one) && !ControllerCheck::ElrAfterUncleanShutdown.decides(gone == Some(*one))
+        });
         eligible.retain(|one| of.eligible_replicas.keeps(self.replicas.contains(one)));
         self.elr = eligible;
     }
 
     fn can_lead(&self, replica: BrokerId, of: &ElectionContext<'_>) -> bool {
         let is_in_sync = self.isr.contains(&replica) || (self.isr.is_empty() && self.elr.contains(&replica));
-        (is_in_sync || of.planted.elects_laggards())
-            && ((of.can_lead)(replica) || of.planted.elects_the_fenced())
+        let is_active = (of.can_lead)(replica) || of.planted.elects_the_fenced();
+        if is_in_sync || of.planted.elects_laggards() {
+            !ControllerCheck::InactiveLeader.decides(!is_active)
+        } else {
+            is_active && !ControllerCheck::OutOfSyncLeader.decides(true)
+        }
+    }
+
+    /// Returns whether the last known leader may be elected for a partition whose ISR is empty.
+    fn can_lead_again(&self, last: BrokerId, of: &ElectionContext<'_>) -> bool {
+        let is_active = of.last_known_leader.is_elected((of.can_lead)(last));
+        if self.elr.is_empty() {
+            !ControllerCheck::InactiveLastKnownLeader.decides(!is_active)
+        } else {
+            is_active && !ControllerCheck::LastKnownLeaderBeforeElr.decides(true)
+        }
     }
 
     fn choose(&self, of: &ElectionContext<'_>) -> Elected {
@@ -224,15 +247,16 @@ impl<'a> PartitionChange<'a> {
         }
         if of.elr
             && self.isr.is_empty()
-            && self.elr.is_empty()
             && let [last] = self.now.last_known_elr[..]
             && self.now.replicas.contains(&last)
-            && of.last_known_leader.is_elected((of.can_lead)(last))
+            && self.can_lead_again(last, of)
         {
             return Elected { leader: last, unclean: true };
         }
         let live_replica = self.replicas.iter().find(|replica| (of.can_lead)(**replica));
-        match live_replica.filter(|_| of.election == Election::Unclean) {
+        match live_replica
+            .filter(|_| !ControllerCheck::UncleanElection.decides(of.election != Election::Unclean))
+        {
             Some(leader) => Elected { leader: *leader, unclean: true },
             None => clean(BrokerId::NONE),
         }

@@ -11,6 +11,7 @@ use crate::messages::alter_partition::{
 use crate::metadata::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::MetadataRecord;
+use crate::safety::ControllerCheck;
 
 /// The maximum number of elections in one run of a periodic task (`MAX_ELECTIONS_PER_IMBALANCE`).
 pub(super) const MAX_ELECTIONS: usize = 1000;
@@ -54,8 +55,13 @@ impl QuorumController {
         let default_election =
             if self.allows_unclean(partition.topic) { Election::Unclean } else { Election::Online };
         let state = change.state();
+        let is_online = |replica| {
+            let is_candidate = state.isr.contains(&replica) || state.elr.contains(&replica);
+            self.is_replica_directory_online(state, replica)
+                || (is_candidate && !ControllerCheck::LeaderInOfflineDirectory.decides(true))
+        };
         let context = ElectionContext {
-            can_lead: &|replica| can_lead(replica) && self.is_replica_directory_online(state, replica),
+            can_lead: &|replica| can_lead(replica) && is_online(replica),
             directory_of: &|broker| self.directory(broker),
             version: self.state.metadata_version(),
             min_isr: self.min_isr(partition.topic),
@@ -85,7 +91,7 @@ impl QuorumController {
         partition: (TopicId, TopicPartition),
         state: &PartitionRegistration,
     ) -> Option<MetadataRecord> {
-        if !state.isr.contains(&broker) {
+        if !ControllerCheck::FencedBrokerLeavesIsr.decides(state.isr.contains(&broker)) {
             return None;
         }
         let mut change = PartitionChange::of(state);
@@ -98,7 +104,9 @@ impl QuorumController {
     pub(super) fn handle_unclean_shutdown(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
-            if state.isr.contains(&broker) || state.elr.contains(&broker) {
+            if ControllerCheck::IsrMemberAfterUncleanShutdown.decides(state.isr.contains(&broker))
+                || state.elr.contains(&broker)
+            {
                 let mut change = PartitionChange::of(state);
                 change.isr.retain(|member| *member != broker);
                 change.unclean_shutdown = Some(broker);
@@ -151,7 +159,9 @@ impl QuorumController {
     /// Handles an AlterPartition request, in which a partition leader proposes a new ISR.
     pub(super) fn alter_partition(&self, request: &AlterPartitionRequest) -> ControllerResult {
         let registration = self.state.brokers.get(&request.broker);
-        if registration.is_none_or(|registration| registration.epoch != request.broker_epoch) {
+        if registration.is_none_or(|registration| {
+            ControllerCheck::IsrChangeWithStaleBrokerEpoch.decides(registration.epoch != request.broker_epoch)
+        }) {
             let error = Some(KafkaError::StaleBrokerEpoch);
             let response = AlterPartitionResponse { error, partitions: Vec::new() }.into();
             return ControllerResult { records: Vec::new(), response };
@@ -171,7 +181,11 @@ impl QuorumController {
     ) -> Result<AlteredPartition, ErrorCode> {
         let partition = wanted.partition;
         let id = match (wanted.topic_id, self.state.topic_ids.get(&partition.topic).copied()) {
-            (Some(named), current) if current != Some(named) => return Err(ErrorCode::UNKNOWN_TOPIC_ID),
+            (Some(named), current)
+                if current.is_none_or(|id| ControllerCheck::IsrChangeOfDeletedTopic.decides(id != named)) =>
+            {
+                return Err(ErrorCode::UNKNOWN_TOPIC_ID);
+            }
             (_, current) => current.ok_or(KafkaError::UnknownTopicOrPartition)?,
         };
         let state = self.state.partition(partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
@@ -188,7 +202,7 @@ impl QuorumController {
             _ => state.clone(),
         };
         records.extend(record);
-        if next.leader != leader {
+        if ControllerCheck::IsrChangeThatMovesLeader.decides(next.leader != leader) {
             return Err(ErrorCode::NEW_LEADER_ELECTED);
         }
         Ok(AlteredPartition {
@@ -209,6 +223,15 @@ impl QuorumController {
         })
     }
 
+    /// Returns whether the proposed ISR contains a broker that must not join it (`ineligibleReplicasForIsr`).
+    fn has_ineligible_replica(&self, wanted: &IsrChange) -> bool {
+        let are_active = wanted.new_isr.iter().all(|member| self.state.is_active(*member));
+        let checks_epochs = self.era.rules.isr_broker_epoch.is_checked();
+        ControllerCheck::InactiveBrokerInIsr.decides(!are_active)
+            || ControllerCheck::RestartedBrokerInIsr
+                .decides(checks_epochs && self.has_stale_broker_epoch(wanted))
+    }
+
     /// Validates a proposed ISR change (`validateAlterPartitionData`).
     fn validate_isr(
         &self,
@@ -221,20 +244,23 @@ impl QuorumController {
             && wanted.new_isr.contains(&leader)
             && wanted.new_isr.iter().all(|member| state.replicas.contains(member));
         let planted = self.era.rules.planted_in_quorum;
-        if epoch > state.leader_epoch || version > state.partition_epoch.0 {
+        if ControllerCheck::IsrChangeAheadOfController
+            .decides(epoch > state.leader_epoch || version > state.partition_epoch.0)
+        {
             Err(KafkaError::NotController)
-        } else if epoch < state.leader_epoch && !planted.accepts_old_isrs() {
+        } else if ControllerCheck::IsrChangeWithOldLeaderEpoch
+            .decides(epoch < state.leader_epoch && !planted.accepts_old_isrs())
+        {
             Err(KafkaError::FencedLeaderEpoch)
-        } else if leader != state.leader {
+        } else if ControllerCheck::IsrChangeFromFollower.decides(leader != state.leader) {
             Err(KafkaError::InvalidRequest)
-        } else if version < state.partition_epoch.0 && !planted.accepts_old_isrs() {
+        } else if ControllerCheck::IsrChangeWithOldPartitionEpoch
+            .decides(version < state.partition_epoch.0 && !planted.accepts_old_isrs())
+        {
             Err(KafkaError::InvalidUpdateVersion)
         } else if !is_isr {
             Err(KafkaError::InvalidRequest)
-        } else if (!wanted.new_isr.iter().all(|member| self.state.is_active(*member))
-            || self.era.rules.isr_broker_epoch.is_checked() && self.has_stale_broker_epoch(wanted))
-            && !planted.admits_the_fenced()
-        {
+        } else if !planted.admits_the_fenced() && self.has_ineligible_replica(wanted) {
             Err(KafkaError::IneligibleReplica)
         } else {
             Ok(())

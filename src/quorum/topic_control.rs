@@ -22,6 +22,7 @@ use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, TopicRecord};
 use crate::node::{Env, Purpose};
+use crate::safety::ControllerCheck;
 
 /// The default message of UNKNOWN_TOPIC_OR_PARTITION.
 pub(super) const NO_SUCH_TOPIC: &str = "This server does not host this topic-partition.";
@@ -43,7 +44,7 @@ impl QuorumController {
     /// Checks that a name is valid for a new topic, and that no topic has it or collides with it.
     pub(super) fn check_new_name(&self, topic: Topic) -> Result<(), OperatorError> {
         topic_name::validate(topic.name(), &self.era)?;
-        if self.state.topic_ids.contains_key(&topic) {
+        if ControllerCheck::ExistingTopic.decides(self.state.topic_ids.contains_key(&topic)) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
         }
         let mut names = self.state.topic_ids.keys().chain(&self.deleted_names);
@@ -138,8 +139,13 @@ impl QuorumController {
         let mut records = Vec::new();
         for (number, replicas) in (first..).zip(assignment) {
             self.validate_assignment(replicas, Some(replication_factor))?;
-            let isr: Vec<BrokerId> =
-                replicas.iter().copied().filter(|replica| self.state.is_active(*replica)).collect();
+            let isr: Vec<BrokerId> = replicas
+                .iter()
+                .copied()
+                .filter(|replica| {
+                    !ControllerCheck::InactiveReplicaOfNewPartition.decides(!self.state.is_active(*replica))
+                })
+                .collect();
             let Some(leader) = isr.first().copied() else {
                 let message = format!(
                     "All brokers specified in the manual partition assignment for partition {number} are fenced or in controlled shutdown."
@@ -365,7 +371,7 @@ impl QuorumController {
                     // Put the first remaining replica into the ISR, although it may be missing committed records.
                     change.isr.extend(change.replicas.first());
                 }
-                if change.isr.is_empty() {
+                if ControllerCheck::UncleanCancellation.decides(change.isr.is_empty()) {
                     let message = format!(
                         "Unable to revert partition assignment for {topic}:{number} because it would require an \
                          unclean leader election."

@@ -38,6 +38,7 @@ use crate::messages::{ApiKey, Request};
 use crate::node::{Channel, Env, Purpose, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::rules::Rules;
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time, Timestamp};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -420,7 +421,7 @@ impl RaftClient {
             }
             Role::Leader(leader) => {
                 let resigns = self.rules.check_quorum.resigns(self.voters.now().len());
-                if !(resigns && leader.check_until <= now) {
+                if !RaftCheck::CheckQuorum.decides(resigns && leader.check_until <= now) {
                     self.poll_leader(env);
                     return false;
                 }
@@ -444,13 +445,13 @@ impl RaftClient {
     /// Changes the role and the election state. The election state is written to disk before any other node can see it.
     pub(super) fn transition(&mut self, election: Election, role: Role, env: &mut Env<'_>) {
         self.assert_valid_transition(election, &role);
-        if election != self.election {
+        if RaftCheck::StoredElection.decides(election != self.election) {
             let directory = self.log.as_ref().map(|log| log.directory().to_owned()).unwrap_or_default();
             if election.write(&directory, &self.voters, &mut *env.disk).is_err() {
                 return self.fail(RaftFailure::Disk);
             }
-            self.election = election;
         }
+        self.election = election;
         self.role = role;
         (self.fetching, self.is_election_delayed) = (None, false);
         env.note(|| {
@@ -486,7 +487,9 @@ impl RaftClient {
             leader.on_append(own, log.end().offset);
             self.raise_high_watermark();
             self.complete_waiting_fetches(env);
-            self.flush(env);
+            if RaftCheck::LeaderFlush.decides(true) {
+                self.flush(env);
+            }
         }
         self.send_begin_quorum_epoch(env);
         self.change_voters(env);
@@ -496,7 +499,9 @@ impl RaftClient {
     pub(super) fn raise_high_watermark(&mut self) {
         let Role::Leader(leader) = &self.role else { return };
         let committed = leader.committed(self.rules.planted_in_quorum);
-        if committed > self.high_watermark {
+        if committed.is_some()
+            && !RaftCheck::LowerHighWatermarkOnLeader.decides(committed < self.high_watermark)
+        {
             self.high_watermark = committed;
         }
     }
@@ -524,7 +529,9 @@ impl RaftClient {
             }
         }
         let knows_all = match &self.role {
-            Role::Leader(leader) => self.next_to_deliver > leader.epoch_start,
+            Role::Leader(leader) => {
+                !RaftCheck::LeaderBeforeCatchUp.decides(self.next_to_deliver <= leader.epoch_start)
+            }
             Role::Resigned { .. } => false,
             _ => true,
         };

@@ -12,6 +12,7 @@ use crate::ids::{BrokerId, LeaderEpoch, Offset};
 use crate::node::{Env, Purpose};
 use crate::note::{Decided, Note};
 use crate::rules::quorum::pre_vote::PreVote;
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeSet;
 
@@ -121,7 +122,11 @@ impl RaftClient {
         match &self.role {
             Role::Prospective(campaign) if campaign.is_won(voters) => self.become_candidate(env),
             Role::Prospective(campaign) if campaign.is_lost(voters) => self.lose_pre_vote(env),
-            Role::Candidate(campaign) if campaign.is_won(voters) => self.become_leader(env),
+            Role::Candidate(campaign)
+                if !RaftCheck::ElectionWithoutMajority.decides(!campaign.is_won(voters)) =>
+            {
+                self.become_leader(env)
+            }
             Role::Candidate(campaign) if campaign.is_lost(voters) && campaign.backs_off_until.is_none() => {
                 self.lose_election(env);
             }

@@ -12,6 +12,7 @@ use crate::ids::{BrokerId, ConnectionId, DirectoryId, Offset};
 use crate::log::batch::RecordBatch;
 use crate::rules::quorum::begin_quorum_epoch::BeginQuorumEpoch;
 use crate::rules::quorum::planted::PlantedInQuorum;
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeSet;
 
@@ -145,6 +146,12 @@ impl LeaderState {
         config: &QuorumConfig,
         now: Time,
     ) {
+        let id = match self.voters.iter().find(|voter| voter.id == id.0) {
+            Some(voter) if !voter.is(id) && !RaftCheck::FetchFromOtherDirectory.decides(true) => {
+                (voter.id, voter.directory)
+            }
+            _ => id,
+        };
         let others = if self.is_voter(id) { &mut self.voters } else { &mut self.observers };
         let index = others.iter().position(|known| known.is(id)).unwrap_or_else(|| {
             others.push(Progress::of(id, now));
@@ -225,7 +232,9 @@ impl LeaderState {
         let least = if planted.commits_old_epochs() { Offset::ZERO } else { self.epoch_start };
         let enough = if planted.commits_alone() { 1 } else { ends.len() / 2 + 1 };
         let is_held = |end: &Offset| ends.clone().filter(|other| other >= end).count() >= enough;
-        ends.clone().filter(is_held).max().filter(|end| *end > least)
+        let (held, highest) = (ends.clone().filter(is_held).max(), ends.clone().max());
+        let reached = if RaftCheck::CommitWithoutMajority.decides(held < highest) { held } else { highest };
+        reached.filter(|end| *end > Offset::ZERO && !RaftCheck::CommitOfOldEpoch.decides(*end <= least))
     }
 
     /// Selects the voters to resend BeginQuorumEpoch to.

@@ -14,6 +14,7 @@ use crate::log::log_manager::{METADATA_TOPIC, create_directories};
 use crate::log::partition_log::{LogError, LogRules, PartitionLog};
 use crate::log::recovery::Known;
 use crate::rules::quorum::empty_follower::EmptyFollower;
+use crate::safety::RaftCheck;
 use crate::time::{Time, Timestamp};
 use std::sync::LazyLock;
 
@@ -140,7 +141,7 @@ impl MetadataLog {
                 && (reader.offset < start
                     || reader.epoch < earliest.epoch
                     || (reader.offset == start && reader.epoch != earliest.epoch));
-            if is_empty || is_behind {
+            if is_empty || RaftCheck::FetchBeforeLogStart.decides(is_behind) {
                 return Reader::NeedsSnapshot(latest);
             }
         }
@@ -149,7 +150,7 @@ impl MetadataLog {
         }
         let end = self.end_of(reader.epoch);
         let is_here = end.epoch == reader.epoch && reader.offset <= end.offset;
-        if is_here { Reader::GoesOn } else { Reader::Diverges(end) }
+        if RaftCheck::DivergentFetch.decides(!is_here) { Reader::Diverges(end) } else { Reader::GoesOn }
     }
 
     /// Deletes all records and restarts the log at `offset`.

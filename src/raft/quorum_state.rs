@@ -14,6 +14,7 @@ use super::leader_state::LeaderState;
 use super::voters::Voters;
 use crate::disk::{Disk, DiskError, Extent};
 use crate::ids::{BrokerId, LeaderEpoch};
+use crate::safety::RaftCheck;
 use crate::time::Time;
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -181,8 +182,8 @@ impl Election {
         log_end: OffsetAndEpoch,
     ) -> (Election, Start) {
         match stored {
-            Some(stored) if stored.epoch >= log_end.epoch => {
-                let start = if stored.leader == Some(own) {
+            Some(stored) if !RaftCheck::ElectionOlderThanLog.decides(stored.epoch < log_end.epoch) => {
+                let start = if RaftCheck::RestartedLeader.decides(stored.leader == Some(own)) {
                     Start::WasLeader
                 } else if stored.voted == Some(own) {
                     Start::WasCandidate

@@ -20,6 +20,7 @@ use crate::messages::vote::{VoteRequest, VoteResponse};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, Purpose, ReplyTo};
 use crate::note::{Note, QuorumNote};
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time};
 
 /// The maximum time that a fetch waits for new records (`MAX_FETCH_WAIT_MS`).
@@ -45,7 +46,10 @@ impl RaftClient {
                 BeginQuorumEpochResponse { error, leader, epoch }.into()
             }
             Request::EndQuorumEpoch(request) => self.on_end_quorum_epoch(&request, env).into(),
-            Request::CompleteFetch(request) if request.cluster_id.is_some_and(|id| id != CLUSTER_ID) => {
+            Request::CompleteFetch(request)
+                if RaftCheck::FetchFromOtherCluster
+                    .decides(request.cluster_id.is_some_and(|id| id != CLUSTER_ID)) =>
+            {
                 env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.fetch.replica }));
                 FetchResponse::refused(ErrorCode::INCONSISTENT_CLUSTER_ID).into()
             }
@@ -76,7 +80,7 @@ impl RaftClient {
             && let Some((from, peer)) = self.peers.with_in_flight(call)
         {
             peer.in_flight = None;
-            let (from, counts) = (*from, !peer.is_forgotten);
+            let (from, counts) = (*from, !RaftCheck::ResponseToFormerRole.decides(peer.is_forgotten));
             if counts && self.on_response(from, response, env).is_err() {
                 self.back_off(from, env.now);
             }
@@ -108,17 +112,19 @@ impl RaftClient {
     }
 
     /// Rejects a request from a leader or candidate whose epoch is older than this node's.
-    fn validate_epoch(&self, epoch: LeaderEpoch) -> Result<(), KafkaError> {
-        if epoch < self.election.epoch { Err(KafkaError::FencedLeaderEpoch) } else { Ok(()) }
+    fn validate_epoch(&self, epoch: LeaderEpoch, check: RaftCheck) -> Result<(), KafkaError> {
+        if check.decides(epoch < self.election.epoch) { Err(KafkaError::FencedLeaderEpoch) } else { Ok(()) }
     }
 
     /// Returns the error for a Fetch or FetchSnapshot request whose epoch differs from this node's.
     pub(super) fn fetch_epoch_error(&self, asked: LeaderEpoch) -> Option<KafkaError> {
-        match asked.cmp(&self.election.epoch) {
-            std::cmp::Ordering::Less => Some(KafkaError::FencedLeaderEpoch),
-            std::cmp::Ordering::Greater => Some(KafkaError::UnknownLeaderEpoch),
-            std::cmp::Ordering::Equal => None,
-        }
+        let (check, error) = match asked.cmp(&self.election.epoch) {
+            std::cmp::Ordering::Less => (RaftCheck::FetchInOldEpoch, KafkaError::FencedLeaderEpoch),
+            std::cmp::Ordering::Greater => (RaftCheck::FetchInNewerEpoch, KafkaError::UnknownLeaderEpoch),
+            std::cmp::Ordering::Equal => return None,
+        };
+        // A node that is not the leader refuses the request in any case.
+        (!matches!(self.role, Role::Leader(_)) || check.decides(true)).then_some(error)
     }
 
     fn on_vote(&mut self, request: &VoteRequest, env: &mut Env<'_>) -> VoteResponse {
@@ -127,16 +133,18 @@ impl RaftClient {
             let Election { leader, epoch, .. } = client.election;
             VoteResponse { error, leader, epoch, granted }
         };
-        if let Err(error) = self.validate_epoch(request.epoch) {
+        if let Err(error) = self.validate_epoch(request.epoch, RaftCheck::VoteInOldEpoch) {
             return answer(self, Some(error), false);
         }
         // Reject a Vote request that is addressed to a different directory id. This happens if this node's disk was
         // reformatted, which gives the node a new directory id.
-        if request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)) {
+        if RaftCheck::VoteForOtherDirectory
+            .decides(request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)))
+        {
             return answer(self, Some(KafkaError::InvalidVoterKey), false);
         }
         // Move to the request's epoch if it is newer than this node's, even if the request is only a pre-vote.
-        if request.epoch > self.election.epoch {
+        if RaftCheck::VoteInNewerEpoch.decides(request.epoch > self.election.epoch) {
             self.become_unattached(request.epoch, env);
         }
         let is_log_up_to_date = self.log().is_some_and(|log| request.log_end >= log.end())
@@ -146,7 +154,7 @@ impl RaftClient {
             let until = env.now + self.config.election_timeout;
             let until = until + Micros(env.entropy.draw(Purpose::Election) % self.config.election_timeout.0);
             let role = match &self.role {
-                Role::Prospective(campaign) => Role::Prospective(campaign.clone()),
+                Role::Prospective(_) | Role::Follower { .. } => self.role.clone(),
                 _ => Role::Unattached { until },
             };
             self.transition(Election { voted: Some(request.candidate), ..self.election }, role, env);
@@ -163,8 +171,12 @@ impl RaftClient {
             return is_log_up_to_date && (undecided || has_not_fetched);
         }
         match self.election.voted.filter(|_| !self.rules.planted_in_quorum.votes_twice()) {
-            Some(voted) => voted == candidate && !matches!(self.role, Role::Candidate(_)),
-            None => waits && self.election.leader.is_none() && is_log_up_to_date,
+            Some(voted) if voted == candidate => !matches!(self.role, Role::Candidate(_)),
+            Some(_) => is_log_up_to_date && !RaftCheck::SecondVote.decides(true),
+            None if waits && self.election.leader.is_none() => {
+                !RaftCheck::VoteForShorterLog.decides(!is_log_up_to_date)
+            }
+            None => is_log_up_to_date && !RaftCheck::VoteWithKnownLeader.decides(true),
         }
     }
 
@@ -176,7 +188,7 @@ impl RaftClient {
         epoch: LeaderEpoch,
         env: &mut Env<'_>,
     ) -> Result<(), KafkaError> {
-        self.validate_epoch(epoch)?;
+        self.validate_epoch(epoch, RaftCheck::LeaderOfOldEpoch)?;
         self.maybe_transition(Some(leader), epoch, env);
         Ok(())
     }
@@ -186,7 +198,7 @@ impl RaftClient {
         let is_own = leader == Some(self.own) && !(epoch == own_epoch && own_leader == leader);
         let contradicts =
             epoch == own_epoch && own_leader.is_some() && leader.is_some() && own_leader != leader;
-        if is_own || contradicts {
+        if RaftCheck::InconsistentLeader.decides(is_own || contradicts) {
             return self.fail(RaftFailure::InconsistentLeader);
         }
         match leader {
@@ -507,7 +519,9 @@ impl RaftClient {
         };
         // Ignore the response if its epoch is older than this node's epoch. Also ignore UNKNOWN_LEADER_EPOCH, which
         // means that the responding node has not reached this node's epoch yet.
-        if epoch < self.election.epoch || error == Some(KafkaError::UnknownLeaderEpoch) {
+        if RaftCheck::ResponseFromOldEpoch.decides(epoch < self.election.epoch)
+            || error == Some(KafkaError::UnknownLeaderEpoch)
+        {
             return Ok(());
         }
         let is_behind =
@@ -558,8 +572,13 @@ impl RaftClient {
         if let Some(id) = fetched.snapshot {
             return self.start_snapshot_fetch(id, env);
         }
-        if let Some(DivergingEpoch { epoch, end_offset }) = fetched.diverging_epoch {
-            if let Some(committed) = self.high_watermark.filter(|committed| end_offset < *committed) {
+        if let Some(DivergingEpoch { epoch, end_offset }) = fetched.diverging_epoch
+            && RaftCheck::FollowerTruncation.decides(true)
+        {
+            if let Some(committed) = self
+                .high_watermark
+                .filter(|committed| RaftCheck::TruncationBelowHighWatermark.decides(end_offset < *committed))
+            {
                 env.note(|| Note::Quorum(QuorumNote::TruncationRefused { to: end_offset, committed }));
                 return self.fail(RaftFailure::TruncationBelowHighWatermark);
             }
@@ -577,14 +596,19 @@ impl RaftClient {
                 self.voters.apply_batch(batch.header.base_offset, batch);
             }
             // A voter must flush the fetched records immediately, because its next Fetch request acknowledges them.
-            if self.is_voter() && !self.rules.planted_in_quorum.counts_what_is_not_flushed() {
+            if RaftCheck::FollowerFlush
+                .decides(self.is_voter() && !self.rules.planted_in_quorum.counts_what_is_not_flushed())
+            {
                 self.flush(env);
             }
         }
         let end = self.log().map_or(Offset::ZERO, |log| log.end().offset);
-        let committed = (fetched.high_watermark != Offset::NONE).then(|| fetched.high_watermark.min(end));
-        if committed > self.high_watermark {
-            self.high_watermark = committed;
+        let is_beyond = RaftCheck::HighWatermarkBeyondLogEnd.decides(fetched.high_watermark > end);
+        let committed = if is_beyond { end } else { fetched.high_watermark };
+        if fetched.high_watermark != Offset::NONE
+            && !RaftCheck::LowerHighWatermarkOnFollower.decides(Some(committed) < self.high_watermark)
+        {
+            self.high_watermark = Some(committed);
         }
     }
 }

@@ -24,6 +24,7 @@ use crate::log::checkpoint;
 use crate::log::partition_log::LogError;
 use crate::log::records;
 use crate::rules::quorum::snapshot_flush::SnapshotFlush;
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 
@@ -95,13 +96,16 @@ fn read_batches(bytes: &Bytes) -> Option<Vec<RecordBatch>> {
         }
         let records = bytes.slice(begin..end);
         let batch = RecordBatch::new(header, records);
-        batch.is_valid().then_some(())?;
+        if RaftCheck::CorruptSnapshot.decides(!batch.is_valid()) {
+            return None;
+        }
         batches.push(batch);
         position = end;
     }
     let last = ControlRecord::of(batches.last()?).ok()?;
     let ends = matches!(last.last(), Some(ControlRecord::SnapshotFooter(_)));
-    (ends && last_contained_timestamp(&batches).is_some()).then_some(batches)
+    (!RaftCheck::SnapshotWithoutFooter.decides(!ends) && last_contained_timestamp(&batches).is_some())
+        .then_some(batches)
 }
 
 impl MetadataLog {
@@ -181,7 +185,7 @@ impl MetadataLog {
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
         let part = self.path(id, PART);
-        if rule.flushes_first() {
+        if RaftCheck::SnapshotFlush.decides(rule.flushes_first()) {
             let file = disk.open(&part, false)?;
             disk.flush(file)?;
             disk.close(file);
@@ -246,7 +250,9 @@ impl MetadataLog {
     pub(super) fn truncate_to_latest_snapshot(&mut self, disk: &mut dyn Disk) -> Result<(), LogError> {
         let Some(latest) = self.latest_snapshot() else { return Ok(()) };
         let epoch = self.log().latest_epoch().unwrap_or(LeaderEpoch(0));
-        if latest > (OffsetAndEpoch { epoch, offset: self.log().end_offset() }) {
+        if RaftCheck::LogBehindSnapshot
+            .decides(latest > (OffsetAndEpoch { epoch, offset: self.log().end_offset() }))
+        {
             self.truncate_fully_and_start_at(latest.offset, disk)?;
             self.forget_snapshots_before(latest, disk)?;
         }

@@ -14,6 +14,7 @@ use crate::messages::fetch::CurrentLeader;
 use crate::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
 use crate::node::Env;
 use crate::note::{Note, QuorumNote};
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
 
@@ -118,7 +119,9 @@ impl RaftClient {
     pub(super) fn on_fetch_snapshot_response(&mut self, answer: FetchSnapshotResponse, env: &mut Env<'_>) {
         let Some((id, position)) = self.fetching.take() else { return };
         let Some(log) = &mut self.log else { return };
-        if answer.error.is_some() || answer.snapshot != id || answer.position != position {
+        if answer.error.is_some()
+            || RaftCheck::WrongSnapshotChunk.decides(answer.snapshot != id || answer.position != position)
+        {
             // The FetchSnapshot request failed or returned the wrong chunk, so stop fetching this snapshot. If this
             // node still needs a snapshot, the leader names one in its next Fetch response.
             return;

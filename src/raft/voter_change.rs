@@ -23,6 +23,7 @@ use crate::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse}
 use crate::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, Env, ReplyTo};
+use crate::safety::RaftCheck;
 use crate::time::{Micros, Time};
 
 /// An observer can be added as a voter only if its last fetch is more recent than this interval (one hour). The
@@ -100,19 +101,21 @@ impl RaftClient {
         if !matches!(self.role, Role::Leader(_)) {
             return refuse(KafkaError::NotLeaderOrFollower, "This server does not lead the metadata quorum.");
         }
-        if self.voter_change.is_some() {
+        if RaftCheck::ConcurrentVoterChange.decides(self.voter_change.is_some()) {
             return timed_out("Request timed out waiting for leader to handle previous voter change request");
         }
-        let Some(high_watermark) = self.high_watermark else {
+        if RaftCheck::VoterChangeBeforeCommit.decides(self.high_watermark.is_none()) {
             return timed_out(
                 "Request timed out waiting for leader to establish HWM and fence previous voter changes",
             );
-        };
+        }
         if !self.voters.can_change() {
             let message = "Cluster doesn't support changing voters because the kraft.version feature is 0";
             return refuse(KafkaError::UnsupportedVersion, message);
         }
-        if !self.voters.are_committed(high_watermark) {
+        if RaftCheck::UncommittedVoterChange
+            .decides(self.high_watermark.is_some_and(|committed| !self.voters.are_committed(committed)))
+        {
             return timed_out("Request timed out waiting for voters to commit the latest voter change");
         }
         Ok(())
@@ -135,8 +138,9 @@ impl RaftClient {
             refuse(KafkaError::DuplicateVoter, message)
         };
         let known = voters.iter().any(|known| known.id == voter.id);
-        let refused =
-            self.check_voter_change_allowed().and_then(|()| if known { is_there() } else { Ok(()) });
+        let refused = self
+            .check_voter_change_allowed()
+            .and_then(|()| if RaftCheck::DuplicateVoter.decides(known) { is_there() } else { Ok(()) });
         if refused.is_err() {
             return env.reply(reply_to, answer(true, refused));
         }
@@ -168,9 +172,9 @@ impl RaftClient {
             refuse(KafkaError::VoterNotFound, message)
         };
         // Reject the request if it names an unknown voter or the quorum's only voter.
-        let unknown = left.len() == voters.len() || left.is_empty();
+        let unknown = || left.len() == voters.len() || RaftCheck::RemovalOfLastVoter.decides(left.is_empty());
         let refused =
-            self.check_voter_change_allowed().and_then(|()| if unknown { is_gone() } else { Ok(()) });
+            self.check_voter_change_allowed().and_then(|()| if unknown() { is_gone() } else { Ok(()) });
         if refused.is_err() {
             return env.reply(reply_to, answer(false, refused));
         }
@@ -197,7 +201,10 @@ impl RaftClient {
         let Some(change) = &self.voter_change else { return };
         let (reply_to, adds, waits, until) = (change.reply_to, change.adds, change.waits, change.until);
         let outcome = match change.stage.clone() {
-            VoterChangeStage::Written(at) if self.high_watermark.is_some_and(|committed| committed > at) => {
+            VoterChangeStage::Written(at)
+                if !RaftCheck::VoterChangeResponse
+                    .decides(self.high_watermark.is_none_or(|committed| committed <= at)) =>
+            {
                 Ok(())
             }
             _ if until <= env.now => {
@@ -224,7 +231,7 @@ impl RaftClient {
         self.voter_change = None;
         let is_done = outcome.is_ok();
         env.reply(reply_to, answer(adds, outcome));
-        if is_done && !self.is_voter() {
+        if RaftCheck::RemovedLeader.decides(is_done && !self.is_voter()) {
             self.become_resigned(env);
         }
     }
@@ -253,9 +260,9 @@ impl RaftClient {
                 && known.last_caught_up > Time::ZERO
                 && env.now.since(known.last_fetch) < CAUGHT_UP
         });
-        Some(match had_all {
-            true => Ok(()),
-            false => {
+        Some(match RaftCheck::LaggingNewVoter.decides(!had_all) {
+            false => Ok(()),
+            true => {
                 let message =
                     format!("Aborted add voter operation for {voter_key} since it is lagging behind");
                 refuse(KafkaError::RequestTimedOut, message)

@@ -13,6 +13,7 @@ use crate::command::OperatorError;
 use crate::error::KafkaError;
 use crate::ids::DirectoryId;
 use crate::node::Env;
+use crate::safety::RaftCheck;
 
 impl RaftClient {
     /// Returns whether the quorum is dynamic: `kraft.version` is 1 and the voter set is in the metadata log.
@@ -34,7 +35,9 @@ impl RaftClient {
             _ => None,
         };
         let with_disk = |voter: &Voter| {
-            let directory = directory_of(voter).filter(|directory| *directory != DirectoryId::default())?;
+            let directory = directory_of(voter).filter(|directory| {
+                !RaftCheck::UpgradeWithoutDirectory.decides(*directory == DirectoryId::default())
+            })?;
             Some(Voter { directory, ..*voter })
         };
         let voters: Option<Vec<Voter>> = self.voters.now().iter().map(with_disk).collect();

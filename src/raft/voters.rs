@@ -18,6 +18,7 @@ use crate::log::batch::RecordBatch;
 use crate::log::checkpoint;
 use crate::log::log_manager::{LOG_DIRECTORY, META_PROPERTIES, create_directories};
 use crate::log::meta_properties;
+use crate::safety::RaftCheck;
 use crate::time::Timestamp;
 use bytes::Bytes;
 
@@ -82,7 +83,7 @@ impl Voters {
 
     /// Undoes the voter changes at or after offset `end`, after the log was truncated.
     pub(super) fn truncate_to(&mut self, end: Offset) {
-        self.changes.retain(|(offset, _)| *offset < end);
+        self.changes.retain(|(offset, _)| !RaftCheck::TruncatedVoterSet.decides(*offset >= end));
     }
 
     /// Returns the control records that store the voter set in a snapshot or an empty log. Empty for a static quorum.

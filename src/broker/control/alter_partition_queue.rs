@@ -22,6 +22,7 @@ use crate::messages::alter_partition::{
 use crate::node::Disconnected;
 use crate::rules::isr_answer::IsrAnswer;
 use crate::rules::quorum::isr_order::IsrOrder;
+use crate::safety::ControllerCheck;
 use crate::time::Micros;
 
 /// A function that returns the broker epoch of each member of a partition's proposed ISR (KIP-903). For a follower,
@@ -91,7 +92,7 @@ impl AlterPartitionQueue {
         leader_epoch: LeaderEpoch,
         zk_version: ZkVersion,
     ) -> bool {
-        if self.queued.contains_key(&partition) {
+        if ControllerCheck::SecondIsrChange.decides(self.queued.contains_key(&partition)) {
             return false;
         }
         self.count += 1;
@@ -187,7 +188,7 @@ impl AlterPartitionQueue {
                     if rule.answer_clears(is_own) {
                         self.queued.remove(&tp);
                     }
-                    if !change.is_deleted {
+                    if !ControllerCheck::IsrResponseForDeletedReplica.decides(change.is_deleted) {
                         answered.push((tp, change, result.clone()));
                     }
                 }

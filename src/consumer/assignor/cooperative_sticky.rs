@@ -9,6 +9,7 @@ use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown,
 use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::TopicPartition;
+use crate::safety::ClientCheck;
 use bytes::{Buf, Bytes};
 
 /// Computes the sticky assignment, but leaves a partition unassigned if it must move from a member that still owns it.
@@ -19,7 +20,9 @@ pub(super) fn assign<'a>(group: &Group<'a>, state: &mut AssignorState) -> Result
         Some(transferring) => transferring,
         None => transferring_ownership(group, &assigned),
     };
-    for (partition, member) in transferring {
+    for (partition, member) in
+        transferring.into_iter().filter(|_| ClientCheck::TransferBeforeRevocation.decides(true))
+    {
         remove_first(assigned.get_mut(member).ok_or(Thrown::NullPointer)?, partition);
     }
     Ok(assigned)

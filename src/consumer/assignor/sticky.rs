@@ -15,6 +15,7 @@ use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown}
 use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
+use crate::safety::ClientCheck;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeSet;
 
@@ -203,10 +204,10 @@ fn owned_partitions<'a>(
                     continue;
                 };
                 let other_generation = group.subscription(other).generation.unwrap_or(NO_GENERATION);
-                if generation == other_generation {
+                if ClientCheck::DoubleClaim.decides(generation == other_generation) {
                     claimed.doubly.add(partition);
                     claimed.take(other, partition);
-                } else if generation > other_generation {
+                } else if ClientCheck::ClaimOfOlderGeneration.decides(generation > other_generation) {
                     claimed.give(member, partition);
                     claimed.take(other, partition);
                 }

@@ -16,6 +16,7 @@ use crate::messages::offset_fetch::FetchingMember;
 use crate::messages::{ApiKey, Request};
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 impl Consumer {
@@ -51,7 +52,10 @@ impl Consumer {
     fn commit_before_reconciling(&mut self, env: &mut Env<'_>) {
         let member = self.member_mut();
         let commits = member.auto_commit.is_some() && env.now < member.before_join_until;
-        let is_sent = commits && self.commit(Commit::BeforeJoin, env);
+        let revokes = !member.membership.revoking().is_empty();
+        let is_sent = commits
+            && (!revokes || ClientCheck::CommitBeforeRevocation.decides(true))
+            && self.commit(Commit::BeforeJoin, env);
         self.member_mut().before_join = if is_sent { BeforeJoin::Asked } else { BeforeJoin::Done };
     }
 

@@ -12,6 +12,7 @@ use crate::consumer::assignor::{PartitionRacks, RebalanceProtocol, Subscription,
 use crate::consumer::protocol;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::join_group::JoinedMember;
+use crate::safety::ClientCheck;
 use bytes::Bytes;
 
 /// The topic metadata that an assignment depends on: each topic's partitions, with the racks of their replicas if the
@@ -41,7 +42,8 @@ impl Membership {
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
         let Some(assignment_snapshot) = &self.assignment_snapshot else { return };
         let now = self.snapshot(topics);
-        self.topics_differ = now != *assignment_snapshot;
+        self.topics_differ =
+            ClientCheck::PartitionsChangedSinceAssignment.decides(now != *assignment_snapshot);
     }
 
     /// Runs the selected assignor on the group leader, and returns each member's encoded assignment
@@ -74,8 +76,12 @@ impl Membership {
         let assigned = assignor.assign(topics, &subscriptions, state, &self.era);
         let assigned = assigned.map_err(|thrown| thrown.to_string())?;
         let is_checked = self.era.rules.cooperative_check.is_checked(assignor);
-        if self.protocol == RebalanceProtocol::Cooperative && is_checked {
-            validate_cooperative(&subscriptions, &assigned)?;
+        if self.protocol == RebalanceProtocol::Cooperative
+            && is_checked
+            && let Err(overlap) = validate_cooperative(&subscriptions, &assigned)
+            && ClientCheck::CooperativeOverlap.decides(true)
+        {
+            return Err(overlap);
         }
         (self.assignment_snapshot, self.topics_differ) = (Some(assignment_snapshot), false);
         let version = protocol::newest_version(&self.era);
@@ -96,7 +102,9 @@ impl Membership {
                 Err(_) => return self.events.push(RebalanceEvent::Threw("SchemaException".to_owned())),
             },
         };
-        if assigned.iter().any(|partition| !self.topics.contains(&partition.topic)) {
+        if ClientCheck::AssignmentOfFormerSubscription
+            .decides(assigned.iter().any(|partition| !self.topics.contains(&partition.topic)))
+        {
             // The application has changed its subscription since the member joined.
             match self.era.rules.unwanted_assignment.throws() {
                 true => self.events.push(RebalanceEvent::Threw("IllegalArgumentException".to_owned())),

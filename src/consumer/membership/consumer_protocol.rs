@@ -23,6 +23,7 @@ use crate::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, JOIN, LEAVE, LEAVE_TEMPORARILY,
     TopicPartitions,
 };
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 /// The state of a member with `group.protocol=consumer` (`MemberState`).
@@ -219,8 +220,9 @@ impl Membership {
     }
 
     fn lose_partitions(&mut self) {
-        let lost = std::mem::take(&mut self.assigned);
-        self.events.extend((!lost.is_empty()).then_some(RebalanceEvent::Lost(lost)));
+        if ClientCheck::PartitionsOfFencedMember.decides(!self.assigned.is_empty()) {
+            self.events.push(RebalanceEvent::Lost(std::mem::take(&mut self.assigned)));
+        }
     }
 
     fn begin_to_join(&mut self, now: Time) {
@@ -352,7 +354,7 @@ impl Membership {
         if std::mem::replace(&mut self.own().interval, answer.interval) != answer.interval {
             self.heartbeat_at = now + answer.interval - std::mem::take(&mut self.ahead).min(answer.interval);
         }
-        if !self.own().state.is_in_group() {
+        if ClientCheck::HeartbeatResponseAfterLeaving.decides(!self.own().state.is_in_group()) {
             return;
         }
         self.generation = answer.epoch;

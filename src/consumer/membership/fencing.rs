@@ -10,6 +10,7 @@
 use super::{Membership, NO_GENERATION, Name, Phase};
 use crate::command::CommitError;
 use crate::error::KafkaError;
+use crate::safety::ClientCheck;
 
 /// The lasting effects of FENCED_INSTANCE_ID on a member.
 #[derive(Clone, Default, Debug)]
@@ -36,7 +37,7 @@ impl Membership {
     pub(super) fn on_fenced_heartbeat(&mut self) {
         let rule = self.era.rules.fenced_member;
         // The coordinator responds in order, so a member that has no generation has reset it since the heartbeat.
-        if !rule.is_fatal(self.generation == NO_GENERATION) {
+        if !ClientCheck::FencedStaticMember.decides(rule.is_fatal(self.generation == NO_GENERATION)) {
             return;
         }
         (self.fencing.has_ended_heartbeats, self.fencing.fails_next_poll) = (true, true);
@@ -50,7 +51,7 @@ impl Membership {
     /// error.
     pub(in crate::consumer) fn on_fenced_commit(&mut self, generation: i32, is_async: bool) -> CommitError {
         if self.era.rules.fenced_member.is_fatal(generation != self.generation) {
-            self.fencing.fails_every_poll |= is_async;
+            self.fencing.fails_every_poll |= ClientCheck::FencedAsyncCommit.decides(is_async);
             CommitError::Kafka(KafkaError::FencedInstanceId)
         } else if self.phase == Phase::Rejoining {
             CommitError::RebalanceInProgress

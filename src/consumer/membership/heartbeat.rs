@@ -9,6 +9,7 @@ use crate::error::KafkaError;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
 use crate::messages::{ApiKey, Request};
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 impl Membership {
@@ -92,7 +93,9 @@ impl Membership {
             Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
                 self.on_lost(ApiKey::Heartbeat, now)
             }
-            Some(error @ (KafkaError::UnknownMemberId | KafkaError::IllegalGeneration)) => {
+            Some(error @ (KafkaError::UnknownMemberId | KafkaError::IllegalGeneration))
+                if ClientCheck::RemovedMember.decides(true) =>
+            {
                 self.on_membership_error(error)
             }
             Some(KafkaError::FencedInstanceId) => self.on_fenced_heartbeat(),

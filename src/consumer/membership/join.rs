@@ -13,6 +13,7 @@ use crate::error::KafkaError;
 use crate::messages::Request;
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
+use crate::safety::ClientCheck;
 use crate::time::Time;
 
 /// `ConsumerProtocol.PROTOCOL_TYPE`.
@@ -70,7 +71,10 @@ impl Membership {
         self.group_topics = None;
         self.had.clone_from(&self.assigned);
         let has_no_generation = self.generation == NO_GENERATION;
-        if has_no_generation || self.protocol == RebalanceProtocol::Eager {
+        let is_eager = self.protocol == RebalanceProtocol::Eager;
+        let check =
+            if is_eager { ClientCheck::EagerRevocation } else { ClientCheck::PartitionsOfLostGeneration };
+        if check.decides((has_no_generation || is_eager) && !self.assigned.is_empty()) {
             return self.give_up_all(false);
         }
         let (kept, dropped): (Vec<_>, Vec<_>) = std::mem::take(&mut self.assigned)

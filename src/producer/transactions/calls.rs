@@ -15,6 +15,7 @@ use crate::ids::TopicPartition;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::producer::closing::Ending;
+use crate::safety::ClientCheck;
 use crate::time::{Time, Timestamp};
 use std::collections::VecDeque;
 
@@ -111,7 +112,11 @@ impl Transactions {
     fn repeats(&mut self, call: TransactionCall) -> Result<Option<PendingTransition>, ClientError> {
         let Some(open) = self.calls.open else { return Ok(None) };
         if self.rules.repeated_call.keeps_the_answer() {
-            return if open.call == call { Ok(Some(open)) } else { Err(ClientError::IllegalState) };
+            if open.call == call {
+                return Ok(Some(open));
+            }
+            let is_refused = ClientCheck::OtherCallAfterTimeout.decides(true);
+            return if is_refused { Err(ClientError::IllegalState) } else { Ok(None) };
         }
         let leads_to = match call {
             TransactionCall::Init => State::Initializing,
@@ -129,7 +134,9 @@ impl Transactions {
     /// because of that error.
     fn check_error(&self) -> Outcome {
         match self.error {
-            Some(error) if self.has_error() => Err(self.rules.earlier_error.thrown(error, false)),
+            Some(error) if ClientCheck::CallAfterError.decides(self.has_error()) => {
+                Err(self.rules.earlier_error.thrown(error, false))
+            }
             _ => Ok(()),
         }
     }

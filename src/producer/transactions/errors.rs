@@ -22,6 +22,7 @@ use crate::rules::Rule;
 use crate::rules::earlier_error::cause;
 use crate::rules::lost_sequence::GivenUp;
 use crate::rules::transactional_errors::{TransactionalErrors, Verdict};
+use crate::safety::ClientCheck;
 
 /// Returns the exception that a call throws for a non-retriable error from a coordinator.
 pub(super) fn as_thrown(error: KafkaError) -> ClientError {
@@ -73,8 +74,10 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         let transactions = self.transactions_mut();
+        let is_fenced = error == ClientError::Kafka(KafkaError::ProducerFenced);
         let state = match verdict {
             Verdict::Again => return,
+            Verdict::Ends if is_fenced && !ClientCheck::FencedProducer.decides(true) => State::AbortableError,
             Verdict::Ends => State::FatalError,
             Verdict::Abort | Verdict::AbortInNewEpoch => State::AbortableError,
         };
@@ -88,9 +91,7 @@ impl Producer {
         if transactions.state != state {
             let why = cause(error);
             env.note(|| match state {
-                State::FatalError if error == ClientError::Kafka(KafkaError::ProducerFenced) => {
-                    Note::Client(ClientNote::Fenced { decided })
-                }
+                State::FatalError if is_fenced => Note::Client(ClientNote::Fenced { decided }),
                 State::FatalError => Note::Client(ClientNote::TransactionsEnd { error: why, decided }),
                 _ => Note::Client(ClientNote::CanOnlyAbort { error: why, decided }),
             });
@@ -113,7 +114,7 @@ impl Producer {
             State::Initializing => self.identity().is_none(),
             _ => false,
         };
-        if is_outside {
+        if !ClientCheck::FailedBatchInTransaction.decides(!is_outside) {
             return;
         }
         let (rule, of_kafka) = (transactions.rules.transactional_errors, cause(error));
@@ -126,7 +127,9 @@ impl Producer {
         let verdict = transactions.rules.transactional_errors.of_batch(cause(error));
         let is_in_time =
             !transactions.is_completing() || transactions.rules.batch_fails_in_commit.bumps_epoch();
-        if verdict == Verdict::Abort && transactions.wants_epoch() && is_in_time {
+        if ClientCheck::EpochAfterAbort
+            .decides(verdict == Verdict::Abort && transactions.wants_epoch() && is_in_time)
+        {
             transactions.needs_epoch = true;
         }
         let remembered = match verdict {
@@ -155,7 +158,7 @@ impl Producer {
         let Some(transactions) = &self.transactions else { return };
         let is_open = matches!(transactions.state, State::InTransaction | State::AbortableError);
         let rule = transactions.rules.refused_send;
-        if is_open && rule.costs_transaction(error) {
+        if ClientCheck::RefusedSendInTransaction.decides(is_open && rule.costs_transaction(error)) {
             self.fail_transaction_because(error, Some(Decided::by(rule)), env);
         }
     }
@@ -185,15 +188,19 @@ impl Producer {
     /// Fails the batches that the producer will never send, because it is in an error state or is aborting its
     /// transaction.
     pub(super) fn fail_batches(&mut self, env: &mut Env<'_>) {
-        let transactions = self.transactions_mut();
-        let error = transactions.error;
-        let batches: Vec<ProducerBatch> = match transactions.state {
+        let Transactions { state, error, .. } = *self.transactions_mut();
+        let batches: Vec<ProducerBatch> = match state {
             State::FatalError => {
                 let mut all = self.take_in_flight_batches();
                 all.extend(self.accumulator.take_all());
                 all
             }
-            State::AbortableError | State::Aborting => self.accumulator.take_unnumbered(),
+            State::AbortableError | State::Aborting
+                if ClientCheck::UnsentBatchOfAbort
+                    .decides(self.accumulator.all().any(|batch| batch.identity().is_none())) =>
+            {
+                self.accumulator.take_unnumbered()
+            }
             _ => return,
         };
         let error = error.unwrap_or(ClientError::TransactionAborted);

@@ -40,6 +40,7 @@ use crate::ids::{CallId, TopicPartition};
 use crate::messages::ApiKey;
 use crate::messages::end_txn::BUMPS_EPOCH;
 use crate::rules::Rules;
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use calls::Calls;
 pub(super) use calls::has_transactions;
@@ -218,7 +219,8 @@ impl Transactions {
         self.level.now = self.level.reported;
         // Bump the producer epoch on an upgrade to `transaction.version` 2. The bump keeps delayed writes of the
         // previous transaction out of the next one.
-        self.needs_epoch |= !is_first && !was_v2 && self.level.is_v2();
+        self.needs_epoch |=
+            ClientCheck::EpochAfterUpgrade.decides(!is_first && !was_v2 && self.level.is_v2());
     }
 
     /// Resets the state after a transaction has been committed or aborted.

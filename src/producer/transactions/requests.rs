@@ -26,6 +26,7 @@ use crate::messages::txn_offset_commit::{self, ConsumerGroupMetadata, TxnOffsetC
 use crate::messages::{ApiKey, Request};
 use crate::node::{Channel, Env};
 use crate::note::{ClientNote, Note};
+use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -284,13 +285,14 @@ impl Producer {
         loop {
             let first = transactions.requests.first()?;
             let is_end = matches!(transactions.requests.waiting[first].body, RequestBody::End { .. });
-            if is_end && has_batches {
+            if ClientCheck::EndBeforeBatches.decides(is_end && has_batches) {
                 return None;
             }
             let job = transactions.requests.waiting.remove(first);
             let is_find = matches!(job.body, RequestBody::Find(..));
             if let Some(error) = transactions.error.filter(|_| transactions.has_error())
-                && !(is_find && transactions.state == State::AbortableError)
+                && ClientCheck::RequestAfterError
+                    .decides(!(is_find && transactions.state == State::AbortableError))
             {
                 if let Some(operation) = job.operation {
                     transactions.finish(operation, Err(error), env);

@@ -12,6 +12,7 @@
 
 use crate::era::Release;
 use crate::error::KafkaError;
+use crate::safety::ClientCheck;
 
 rule! {
     /// What an idempotent producer does when its sequence numbers do not match the leader's producer state.
@@ -81,7 +82,7 @@ impl LostSequence {
         Some(match self {
             LostSequence::NewProducerId => Then::Fail,
             _ if is_unknown && (refused.is_deleted.is_none() || refused.is_renumbered) => Then::Again,
-            _ if !is_unknown && waits => Then::Again,
+            _ if ClientCheck::GapBehindEarlierBatch.decides(!is_unknown && waits) => Then::Again,
             LostSequence::StartAgain if refused.is_deleted == Some(true) && is_unknown => Then::FromZero,
             LostSequence::StartAgain => Then::Fail,
             LostSequence::NewEpoch

@@ -5,6 +5,7 @@
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, TopicId};
+use crate::safety::ClientCheck;
 
 rule! {
     /// Whether a client accepts a Metadata response that has an older leader epoch than the client has seen.
@@ -71,7 +72,11 @@ impl MetadataEpochs {
                 Told::Believe(None)
             }
             _ => match (seen, reported) {
-                (Some(seen), Some(reported)) if reported < seen => Told::Ignore,
+                (Some(seen), Some(reported))
+                    if ClientCheck::MetadataWithOldEpoch.decides(reported < seen) =>
+                {
+                    Told::Ignore
+                }
                 _ => Told::Believe(reported),
             },
         }

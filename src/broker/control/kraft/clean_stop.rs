@@ -6,6 +6,7 @@
 use crate::disk::{Disk, DiskError, Extent};
 use crate::ids::BrokerEpoch;
 use crate::log::log_manager::CLEAN_SHUTDOWN;
+use crate::safety::ControllerCheck;
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -27,7 +28,8 @@ pub(super) fn write(directory: &str, epoch: BrokerEpoch, disk: &mut dyn Disk) ->
 pub(super) fn read(directories: &[Arc<str>], disk: &mut dyn Disk) -> Option<BrokerEpoch> {
     let mut epochs = directories.iter().map(|directory| read_one(directory, disk));
     let first = epochs.next()??;
-    epochs.all(|epoch| epoch == Some(first)).then_some(first)
+    let differ = epochs.any(|epoch| epoch != Some(first));
+    (!ControllerCheck::PartlyCleanShutdown.decides(differ)).then_some(first)
 }
 
 fn read_one(directory: &str, disk: &mut dyn Disk) -> Option<BrokerEpoch> {

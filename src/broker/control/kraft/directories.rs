@@ -17,6 +17,7 @@ use crate::metadata::image::PartitionRegistration;
 use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note};
 use crate::rules::quorum::offline_replica::OfflineReplica;
+use crate::safety::ControllerCheck;
 use crate::time::Time;
 
 /// The maximum number of partitions in one AssignReplicasToDirs request (`MAX_ASSIGNMENTS_PER_REQUEST`).
@@ -110,7 +111,8 @@ impl KRaftControl {
             |state: &PartitionRegistration| state.directory(data.config.id) == DirectoryId::UNASSIGNED;
         if data.replicas.has_offline_directory()
             && !self.image.partition(partition).is_some_and(is_unassigned)
-            && !env.decide(self.era.rules.offline_replica, OfflineReplica::is_recreated)
+            && ControllerCheck::ReplicaOfOfflineDirectory
+                .decides(!env.decide(self.era.rules.offline_replica, OfflineReplica::is_recreated))
         {
             data.replicas.leave_offline(partition, env);
         }
@@ -202,7 +204,9 @@ impl KRaftControl {
         if self.lifecycle.must_report_by <= env.now {
             self.lifecycle.must_report_by = Time::NEVER;
             env.note(|| Note::Broker(BrokerNote::DirectoryReportTimedOut));
-            self.start_shutdown(data, env);
+            if ControllerCheck::UnreportedDirectoryFailure.decides(true) {
+                self.start_shutdown(data, env);
+            }
         }
     }
 
@@ -211,7 +215,9 @@ impl KRaftControl {
         env.note(|| Note::Ruled(Decided::by(rule)));
         if !rule.is_reported() {
             env.note(|| Note::Broker(BrokerNote::DirectoryUnreported));
-        } else if config.paths[directory] == config.metadata {
+        } else if ControllerCheck::MetadataDirectoryFailure
+            .decides(config.paths[directory] == config.metadata)
+        {
             data.replicas.fail();
             data.replicas.exit_if_failed(env);
         } else if let Some(id) = self.directories.ids[directory] {

@@ -17,6 +17,7 @@
 
 use crate::ids::{BrokerEpoch, IncarnationId};
 use crate::messages::broker_heartbeat::BrokerState;
+use crate::safety::ControllerCheck;
 use crate::time::{Micros, Time};
 
 /// The delay from a heartbeat response to the next heartbeat while the broker is starting.
@@ -136,16 +137,20 @@ impl Lifecycle {
                 _ => interval,
             };
         match self.phase {
-            Phase::Starting if state.is_caught_up => {
+            Phase::Starting if !ControllerCheck::StartBeforeCatchUp.decides(!state.is_caught_up) => {
                 self.transition(Phase::Recovery);
                 self.next_heartbeat_at = now;
                 HeartbeatAction::CaughtUp
             }
-            Phase::Recovery if !state.is_fenced => {
+            Phase::Recovery if !ControllerCheck::StartWhileFenced.decides(state.is_fenced) => {
                 self.transition(Phase::Running);
                 HeartbeatAction::Unfenced
             }
-            Phase::PendingControlledShutdown if state.should_shut_down => HeartbeatAction::Stop,
+            Phase::PendingControlledShutdown
+                if !ControllerCheck::ShutdownWithoutApproval.decides(!state.should_shut_down) =>
+            {
+                HeartbeatAction::Stop
+            }
             _ => HeartbeatAction::Continue,
         }
     }

@@ -19,6 +19,7 @@ use crate::metadata::image::{Change, MetadataImage, PartitionRegistration};
 use crate::node::{Effect, Env, ExitReason, Purpose};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::quorum::stray_replicas::StrayReplicas;
+use crate::safety::ControllerCheck;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -161,7 +162,8 @@ impl KRaftControl {
             self.image.partition(tp).is_none_or(|state| !state.replicas.contains(&own))
                 || id.is_some_and(|id| self.image.topic_ids.get(&tp.topic) != Some(&id))
         };
-        data.replicas.cancel_moves_if(is_obsolete, env);
+        data.replicas
+            .cancel_moves_if(|future| ControllerCheck::ObsoleteFutureLog.decides(is_obsolete(future)), env);
         let strays = if is_first { self.strays(data) } else { Vec::new() };
         let leaves = |state: &&LeaderAndIsrPartition| !state.replicas.contains(&own);
         let unassigned = states.iter().filter(leaves).map(|state| state.partition);
@@ -169,7 +171,9 @@ impl KRaftControl {
         // belongs to the new topic.
         let is_old = |partition: &TopicPartition| {
             let known = data.replicas.partition(*partition).and_then(|replica| replica.log.topic_id());
-            known.is_none() || known.as_ref() != self.image.topic_ids.get(&partition.topic)
+            known.is_none()
+                || !ControllerCheck::ReplicaOfRecreatedTopic
+                    .decides(known.as_ref() == self.image.topic_ids.get(&partition.topic))
         };
         let hosted = unassigned.chain(changes.removed.iter().copied().filter(is_old)).chain(strays);
         let stopped: BTreeSet<TopicPartition> =
@@ -260,7 +264,12 @@ impl KRaftControl {
             let now = self.image.topic_ids.get(&partition.topic);
             now.is_none() || id.map_or(self.era.rules.missing_topic_id.deletes_log(), |id| Some(&id) != now)
         };
-        data.replicas.partitions.keys().filter(is_stray).collect()
+        data.replicas
+            .partitions
+            .keys()
+            .filter(is_stray)
+            .filter(|_| ControllerCheck::StrayReplica.decides(true))
+            .collect()
     }
 
     fn topic_ids_of(&self, states: &[LeaderAndIsrPartition]) -> Vec<(Topic, TopicId)> {
