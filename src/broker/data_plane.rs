@@ -32,6 +32,7 @@ use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::node::{Effect, Env, ExitReason};
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
 use crate::rules::truncation;
+use crate::safety::LogCheck;
 use crate::time::{Time, earliest};
 use crate::transaction::producer_ids::ProducerIds;
 use std::sync::Arc;
@@ -325,7 +326,7 @@ impl DataPlane {
                 }
             }
         }
-        if self.replicas.partitions.len() < logs_before {
+        if LogCheck::CheckpointsAfterDeletion.decides(self.replicas.partitions.len() < logs_before) {
             self.replicas.checkpoint_after_deletion(env);
         }
         self.fetchers.shut_down_idle(env);

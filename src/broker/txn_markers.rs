@@ -21,6 +21,7 @@ use crate::messages::produce::Acks;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::node::{Env, ReplyTo};
 use crate::rules::late_marker::LateMarker;
+use crate::safety::{ReplicaCheck, TransactionCheck};
 
 /// The WriteTxnMarkers requests whose markers are being appended.
 #[derive(Clone, Default, Debug)]
@@ -126,12 +127,13 @@ impl DataPlane {
             .build(producer.0, producer.1, env.wall)
             .expect("a commit or abort marker can always be built");
         let is_hosted = self.replicas.partition(partition).is_some_and(|partition| partition.hosted);
-        if !is_hosted && env.decide(self.era.rules.unhosted_marker, |rule| rule.is_lost()) {
+        let mut is_lost = || env.decide(self.era.rules.unhosted_marker, |rule| rule.is_lost());
+        if !is_hosted && !TransactionCheck::MarkerWithoutReplica.decides(!is_lost()) {
             return self.on_marker_written(ticket, Ok(Offset::NONE), env);
         }
         let open = self.replicas.partition(partition).and_then(|replica| replica.log.open_epoch(producer.0));
         let refuses = |rule: LateMarker| rule.refuses(transaction_version, producer.1, open);
-        if env.decide(self.era.rules.late_marker, refuses) {
+        if ReplicaCheck::LateMarker.decides(env.decide(self.era.rules.late_marker, refuses)) {
             return self.on_marker_written(ticket, Err(KafkaError::InvalidProducerEpoch), env);
         }
         self.with_transactions().verifications.on_marker(partition, producer.0);
@@ -154,9 +156,10 @@ impl DataPlane {
     ) {
         self.groups.make_mut().close_batch(partition.partition);
         self.serve_shards(env);
-        let appended = match self.groups.coordinates(partition.partition) {
-            true => self.replicas.append_as_leader(partition, records, self.node, env),
-            false => Err(KafkaError::NotCoordinator),
+        let is_loaded = self.groups.coordinates(partition.partition);
+        let appended = match TransactionCheck::MarkerBeforeOffsetsAreLoaded.decides(!is_loaded) {
+            true => Err(KafkaError::NotCoordinator),
+            false => self.replicas.append_as_leader(partition, records, self.node, env),
         };
         let offsets = match appended {
             Ok(offsets) => offsets,

@@ -38,6 +38,7 @@ use crate::messages::add_partitions_to_txn::{
 use crate::messages::produce::{ADDS_PARTITIONS, ProduceRequest};
 use crate::messages::txn_offset_commit::{ADDS_PARTITION, TxnOffsetCommitRequest};
 use crate::node::{Channel, Env};
+use crate::safety::ReplicaCheck;
 use crate::security::{Access, Operation};
 use crate::time::{Micros, Time};
 use std::sync::Arc;
@@ -159,7 +160,8 @@ impl DataPlane {
                 // Reject the partitions that this broker does not lead (`Partition.maybeStartTransactionVerification`).
                 // An election during the verification must not let the broker append their unverified records.
                 for (partition, _) in &request.partitions {
-                    if !self.replicas.partition(*partition).is_some_and(|replica| replica.is_leader()) {
+                    let leads = self.replicas.partition(*partition).is_some_and(|it| it.is_leader());
+                    if ReplicaCheck::VerificationOnFollower.decides(!leads) {
                         let unknown = self.replicas.check_exists(*partition).err();
                         invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower).into()));
                     }
@@ -193,7 +195,12 @@ impl DataPlane {
                     self.replicas.partition(*partition).filter(|replica| replica.is_leader())
                     && let Some(batch) = records.entries().first()
                     && refused.iter().all(|(of, _)| of != partition)
-                    && sequences.refuses(replica, &batch.header, rule, env)
+                    && ReplicaCheck::VerifiedSequence.decides(sequences.refuses(
+                        replica,
+                        &batch.header,
+                        rule,
+                        env,
+                    ))
                 {
                     refused.push((*partition, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
                 }
@@ -245,7 +252,8 @@ impl DataPlane {
             return false;
         };
         let by_epoch = self.era.rules.verified_epoch.is_compared();
-        replica.log.open_epoch(producer.0).is_none_or(|open| by_epoch && open != producer.1)
+        let is_other = |open| ReplicaCheck::VerificationOfNewEpoch.decides(by_epoch && open != producer.1);
+        replica.log.open_epoch(producer.0).is_none_or(is_other)
     }
 
     fn verify(
@@ -356,13 +364,17 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         let Verification { held, ended, adds, producer, partitions, .. } = pending;
+        let check = match held {
+            HeldRequest::Produce { .. } => ReplicaCheck::UnverifiedRecords,
+            HeldRequest::Offsets { .. } => ReplicaCheck::UnverifiedOffsets,
+        };
         let mut refused = Vec::new();
         for partition in partitions {
             let log = self.replicas.partition(partition).map(|replica| &replica.log);
             let known = log.and_then(|log| Some(log.producers().known().get(&producer.0)?.epoch));
             let rules = &self.era.rules;
             let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
-            let error = match (error, &held) {
+            let error = match (error.filter(|_| check.decides(true)), &held) {
                 (Some(KafkaError::NetworkException), _) => {
                     let of_offsets = matches!(held, HeldRequest::Offsets { .. });
                     env.decide(rules.lost_verification, |rule| rule.error(of_offsets))
@@ -371,7 +383,7 @@ impl DataPlane {
                     produce_error(error, context.version, adds)
                 }
                 (Some(error), HeldRequest::Offsets { .. }) => offset_commit_error(error),
-                (None, _) if ended.contains(&partition) => {
+                (None, _) if ReplicaCheck::EndedDuringVerification.decides(ended.contains(&partition)) => {
                     env.decide(rules.ended_meanwhile, |rule| rule.error(known > Some(producer.1)))
                 }
                 (None, _) => continue,

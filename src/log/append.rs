@@ -19,6 +19,7 @@ use super::segment::{Added, RollReason, Segment};
 use crate::common::OFFSETS_TOPIC;
 use crate::disk::Disk;
 use crate::ids::{LeaderEpoch, Offset};
+use crate::safety::LogCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 
@@ -208,10 +209,10 @@ impl PartitionLog {
     fn check_fetched(&self, batch: &RecordBatch) -> Result<(), LogError> {
         let delta = i64::from(batch.header.last_offset_delta);
         let ordered = delta >= 0 && batch.header.base_offset.0.checked_add(delta + 1).is_some();
-        if !ordered || !batch.is_valid() {
+        if !ordered || LogCheck::CorruptFetchedBatch.decides(!batch.is_valid()) {
             return Err(LogError::Corrupt);
         }
-        if batch.header.base_offset < self.end {
+        if LogCheck::FetchedBatchBelowLogEnd.decides(batch.header.base_offset < self.end) {
             return Err(LogError::NotNext);
         }
         if batch.size() > self.config.segment_bytes {

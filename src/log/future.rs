@@ -9,6 +9,7 @@
 use super::partition_log::{BatchInfo, LogError, PartitionLog};
 use crate::disk::Disk;
 use crate::ids::Offset;
+use crate::safety::LogCheck;
 use crate::time::Time;
 
 /// Why batches could not be copied to a future log.
@@ -46,7 +47,9 @@ impl PartitionLog {
         let first_batch = current.batches_from(current.start).first();
         let first = first_batch.map_or(current.start, |batch| batch.base_offset.min(current.start));
         let is_shared = |batch: &BatchInfo| current.batches_from(batch.base_offset).first() == Some(batch);
-        if self.end < first || self.start > current.start || !self.batches().first().is_none_or(is_shared) {
+        let is_apart =
+            self.end < first || self.start > current.start || !self.batches().first().is_none_or(is_shared);
+        if LogCheck::FutureLogTruncated.decides(is_apart) {
             return self.truncate_fully_and_start_at(first, disk);
         }
         let copied = self.batches();
@@ -60,7 +63,9 @@ impl PartitionLog {
         // start at a different offset in each log: use the lower one.
         let next =
             |batches: &[BatchInfo], end: Offset| batches.get(shared).map_or(end, |batch| batch.base_offset);
-        self.truncate_to(next(copied, self.end).min(next(original, current.end)), true, disk).map(drop)
+        let to = next(copied, self.end).min(next(original, current.end));
+        let to = if LogCheck::FutureLogTruncated.decides(to < self.end) { to } else { self.end };
+        self.truncate_to(to, true, disk).map(drop)
     }
 
     /// Copies the cleaner's progress, the topic id and the leader epochs from the replica's current log (`current`) to

@@ -15,6 +15,7 @@
 
 use crate::ids::{LeaderEpoch, Offset};
 use crate::rules::epoch_entries::EpochEntries;
+use crate::safety::LogCheck;
 use std::sync::Arc;
 
 /// The name of the leader epoch checkpoint file in a partition's directory.
@@ -75,8 +76,15 @@ impl LeaderEpochs {
         }
         let entry = EpochEntry { epoch, start };
         let Some(kept) = self.rule.admit(&self.entries, entry) else { return false };
+        let all = self.entries.len();
+        let kept = if LogCheck::ConflictingEpochEntry.decides(kept < all) { kept } else { all };
         self.entries = self.entries[..kept].iter().copied().chain([entry]).collect();
         true
+    }
+
+    /// Returns whether an epoch starts at or after `offset`.
+    pub(super) fn has_start_from(&self, offset: Offset) -> bool {
+        self.entries.last().is_some_and(|last| last.start >= offset)
     }
 
     /// Removes the epochs that start at or after `end`. Returns whether the cache changed.

@@ -45,6 +45,7 @@ use crate::metadata::version::MetadataVersion;
 use crate::rules::clean_marker::CleanMarker;
 use crate::rules::deleted_directory::DeletedDirectory;
 use crate::rules::long_topic_name::LongTopicName;
+use crate::safety::LogCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -167,7 +168,7 @@ impl LogManager {
         let marker = manager.path(CLEAN_SHUTDOWN);
         let marked = disk.exists(&marker);
         let goes_first = CleanMarker::goes_first(era.rules.clean_marker);
-        if marked && goes_first {
+        if LogCheck::CleanShutdownFileRemoved.decides(marked && goes_first) {
             disk.delete(&marker)?;
         }
         let clean = marked || is_new;
@@ -221,8 +222,10 @@ impl LogManager {
             return Ok(checkpoint::replace(&self.directory, META_PROPERTIES, text, flush, disk)?);
         };
         match meta_properties::owner(&text, supports_kraft) {
-            Some(found) if found == broker => Ok(()),
-            found => Err(OpenError::InconsistentBrokerId { found }),
+            found if LogCheck::ForeignLogDirectory.decides(found != Some(broker)) => {
+                Err(OpenError::InconsistentBrokerId { found })
+            }
+            _ => Ok(()),
         }
     }
 

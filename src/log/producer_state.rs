@@ -37,6 +37,7 @@ use crate::disk::{Disk, DiskError, Extent};
 use crate::error::KafkaError;
 use crate::ids::Offset;
 use crate::rules::marker_memory::MarkerMemory;
+use crate::safety::LogCheck;
 use crate::time::Timestamp;
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
@@ -103,6 +104,12 @@ impl ProducerEntry {
     /// transaction and has not written after the time `since`.
     pub(crate) fn is_expired(&self, since: Timestamp) -> bool {
         self.transaction.is_none() && self.last_timestamp <= since
+    }
+
+    /// Returns whether the expiration check removes this producer. Unlike `is_expired`, this is not for observers.
+    fn expires(&self, since: Timestamp) -> bool {
+        self.last_timestamp <= since
+            && !LogCheck::OpenTransactionKeepsProducer.decides(self.transaction.is_some())
     }
 
     /// Returns the retained batch of which this batch is a duplicate (`findDuplicateBatch`).
@@ -211,19 +218,23 @@ impl ProducerStates {
         };
         let Some(known) = known else { return check_first() };
         let batch = Remembered::of(header);
-        if let Some(old) = known.original_of(header).filter(|_| !of_coordinator) {
+        if let Some(old) =
+            known.original_of(header).filter(|_| LogCheck::DuplicateBatch.decides(!of_coordinator))
+        {
             let first = old.last_offset + -i64::from(old.offset_delta);
             return Err(LogError::Duplicate { first, last: old.last_offset, timestamp: old.timestamp });
         }
         if known.epoch == NO_EPOCH && known.transaction.is_none() {
             return check_first();
         }
-        if header.producer_epoch < known.epoch {
+        if LogCheck::StaleProducerEpoch.decides(header.producer_epoch < known.epoch) {
             return refuse(KafkaError::InvalidProducerEpoch);
         }
         let last = known.batches.back().filter(|_| header.producer_epoch == known.epoch);
         let expected = last.map_or(0, |last| sequence_after(last.last_sequence, 1));
-        if !of_coordinator && header.base_sequence != expected {
+        let check =
+            if last.is_some() { LogCheck::OutOfOrderSequence } else { LogCheck::FirstSequenceOfEpoch };
+        if check.decides(!of_coordinator && header.base_sequence != expected) {
             let oldest = last.and(known.batches.front()).map(|old| old.last_sequence - old.offset_delta);
             if oldest.is_some_and(|oldest| rules.forgotten_batch.is_duplicate(batch.last_sequence, oldest)) {
                 return refuse(KafkaError::DuplicateSequenceNumber);
@@ -234,7 +245,8 @@ impl ProducerStates {
                 false => KafkaError::OutOfOrderSequenceNumber,
             });
         }
-        if known.transaction.is_some() && header.attributes & TRANSACTIONAL == 0 {
+        let is_plain = header.attributes & TRANSACTIONAL == 0;
+        if LogCheck::PlainBatchInTransaction.decides(known.transaction.is_some() && is_plain) {
             return refuse(KafkaError::InvalidTxnState);
         }
         Ok(())
@@ -305,7 +317,7 @@ impl ProducerStates {
     #[inline]
     pub(super) fn has_forgettable(&self, high_watermark: Offset, silent_since: Option<Timestamp>) -> bool {
         self.transactions.has_ended(high_watermark)
-            || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.is_expired(since)))
+            || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.expires(since)))
     }
 
     /// Cleans up the producer state. Stops tracking the transactions whose commit or abort marker is below the high
@@ -314,9 +326,9 @@ impl ProducerStates {
     pub(super) fn forget(&mut self, high_watermark: Offset, silent_since: Option<Timestamp>) {
         self.transactions.forget_ended(high_watermark);
         if let Some(since) = silent_since
-            && self.producers.values().any(|entry| entry.is_expired(since))
+            && self.producers.values().any(|entry| entry.expires(since))
         {
-            self.forget_producers(|entry| entry.is_expired(since));
+            self.forget_producers(|entry| entry.expires(since));
         }
     }
 
@@ -325,7 +337,8 @@ impl ProducerStates {
     pub(super) fn log_starts_at(&mut self, start: Offset, rules: &LogRules) {
         let is_deleted =
             |entry: &ProducerEntry| entry.batches.back().is_none_or(|last| last.last_offset < start);
-        if rules.producer_memory.ends_with_the_records() && self.producers.values().any(is_deleted) {
+        let outlives = !rules.producer_memory.ends_with_the_records();
+        if self.producers.values().any(is_deleted) && !LogCheck::ProducerOutlivesRecords.decides(outlives) {
             let gone = self.producers.values().filter(|entry| is_deleted(entry));
             for first in gone.filter_map(|entry| entry.transaction) {
                 self.transactions.forget_open(first);
@@ -344,7 +357,8 @@ impl ProducerStates {
         rules: &LogRules,
         disk: &mut dyn Disk,
     ) -> Result<Offset, LogError> {
-        self.delete_snapshots(directory, |offset| offset > end || offset <= start, disk)?;
+        let is_outside = |offset| LogCheck::SnapshotBeyondLogEnd.decides(offset > end) || offset <= start;
+        self.delete_snapshots(directory, is_outside, disk)?;
         (self.producers, self.arrivals) = Default::default();
         self.transactions = OpenTransactions::default();
         while let Some(newest) = self.snapshots.last().copied() {
@@ -356,7 +370,9 @@ impl ProducerStates {
             if rules.short_snapshot.fails() && is_short(&bytes) {
                 return Err(LogError::Corrupt);
             }
-            if let Some(listed) = decode_in_order(&bytes) {
+            let listed = decode_in_order(&bytes);
+            if !LogCheck::CorruptSnapshot.decides(listed.is_none()) {
+                let listed = listed.unwrap_or_default();
                 self.arrivals = Arc::new(listed.iter().map(|(id, _)| *id).collect());
                 let producers = listed.into_iter().collect_btree_map();
                 self.transactions = OpenTransactions::of(&producers);
@@ -445,11 +461,13 @@ impl ProducerStates {
 /// Checks that a marker's producer and coordinator epochs are not stale (`checkProducerEpoch`,
 /// `checkCoordinatorEpoch`).
 fn check_marker(batch: &RecordBatch, known: &ProducerEntry) -> Result<(), KafkaError> {
-    if batch.header.producer_epoch < known.epoch {
+    if LogCheck::StaleMarkerEpoch.decides(batch.header.producer_epoch < known.epoch) {
         return Err(KafkaError::InvalidProducerEpoch);
     }
     match marker(batch) {
-        Some((_, coordinator_epoch)) if coordinator_epoch < known.coordinator_epoch => {
+        Some((_, coordinator_epoch))
+            if LogCheck::StaleCoordinatorEpoch.decides(coordinator_epoch < known.coordinator_epoch) =>
+        {
             Err(KafkaError::TransactionCoordinatorFenced)
         }
         _ => Ok(()),

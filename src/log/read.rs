@@ -12,6 +12,7 @@ use super::records::RecordsError;
 use super::segment::{Segment, batches_of};
 use crate::disk::{Disk, DiskError};
 use crate::ids::Offset;
+use crate::safety::LogCheck;
 use crate::time::Timestamp;
 
 impl PartitionLog {
@@ -31,7 +32,7 @@ impl PartitionLog {
         at_least_one: bool,
         disk: &mut dyn Disk,
     ) -> Result<Vec<RecordBatch>, LogError> {
-        if from < self.start || from > self.end {
+        if LogCheck::DeletedRecordsHidden.decides(from < self.start) || from > self.end {
             return Err(LogError::OutOfRange);
         }
         let infos = self.batches.infos();
@@ -188,13 +189,17 @@ impl PartitionLog {
         };
         for number in self.batches_in(segment) {
             let info = &self.batches.infos()[number];
-            if info.max_timestamp < timestamp || info.last_offset < self.start {
+            if info.max_timestamp < timestamp
+                || LogCheck::DeletedRecordsHidden.decides(info.last_offset < self.start)
+            {
                 continue;
             }
             let batch = self.read_batch(segment, number, disk)?;
             for record in batch.records() {
                 let record = record.map_err(|_: RecordsError| LogError::Corrupt)?;
-                if record.timestamp >= timestamp && record.offset >= self.start {
+                if record.timestamp >= timestamp
+                    && !LogCheck::DeletedRecordsHidden.decides(record.offset < self.start)
+                {
                     return Ok(Some((record.offset, record.timestamp)));
                 }
             }

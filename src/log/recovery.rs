@@ -44,6 +44,7 @@ use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::rules::index_entry::IndexEntry;
 use crate::rules::planted::Planted;
 use crate::rules::recovered_epochs::RecoveredEpochs;
+use crate::safety::LogCheck;
 use crate::time::{Time, Timestamp};
 use std::ops::Range;
 use std::sync::Arc;
@@ -166,11 +167,12 @@ impl PartitionLog {
         };
         let held = bases.partition_point(|base| *base <= known.recovery_point).saturating_sub(1);
         for (number, base) in bases.iter().enumerate() {
-            let recover = !known.clean && number >= held;
+            let recover = LogCheck::RecoveryAfterUncleanShutdown.decides(!known.clean && number >= held);
             let next = bases.get(number + 1).copied().unwrap_or(Offset(i64::MAX));
             let (cut, overlaps) = opening.load(*base..next, recover, now, disk)?;
             opening.report.cut_bytes += cut;
-            if recover && cut > 0 && !overlaps {
+            let has_later = number + 1 < bases.len();
+            if LogCheck::SegmentsAfterInvalidBatch.decides(recover && cut > 0 && !overlaps && has_later) {
                 for later in &bases[number + 1..] {
                     opening.delete(*later, disk)?;
                 }
@@ -188,7 +190,8 @@ impl PartitionLog {
             // Rebuild the producer state from the recovered segments, and write a new snapshot at once.
             let recovered = report.from;
             if let Some(from) = recovered {
-                log.producers.delete_snapshots(&directory, |offset| offset > from, disk)?;
+                let is_suspect = |offset| LogCheck::SnapshotOfRecoveredSegment.decides(offset > from);
+                log.producers.delete_snapshots(&directory, is_suspect, disk)?;
             }
             log.learn_producers(true, disk)?;
             if recovered.is_some() {
@@ -293,6 +296,7 @@ impl Opening<'_> {
             && offset_index.is_ok()
             && time_index.is_ok()
             && aborts_are_sound;
+        let rebuilds = recover || LogCheck::CorruptIndex.decides(!sound);
         let offset_index = offset_index.unwrap_or(OffsetIndex::empty(offset_file));
         let time_index = time_index.unwrap_or(TimeIndex::empty(time_file, base));
         let mut segment = Segment {
@@ -308,9 +312,9 @@ impl Opening<'_> {
         };
         let lowest = self.batches.infos().last().map_or(base, |info| info.last_offset + 1).max(base);
         let allowed = lowest..offsets.end;
-        let mut scan = scan(&segment, allowed.clone(), recover || !sound, disk)?;
-        if recover || !sound || scan.valid < size {
-            if !recover && sound {
+        let mut scan = scan(&segment, allowed.clone(), rebuilds, disk)?;
+        if rebuilds || scan.valid < size {
+            if !rebuilds {
                 scan = self::scan(&segment, allowed, true, disk)?;
             }
             if self.planted.recovers_one_short()
@@ -354,11 +358,12 @@ impl Opening<'_> {
                 segment.add_entries(offset, position, disk)?;
                 last_entry = position;
             }
-            if self.recovered_epochs.enters(info.epoch, self.epochs.latest()) {
+            let enters = self.recovered_epochs.enters(info.epoch, self.epochs.latest());
+            if LogCheck::EpochOfRecoveredBatch.decides(enters) {
                 self.epochs.assign(info.epoch, info.base_offset);
             }
         }
-        if scan.valid < segment.size {
+        if LogCheck::InvalidSegmentEnd.decides(scan.valid < segment.size) {
             disk.truncate(segment.log, scan.valid)?;
             segment.size = scan.valid;
         }
@@ -394,7 +399,7 @@ impl Opening<'_> {
         let at_start = rules.lost_segments.begins_at_start();
         let first = if at_start { known.start_offset } else { Offset::ZERO };
         let mut end = end.max(last_base).unwrap_or(first);
-        if end < known.start_offset && at_start {
+        if LogCheck::LogEndBelowStart.decides(end < known.start_offset && at_start) {
             for segment in &self.segments {
                 self.report.cut_bytes += segment.size;
                 segment.delete(self.directory, disk)?;
@@ -412,7 +417,9 @@ impl Opening<'_> {
         assert!(active.base <= end, "the active segment of {partition} starts past the log end offset {end}");
         let first_base = self.segments.first().map_or(active.base, |first| first.base);
         let start = known.start_offset.max(first_base);
-        self.epochs.truncate_from_end(end);
+        if LogCheck::EpochsAfterRecovery.decides(self.epochs.has_start_from(end)) {
+            self.epochs.truncate_from_end(end);
+        }
         self.epochs.truncate_from_start(start);
         if !rules.epoch_cache {
             self.epochs.clear();
@@ -458,7 +465,7 @@ fn scan(
             && header.base_offset.0.checked_add(i64::from(header.last_offset_delta)).is_some()
             && header.last_offset() < allowed.end
             && segment.fits(header.last_offset());
-        if !ordered || (check && !batch.is_valid()) {
+        if !ordered || LogCheck::ChecksumInRecovery.decides(check && !batch.is_valid()) {
             scan.overlaps = header.base_offset >= allowed.end && batch.is_valid();
             break;
         }

@@ -15,6 +15,7 @@ use super::partition_log::{LogError, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
 use crate::ids::Offset;
+use crate::safety::LogCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 
@@ -88,10 +89,12 @@ impl PartitionLog {
     ) -> usize {
         let rules = &self.lifecycle.rules;
         let ends = self.segments().skip(1).map(|next| next.base).chain([self.end]);
-        let candidates = self.segments().zip(ends).take_while(|(segment, end)| {
-            let is_empty_and_active = segment.size == 0 && segment.base == self.active.base;
-            !is_empty_and_active && rules.retention_bound.may_delete(*end, high_watermark)
-        });
+        let is_empty_and_active = |segment: &Segment| segment.size == 0 && segment.base == self.active.base;
+        let candidates = self.segments().zip(ends).take_while(|(segment, _)| !is_empty_and_active(segment));
+        let may_delete = |(_, end): &(&Segment, Offset)| {
+            let is_kept = !rules.retention_bound.may_delete(*end, high_watermark);
+            !LogCheck::RetentionAboveHighWatermark.decides(is_kept)
+        };
         match limit {
             RetentionLimit::LogStartOffset => self.old_segments(),
             RetentionLimit::Size(bytes) => {
@@ -100,11 +103,12 @@ impl PartitionLog {
                     excess -= i128::from(segment.size);
                     excess >= 0
                 };
-                candidates.take_while(fits_in_excess).count()
+                candidates.take_while(fits_in_excess).take_while(may_delete).count()
             }
             RetentionLimit::Time(retention) => {
                 let age = |segment: &Segment| wall.0.saturating_sub(segment.retention_timestamp(disk).0);
-                candidates.take_while(|(segment, _)| age(segment) > retention.millis() as i64).count()
+                let expired = candidates.take_while(|(segment, _)| age(segment) > retention.millis() as i64);
+                expired.take_while(may_delete).count()
             }
         }
     }

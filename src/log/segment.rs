@@ -31,6 +31,7 @@ use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError, FileId};
 use crate::ids::Offset;
 use crate::rules::index_entry::IndexEntry;
+use crate::safety::LogCheck;
 use crate::time::{Micros, Time, Timestamp};
 
 /// A segment of a log.
@@ -241,7 +242,7 @@ impl Segment {
             || (self.size > 0 && self.age(added.largest_timestamp.timestamp, now) > max_age)
             || self.offset_index.is_full(config.segment_index_bytes)
             || self.time_index.is_full(config.segment_index_bytes)
-            || !self.fits(added.last_offset)
+            || LogCheck::OffsetOverflow.decides(!self.fits(added.last_offset))
     }
 
     /// Returns why the segment must be rolled before an append: the first reason, if several apply. Call it only if

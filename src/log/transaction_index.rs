@@ -19,6 +19,7 @@ use super::segment;
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::Offset;
 use crate::messages::fetch::AbortedTransaction;
+use crate::safety::LogCheck;
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -213,7 +214,12 @@ impl TransactionIndex {
         self.delete_files(directory, |base| base > offset, disk)?;
         let aborts = self.change();
         let left = aborts.entries.partition_point(|entry| entry.marker < offset);
-        let Some(base) = aborts.files.last().copied().filter(|_| left < aborts.entries.len()) else {
+        let Some(base) = aborts
+            .files
+            .last()
+            .copied()
+            .filter(|_| LogCheck::AbortsAfterTruncation.decides(left < aborts.entries.len()))
+        else {
             return Ok(());
         };
         aborts.entries.truncate(left);
@@ -270,6 +276,15 @@ impl PartitionLog {
             Some(first) => first.max(self.start).min(high_watermark),
             None => high_watermark,
         }
+    }
+
+    /// Returns the last stable offset for a `read_committed` fetch. Unlike `last_stable_offset`, this is not for
+    /// observers.
+    pub(crate) fn read_committed_limit(&self, high_watermark: Offset) -> Offset {
+        let stable = self.last_stable_offset(high_watermark);
+        let first_open = self.producers.first_open().map(|first| first.max(self.start));
+        let open = first_open.map_or(high_watermark, |first| first.min(high_watermark));
+        if LogCheck::UnreplicatedMarker.decides(stable < open) { stable } else { open }
     }
 
     /// Returns the aborted transactions that end at or above `from` and start below `to`, sorted by marker offset.

@@ -23,6 +23,7 @@ use super::partition_log::{LogError, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
 use crate::ids::Offset;
+use crate::safety::LogCheck;
 use std::sync::Arc;
 
 impl PartitionLog {
@@ -44,12 +45,14 @@ impl PartitionLog {
         assert!(offset >= Offset::ZERO, "a log cannot be truncated to a negative offset");
         if offset >= self.end {
             let trims = trim_epochs_at_end && !self.rules.planted.leaves_epochs();
-            if trims && self.epochs.truncate_from_end(self.end) {
-                self.write_trimmed_epochs(disk)?;
+            if trims {
+                self.truncate_epochs(self.end, disk)?;
             }
             return Ok(Vec::new());
         }
-        if offset < self.active.base {
+        if LogCheck::CleaningAbortedByTruncation
+            .decides(offset < self.active.base && self.lifecycle.round.is_some())
+        {
             self.abort_cleaning(disk)?;
         }
         let first = self.batches.find(offset);
@@ -80,10 +83,10 @@ impl PartitionLog {
         self.lower_cleaner_checkpoint();
         self.end = offset;
         self.start = self.start.min(offset);
-        self.recovery_point = self.recovery_point.min(offset);
+        self.lower_recovery_point(offset);
         let one_more = i64::from(self.rules.planted.trims_epochs_one_short());
-        if !self.rules.planted.leaves_epochs() && self.epochs.truncate_from_end(offset + one_more) {
-            self.write_trimmed_epochs(disk)?;
+        if !self.rules.planted.leaves_epochs() {
+            self.truncate_epochs(offset + one_more, disk)?;
         }
         self.aborts.truncate(&self.directory, offset, disk)?;
         self.reload_producers(disk)?;
@@ -113,10 +116,28 @@ impl PartitionLog {
         );
     }
 
+    fn lower_recovery_point(&mut self, end: Offset) {
+        if LogCheck::RecoveryPointAfterTruncation.decides(self.recovery_point > end) {
+            self.recovery_point = end;
+        }
+    }
+
     /// Lowers the log cleaner's first dirty offset to the base offset of the active segment, if it is higher. Called
     /// after a truncation (Kafka's `maybeTruncateCheckpoint`).
     fn lower_cleaner_checkpoint(&mut self) {
-        self.lifecycle.first_dirty = self.lifecycle.first_dirty.map(|offset| offset.min(self.active.base));
+        let base = Some(self.active.base);
+        if LogCheck::CleanerCheckpointAfterTruncation.decides(self.lifecycle.first_dirty > base) {
+            self.lifecycle.first_dirty = base;
+        }
+    }
+
+    /// Removes the leader epochs that start at or after `end` from the cache and its checkpoint file.
+    fn truncate_epochs(&mut self, end: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
+        if LogCheck::EpochsAfterTruncation.decides(self.epochs.has_start_from(end)) {
+            self.epochs.truncate_from_end(end);
+            self.write_trimmed_epochs(disk)?;
+        }
+        Ok(())
     }
 
     fn write_trimmed_epochs(&self, disk: &mut dyn Disk) -> Result<(), LogError> {
@@ -130,7 +151,10 @@ impl PartitionLog {
     /// transaction index, because that would restore aborted transactions that the log cleaner has removed from the
     /// index.
     fn reload_producers(&mut self, disk: &mut dyn Disk) -> Result<(), LogError> {
-        if self.producers.is_blank() { Ok(()) } else { self.learn_producers(false, disk) }
+        match LogCheck::ProducersAfterTruncation.decides(!self.producers.is_blank()) {
+            true => self.learn_producers(false, disk),
+            false => Ok(()),
+        }
     }
 
     /// Rebuilds the producer state from the newest snapshot and the batches after it. If `indexes_aborts` is true, the
@@ -182,14 +206,17 @@ impl PartitionLog {
         self.lower_cleaner_checkpoint();
         self.end = offset;
         self.start = offset;
-        self.recovery_point = self.recovery_point.min(offset);
+        self.lower_recovery_point(offset);
         self.assert_nothing_is_past_the_end();
         if self.rules.epoch_cache {
             self.epochs.clear();
             self.write_epochs(disk)?;
         }
         self.aborts.delete_files(&self.directory, |_| true, disk)?;
-        Ok(self.producers.clear(&self.directory, disk)?)
+        if LogCheck::ProducersAfterFullTruncation.decides(!self.producers.is_blank()) {
+            self.producers.clear(&self.directory, disk)?;
+        }
+        Ok(())
     }
 
     /// Returns whether the log has a segment that can be deleted because it ends at or below the log start offset.

@@ -15,6 +15,7 @@ use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::fenced_follower;
 use crate::rules::truncation;
+use crate::safety::ReplicaCheck;
 use crate::time::Time;
 
 impl ReplicaFetcher {
@@ -132,7 +133,10 @@ impl ReplicaFetcher {
             let counts = era.rules.stale_fetch_answer.counts(current_epoch(&asked), state.epoch);
             // Ignore the fetched data if the partition's state changed while the Fetch request was in flight. The
             // partition may have been removed from the fetcher and added again. It may also have started a backoff.
-            if state.offset != offset || !counts || !state.is_ready(Phase::Fetching, env.now) {
+            if ReplicaCheck::StaleFetchResponseOffset.decides(state.offset != offset)
+                || ReplicaCheck::StaleFetchResponseEpoch.decides(!counts)
+                || !state.is_ready(Phase::Fetching, env.now)
+            {
                 has_ignored_data = true;
                 continue;
             }

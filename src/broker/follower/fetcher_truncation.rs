@@ -24,6 +24,7 @@ use crate::rules::follower_out_of_range::{self, OutOfRange};
 use crate::rules::overtaken_follower::{self, Restart};
 use crate::rules::stale_epoch_answer;
 use crate::rules::truncation::{self, Beginning, Cut, FollowerLog};
+use crate::safety::ReplicaCheck;
 use std::sync::Arc;
 
 /// The methods with which a replica fetcher finds a follower's truncation offset from leader epochs.
@@ -52,7 +53,12 @@ impl ReplicaFetcher {
                         None if questions => Decided::by(rules.empty_epoch_cache),
                         _ => Decided::by(rules.truncation),
                     };
-                    let to = state.offset.min(replica.log.end_offset());
+                    let end = replica.log.end_offset();
+                    let to = if ReplicaCheck::TruncateWithoutEpochs.decides(state.offset < end) {
+                        state.offset
+                    } else {
+                        end
+                    };
                     self.truncate_to(state, to, Phase::Fetching, decided, replicas, env);
                 }
                 Beginning::Fetch => {
@@ -218,14 +224,14 @@ impl ReplicaFetcher {
         if let RequestKind::LeaderStart = kind {
             self.out_of_range.remove(0);
             match overtaken_follower::decide(overtaken, listed, end) {
-                Restart::Continue => self.resume_at_log_end(state, Phase::Fetching, replicas),
-                Restart::StartAt(start) => {
+                Restart::StartAt(start) if ReplicaCheck::FollowerBehindLogStart.decides(true) => {
                     match replicas.truncate_fully_and_start_at(partition, start, Decided::by(overtaken), env)
                     {
                         Ok(()) => self.resume_at_log_end(state, Phase::Fetching, replicas),
                         Err(_) => self.partitions.remove(partition),
                     }
                 }
+                _ => self.resume_at_log_end(state, Phase::Fetching, replicas),
             }
             return;
         }

@@ -16,6 +16,7 @@ use crate::node::{Env, Purpose};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::batch_below_start::{self, Misfit};
 use crate::rules::truncate_at_log_end;
+use crate::safety::{LogCheck, ReplicaCheck};
 use std::sync::Arc;
 
 impl ReplicaManager {
@@ -83,7 +84,10 @@ impl ReplicaManager {
             partition.log.end_offset()
         };
         let rose = learns && update_high_watermark(partition, leader_high_watermark, bound, env);
-        let may_rise = |start: &Offset| *start <= partition.high_watermark && !planted.learns_no_log_start();
+        let may_rise = |start: &Offset| {
+            !LogCheck::StartAboveHighWatermark.decides(*start > partition.high_watermark)
+                && !planted.learns_no_log_start()
+        };
         if let (Ok(()), Some(start)) = (appended, leader_log_start.filter(may_rise)) {
             appended = self.raise_log_start(tp, start, leader, None, env);
         }
@@ -204,15 +208,17 @@ impl ReplicaManager {
         let partition =
             self.partitions.get_mut(tp).map(Arc::make_mut).expect("a truncated partition is hosted");
         assert!(!partition.is_leader(), "{tp}: a leader cannot truncate its log");
-        partition.high_watermark = partition.bounded(partition.high_watermark);
-        let to = partition.log.end_offset();
+        let (kept, to) =
+            (partition.high_watermark.max(partition.log.start_offset()), partition.log.end_offset());
+        partition.high_watermark =
+            if LogCheck::HighWatermarkAfterTruncation.decides(kept > to) { to } else { kept };
         let shorter = !dropped.is_empty() || to != from;
         if shorter {
             partition.last_cut = Some(decided);
         }
         env.note(|| Note::Replica(tp, ReplicaNote::Truncated { from, to, dropped, decided }));
         env.mark(tp);
-        if shorter {
+        if LogCheck::CheckpointsAfterTruncation.decides(shorter) {
             self.checkpoint_recovery_points(env)?;
             self.checkpoint_cleaner_offsets(env)?;
         }
@@ -243,7 +249,8 @@ fn update_high_watermark(
     env: &mut Env<'_>,
 ) -> bool {
     let from = partition.high_watermark;
-    let to = leaders.max(partition.log.start_offset()).min(bound);
+    let to = leaders.max(partition.log.start_offset());
+    let to = if ReplicaCheck::FollowerHighWatermark.decides(to > bound) { bound } else { to };
     if to == from {
         return false;
     }

@@ -31,6 +31,7 @@ use crate::messages::delete_records::{DeleteRecordsRequest, DeleteRecordsRespons
 use crate::node::{Env, ReplyTo};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::deletion_policy::{self, Deletion};
+use crate::safety::ReplicaCheck;
 use std::sync::Arc;
 
 /// A DeleteRecords request that is waiting for the low watermark.
@@ -89,7 +90,8 @@ impl ReplicaManager {
             }
             let outcome = done.and_then(|_| self.low_watermark(tp));
             let required = done.unwrap_or(Offset::NONE);
-            let waits = outcome.is_ok_and(|low_watermark| low_watermark < required);
+            let is_behind = outcome.is_ok_and(|low_watermark| low_watermark < required);
+            let waits = ReplicaCheck::DeleteRecordsWaitsForFollowers.decides(is_behind);
             let is_known = outcome != Err(KafkaError::UnknownTopicOrPartition);
             partitions.push(PartitionStatus { partition: tp, required, outcome, waits, is_known });
         }
@@ -117,7 +119,7 @@ impl ReplicaManager {
         }
         let rule = self.era.rules.deletion_policy;
         let partition = self.hosted(tp)?;
-        if !partition.is_leader() {
+        if ReplicaCheck::DeleteRecordsOnFollower.decides(!partition.is_leader()) {
             return Err(KafkaError::NotLeaderOrFollower);
         }
         let decision = deletion_policy::decide(rule, partition.log.config().cleanup.delete);
@@ -125,12 +127,14 @@ impl ReplicaManager {
             return Err(KafkaError::PolicyViolation);
         }
         let start = if before == HIGH_WATERMARK { partition.high_watermark } else { before };
-        if start < Offset::ZERO || start > partition.high_watermark {
+        if start < Offset::ZERO
+            || ReplicaCheck::DeleteRecordsAboveHighWatermark.decides(start > partition.high_watermark)
+        {
             return Err(KafkaError::OffsetOutOfRange);
         }
         let decided = (decision == Deletion::DoneAndRefused).then(|| Decided::by(rule));
         let more = i64::from(self.era.rules.planted.deletes_one_more());
-        let to = (start + more).min(partition.high_watermark);
+        let to = (start + more).min(partition.high_watermark).max(start);
         self.raise_log_start(tp, to, BrokerId::NONE, decided, env)
             .map_err(|error| self.replica_error(tp, error))?;
         match decision {

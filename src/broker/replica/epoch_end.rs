@@ -6,6 +6,7 @@
 //! is not above the requested one, and that epoch's end offset. If it has no such epoch, both are -1, and a follower
 //! falls back to its high watermark.
 
+use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
@@ -63,7 +64,12 @@ impl ReplicaManager {
     /// The error that the response would contain.
     pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
         let partition = self.hosted(question.partition)?;
-        partition.serves(&self.era.rules, question.current_leader_epoch, true)?;
+        partition.serves_with(
+            &self.era.rules,
+            question.current_leader_epoch,
+            true,
+            EpochChecks::EPOCH_END,
+        )?;
         let (rule, log) = (self.era.rules.earliest_epoch, &partition.log);
         let end = earliest_epoch::end_offset_for(rule, log.epochs(), log.end_offset(), question.leader_epoch);
         let (epoch, end_offset) = match self.era.rules.planted.ends_epochs_at_the_log_end() {

@@ -51,6 +51,7 @@ use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note};
+use crate::safety::ReplicaCheck;
 use crate::security::Access;
 use crate::time::Micros;
 use std::sync::Arc;
@@ -184,7 +185,7 @@ impl ReplicaManager {
         {
             self.apply_deferred_fetch_times();
         }
-        if self.has_stale_broker_epoch(&fetch, env) {
+        if ReplicaCheck::StaleBrokerEpochInFetch.decides(self.has_stale_broker_epoch(&fetch, env)) {
             return self.reject_stale_fetch(&fetch, env);
         }
         if self.is_idle(&fetch, env) {

@@ -6,7 +6,7 @@
 
 use crate::broker::replica::fetch::DelayedFetch;
 use crate::broker::replica::fetch_sessions::FetchSession;
-use crate::broker::replica::partition::Partition;
+use crate::broker::replica::partition::{EpochChecks, Partition};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::replica::throttle::Throttling;
 use crate::error::{ErrorCode, KafkaError};
@@ -25,6 +25,7 @@ use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::earliest_epoch;
 use crate::rules::preferred_replica::Candidate;
 use crate::rules::unassigned_replica::Stranger;
+use crate::safety::{LogCheck, ReplicaCheck};
 
 /// The first Fetch version whose responses carry message format v1 (KIP-32).
 const CARRIES_V1: i16 = 2;
@@ -142,16 +143,21 @@ impl ReplicaManager {
     fn read_state(&self, fetch: &DelayedFetch, requested: &FetchPartition) -> Result<ReadState, ErrorCode> {
         let rules = &self.era.rules;
         self.check_exists(requested.partition)?;
-        self.check_log_id(requested.partition, requested.topic_id)?;
+        let same_topic = self.check_log_id(requested.partition, requested.topic_id);
+        if ReplicaCheck::FetchTopicId.decides(same_topic.is_err()) {
+            same_topic?;
+        }
         let partition = self.hosted(requested.partition)?;
         let follower = fetch.follower();
         let leader_only = follower.is_some() || !rules.follower_reads.served_by_follower(fetch.version);
-        partition.serves(rules, requested.current_leader_epoch, leader_only)?;
+        let checks =
+            if follower.is_some() { EpochChecks::FOLLOWER_FETCH } else { EpochChecks::CONSUMER_FETCH };
+        partition.serves_with(rules, requested.current_leader_epoch, leader_only, checks)?;
         let remote = partition
             .leader()
             .zip(follower)
             .map(|(leader, follower)| leader.follower(follower).ok_or(follower));
-        let is_unassigned = matches!(remote, Some(Err(_)));
+        let is_unassigned = ReplicaCheck::UnassignedFollower.decides(matches!(remote, Some(Err(_))));
         let is_outside_isr =
             partition.leader().zip(follower).is_some_and(|(leader, it)| !leader.isr.contains(&it));
         if is_unassigned
@@ -168,19 +174,24 @@ impl ReplicaManager {
             requested.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some());
         let is_beyond = diverging.is_none() && requested.fetch_offset > log_end;
         // A leader that redirects a consumer does not read its own log. The follower may still have the offset.
-        if preferred.is_none() && (is_below || is_beyond) {
+        if preferred.is_none()
+            && (ReplicaCheck::FetchBelowLogStart.decides(is_below)
+                || ReplicaCheck::FetchBeyondLogEnd.decides(is_beyond))
+        {
             return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         let reports_log_end = follower.is_some() && rules.planted.tells_the_log_end();
         let high_watermark = if reports_log_end { log_end } else { partition.high_watermark };
         let to_the_end = follower.is_some() || rules.planted.lets_consumers_read_ahead();
         let one_beyond = i64::from(rules.planted.reads_one_beyond());
-        let limit = if to_the_end { log_end } else { (high_watermark + one_beyond).min(log_end) };
+        let replicated = high_watermark + one_beyond;
+        let is_held_back = ReplicaCheck::FetchHighWatermark.decides(!to_the_end && replicated < log_end);
+        let limit = if is_held_back { replicated } else { log_end };
         let committed_only = follower.is_none() && fetch.request.isolation == IsolationLevel::ReadCommitted;
-        let limit = match committed_only {
-            true => limit.min(partition.log.last_stable_offset(high_watermark)),
-            false => limit,
-        };
+        let stable = committed_only.then(|| partition.log.read_committed_limit(high_watermark));
+        let limit = stable
+            .filter(|stable| ReplicaCheck::FetchLastStableOffset.decides(*stable < limit))
+            .unwrap_or(limit);
         let is_urgent = remote.and_then(Result::ok).is_some_and(|remote| {
             rules.stale_high_watermark.answers_at_once(remote.told_high_watermark, high_watermark)
         });
@@ -250,11 +261,15 @@ impl ReplicaManager {
         let last_epoch = requested.last_fetched_epoch.filter(|_| !rules.planted.misses_divergence());
         let Some(fetched) = last_epoch else { return Ok(None) };
         let (rule, end) = (self.era.rules.earliest_epoch, partition.log.end_offset());
-        let (epoch, end_offset) = earliest_epoch::end_offset_for(rule, partition.log.epochs(), end, fetched)
-            .ok_or(KafkaError::OffsetOutOfRange)?;
+        let found = earliest_epoch::end_offset_for(rule, partition.log.epochs(), end, fetched);
+        if ReplicaCheck::UnknownLastFetchedEpoch.decides(found.is_none()) {
+            return Err(KafkaError::OffsetOutOfRange);
+        }
+        let Some((epoch, end_offset)) = found else { return Ok(None) };
         let ends_at_the_end = rules.planted.ends_epochs_at_the_log_end();
         let (epoch, end_offset) = if ends_at_the_end { (fetched, end) } else { (epoch, end_offset) };
-        let diverges = epoch < fetched || end_offset < requested.fetch_offset;
+        let diverges = ReplicaCheck::DivergingOffset.decides(end_offset < requested.fetch_offset)
+            || ReplicaCheck::DivergingEpoch.decides(epoch < fetched);
         Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
     }
 
@@ -371,7 +386,8 @@ impl ReplicaManager {
     ) -> Vec<AbortedTransaction> {
         let log = &self.partitions.get(requested.partition).expect("a readable partition is hosted").log;
         let end = log.upper_bound_of_read(requested.fetch_offset, bytes, &mut *env.disk);
-        log.aborted_transactions(log.start_of_read(requested.fetch_offset), end)
+        let aborted = log.aborted_transactions(log.start_of_read(requested.fetch_offset), end);
+        if LogCheck::AbortedTransactionsListed.decides(!aborted.is_empty()) { aborted } else { Vec::new() }
     }
 
     /// Returns whether the broker refuses this partition to a client whose Fetch version is too old for zstd. Only the

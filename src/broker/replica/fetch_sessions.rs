@@ -32,6 +32,7 @@ use crate::partition_map::PartitionMap;
 use crate::rules::Rules;
 use crate::rules::session_epochs::SessionEpochs;
 use crate::rules::session_order::SessionOrder;
+use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 
@@ -187,7 +188,7 @@ impl FetchSessions {
         };
         let session =
             self.sessions.get_mut(&metadata.session).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
-        if session.epoch != metadata.epoch {
+        if ReplicaCheck::FetchSessionEpoch.decides(session.epoch != metadata.epoch) {
             return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
         }
         if !session.is_privileged && session.uses_topic_ids != (version >= HAS_TOPIC_IDS) {

@@ -5,6 +5,7 @@ use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::ids::TopicPartition;
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
+use crate::safety::ReplicaCheck;
 
 impl ReplicaManager {
     /// Recomputes a leader's high watermark (`maybeIncrementLeaderHW`). Returns whether it advanced.
@@ -12,12 +13,8 @@ impl ReplicaManager {
         let rules = &self.era.rules;
         let Some(partition) = self.partition(tp) else { return false };
         let Some(leader) = partition.leader() else { return false };
-        if !rules
-            .high_watermark
-            .may_rise(partition.in_sync(leader.isr.len(), rules), partition.min_insync_replicas(rules))
-        {
-            return false;
-        }
+        let in_sync = partition.in_sync(leader.isr.len(), rules);
+        let is_frozen = !rules.high_watermark.may_rise(in_sync, partition.min_insync_replicas(rules));
         let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
         let own = self.config.id;
         let may_enter = |follower| {
@@ -28,7 +25,13 @@ impl ReplicaManager {
         let to = leader.high_watermark(by, end, env.wall, lag, may_enter);
         let from = partition.high_watermark;
         assert!(to <= end, "{tp}: the new high watermark {to} is above the leader's log end offset {end}");
-        if to <= from || partition.lost_high_watermark {
+        if is_frozen && (to <= from || ReplicaCheck::HighWatermarkBelowMinimumIsr.decides(to > from)) {
+            return false;
+        }
+        if to == from
+            || ReplicaCheck::HighWatermarkNeverFalls.decides(to < from)
+            || partition.lost_high_watermark
+        {
             if to < from && rules.planted.lets_high_watermark_fall() {
                 let partition = self.partition_mut(tp).expect("the broker leads the partition");
                 partition.high_watermark = partition.bounded(to);

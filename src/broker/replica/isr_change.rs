@@ -32,6 +32,7 @@ use crate::node::{Disconnected, Env};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::isr_answer_error::Refused;
 use crate::rules::isr_writer::IsrWriteStep;
+use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -118,13 +119,13 @@ impl ReplicaManager {
             return false;
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
-        let is_live = self.is_live_follower(remote) || planted.admits_the_dead();
         let epoch_start =
             if planted.ignores_the_epoch_start() { partition.high_watermark } else { leader.epoch_start };
-        let admitted = rule.is_eligible(is_live)
-            && (rule.admits(remote.log_end, partition.high_watermark, epoch_start)
-                || planted.admits_anybody());
-        if !admitted {
+        let has_caught_up =
+            rule.admits(remote.log_end, partition.high_watermark, epoch_start) || planted.admits_anybody();
+        let must_be_live = !rule.is_eligible(false) && !planted.admits_the_dead();
+        let is_barred = || self.isr_obstacles(remote).into_iter().any(|(check, holds)| check.decides(holds));
+        if !has_caught_up || must_be_live && is_barred() {
             return false;
         }
         let proposal = IsrProposal::expand(&leader.isr, follower);
@@ -134,9 +135,18 @@ impl ReplicaManager {
     /// Returns whether a follower's broker is live, is not in a controlled shutdown, and still has the broker epoch of
     /// its last fetch (`isReplicaIsrEligible`). A broker that has restarted since that fetch may have lost records.
     pub(super) fn is_live_follower(&self, remote: &RemoteReplica) -> bool {
-        self.metadata.live_broker(remote.broker).is_some()
-            && !self.stopping_brokers.contains(&remote.broker)
-            && remote.life.is_none_or(|epoch| self.broker_epochs.get(&remote.broker) == Some(&epoch))
+        self.isr_obstacles(remote).iter().all(|(_, holds)| !holds)
+    }
+
+    /// Returns the safety checks that keep a broker out of the ISR, each with whether it applies to this follower.
+    fn isr_obstacles(&self, remote: &RemoteReplica) -> [(ReplicaCheck, bool); 3] {
+        let has_restarted =
+            remote.life.is_some_and(|epoch| self.broker_epochs.get(&remote.broker) != Some(&epoch));
+        [
+            (ReplicaCheck::IsrNeedsUnfencedBroker, self.metadata.live_broker(remote.broker).is_none()),
+            (ReplicaCheck::IsrNeedsRunningBroker, self.stopping_brokers.contains(&remote.broker)),
+            (ReplicaCheck::IsrNeedsBrokerEpoch, has_restarted),
+        ]
     }
 
     /// Runs the periodic check that removes lagging followers from ISRs (`maybeShrinkIsr`).
@@ -359,7 +369,9 @@ impl ReplicaManager {
             // Apply the AlterPartition response only if the pending ISR change equals the one that was sent. As in
             // Kafka, only the contents are compared. A response to an old request can therefore be taken for the
             // response to a newer, identical one.
-            if leader.and_then(|leader| leader.pending.as_ref()) == Some(&change.proposal) {
+            if let Some(pending) = leader.and_then(|leader| leader.pending.as_ref())
+                && !ReplicaCheck::ResponseToOtherIsrChange.decides(*pending != change.proposal)
+            {
                 self.on_isr_altered(tp, change.proposal, result.map_err(|error| codes.code(tp, error)), env);
             }
         }
@@ -376,9 +388,11 @@ impl ReplicaManager {
         let Some(partition) = self.partition(tp) else { return };
         match result {
             Ok(state) => {
-                let accepted = state.leader_epoch == partition.leader_epoch
-                    && self.era.rules.isr_answer_version.accepts(state.zk_version, partition.zk_version);
-                if !accepted {
+                let is_older =
+                    !self.era.rules.isr_answer_version.accepts(state.zk_version, partition.zk_version);
+                if ReplicaCheck::StaleIsrResponse
+                    .decides(state.leader_epoch != partition.leader_epoch || is_older)
+                {
                     return;
                 }
                 self.commit_isr(tp, state.isr, state.zk_version, env);
@@ -389,15 +403,17 @@ impl ReplicaManager {
                 }
             }
             Err(error) => match self.era.rules.isr_answer_error.decide_for(error) {
-                Refused::Pending => note_refusal(tp, proposal.to, error, env),
-                Refused::Withdrawn => self.withdraw_isr(tp, error, env),
-                Refused::Again => {
+                Refused::Pending if ReplicaCheck::UncertainIsrChangeKept.decides(true) => {
+                    note_refusal(tp, proposal.to, error, env)
+                }
+                Refused::Again if ReplicaCheck::UncertainIsrChangeKept.decides(true) => {
                     let (epoch, version) = (partition.leader_epoch, partition.zk_version);
                     let id = partition.log.topic_id();
                     let queued = self.alter_partition.submit_with_id(tp, id, &proposal, epoch, version);
                     assert!(queued, "{tp}: an ISR change is still queued after its response");
                     note_refusal(tp, proposal.to, error, env);
                 }
+                _ => self.withdraw_isr(tp, error, env),
             },
         }
     }

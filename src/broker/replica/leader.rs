@@ -17,6 +17,7 @@ use crate::ids::{BrokerEpoch, BrokerId, Offset};
 use crate::rules::high_watermark::HighWatermark;
 use crate::rules::isr_shrink::IsrShrink;
 use crate::rules::planted::Planted;
+use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Timestamp};
 
 /// The state that a replica has only while it is the leader.
@@ -192,7 +193,7 @@ impl LeaderState {
     /// Returns whether an ISR expansion can be proposed for a follower: it is not in the ISR, and no change is pending.
     #[inline]
     pub fn has_room_for(&self, follower: BrokerId) -> bool {
-        self.pending.is_none() && !self.isr.contains(&follower)
+        !self.isr.contains(&follower) && !ReplicaCheck::OneIsrChangeAtOnce.decides(self.pending.is_some())
     }
 
     /// Returns the union of the committed ISR and any proposed ISR.
@@ -222,7 +223,9 @@ impl LeaderState {
             }
             let is_entering =
                 |follower: &RemoteReplica| follower.caught_up_lately(now, lag) && may_enter(follower.broker);
-            if members.contains(&follower.broker) || !committed_alone && is_entering(follower) {
+            if self.member_check(follower.broker).decides(members.contains(&follower.broker))
+                || ReplicaCheck::WaitForCaughtUpFollower.decides(!committed_alone && is_entering(follower))
+            {
                 lowest = follower.log_end;
             }
         }
@@ -231,6 +234,15 @@ impl LeaderState {
             return ends.map(|follower| follower.log_end).max().unwrap_or(lowest).max(lowest).min(own_end);
         }
         lowest
+    }
+
+    /// Returns the safety check that makes the high watermark wait for a member of the maximal ISR.
+    fn member_check(&self, member: BrokerId) -> ReplicaCheck {
+        match &self.pending {
+            Some(change) if !change.from.contains(&member) => ReplicaCheck::WaitForJoiningMember,
+            Some(change) if !change.to.contains(&member) => ReplicaCheck::WaitForLeavingMember,
+            _ => ReplicaCheck::WaitForIsrMember,
+        }
     }
 
     /// Returns the smallest log start offset of the live replicas, including the leader.
@@ -244,7 +256,7 @@ impl LeaderState {
 
     /// Returns the lagging ISR members that must be removed. Returns none while an ISR change is pending.
     pub fn lagging(&self, rule: IsrShrink, own_end: Offset, now: Timestamp, lag: Micros) -> Vec<BrokerId> {
-        if self.pending.is_some() {
+        if ReplicaCheck::OneIsrChangeAtOnce.decides(self.pending.is_some()) {
             return Vec::new();
         }
         let lags = |follower: &&RemoteReplica| {

@@ -12,6 +12,7 @@
 //!
 //! Version 0 has no lookup by record timestamp. It lists segment boundaries instead.
 
+use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::collections::{Collect, SortedSet};
 use crate::error::KafkaError;
@@ -21,6 +22,7 @@ use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, Lis
 use crate::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
+use crate::safety::ReplicaCheck;
 use crate::time::Timestamp;
 use std::collections::BTreeSet;
 
@@ -140,19 +142,27 @@ impl ReplicaManager {
     ) -> Result<ListedOffset, KafkaError> {
         let rules = &self.era.rules;
         let partition = self.hosted(tp)?;
-        partition.serves(rules, request_epoch, true)?;
+        partition.serves_with(rules, request_epoch, true, EpochChecks::LIST_OFFSETS)?;
         let is_client = replica == BrokerId::NONE;
         let (high_watermark, log) = (partition.high_watermark, &partition.log);
         let to_the_end = !is_client || rules.planted.lists_the_log_end();
-        let readable = if to_the_end { log.end_offset() } else { high_watermark };
-        let limit = match committed_only && !to_the_end {
-            true => log.last_stable_offset(high_watermark),
-            false => readable,
-        };
+        let is_limited = !to_the_end && !matches!(query, OffsetQuery::Earliest | OffsetQuery::LatestTiered);
+        let end = log.end_offset();
+        let readable =
+            match ReplicaCheck::ListOffsetsHighWatermark.decides(is_limited && high_watermark != end) {
+                true => high_watermark,
+                false => end,
+            };
+        let stable = (committed_only && is_limited).then(|| log.last_stable_offset(high_watermark));
+        let is_lower =
+            |stable: &Offset| ReplicaCheck::ListOffsetsLastStableOffset.decides(*stable < high_watermark);
+        let limit = stable.filter(is_lower).unwrap_or(readable);
         let known = match partition.leader() {
             Some(leader) if is_client => rules.end_offset.known(high_watermark, leader.epoch_start, version),
             _ => Ok(()),
         };
+        let check_known =
+            || if ReplicaCheck::ListOffsetsOfNewLeader.decides(known.is_err()) { known } else { Ok(()) };
         let listed = |offset, timestamp, epoch: Option<LeaderEpoch>| ListedOffset {
             offset,
             timestamp,
@@ -160,7 +170,7 @@ impl ReplicaManager {
         };
         match query {
             OffsetQuery::Latest => {
-                known?;
+                check_known()?;
                 Ok(listed(limit, Timestamp::NONE, Some(partition.leader_epoch)))
             }
             OffsetQuery::Earliest => {
@@ -189,7 +199,7 @@ impl ReplicaManager {
                     // No record was found at or after the timestamp. From Kafka 2.2 on, a new leader returns an error
                     // here while its high watermark is below the start of its epoch. A matching record may exist above
                     // that high watermark.
-                    None => known.map(|()| listed(Offset::NONE, Timestamp::NONE, None)),
+                    None => check_known().map(|()| listed(Offset::NONE, Timestamp::NONE, None)),
                 }
             }
         }

@@ -27,6 +27,7 @@ use crate::log::partition_log::{LogError, PartitionLog};
 use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
+use crate::safety::LogCheck;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -264,7 +265,9 @@ impl ReplicaManager {
         let Some(replica) = replica.filter(|_| stage != Stage::Stuck && self.is_online(to)) else { return 0 };
         let topic_ids = self.moves.all[&tp].future.topic_id().zip(replica.log.topic_id());
         let is_of_deleted_topic = topic_ids.is_some_and(|(future, current)| future != current);
-        if self.directory_of(&replica.log) == to || is_of_deleted_topic {
+        if self.directory_of(&replica.log) == to
+            || LogCheck::FutureLogOfDeletedTopic.decides(is_of_deleted_topic)
+        {
             self.cancel_move(tp, env);
             return 0;
         }
@@ -278,8 +281,9 @@ impl ReplicaManager {
                 if bytes > 0 {
                     env.note(|| Note::Replica(tp, ReplicaNote::MoveProgressed { copied_to, log_end_offset }));
                 }
-                let has_caught_up = copied_to == log_end_offset && !is_locked;
-                if has_caught_up && !needs_assignment {
+                let has_caught_up =
+                    !LogCheck::MoveWaitsForCopy.decides(copied_to != log_end_offset) && !is_locked;
+                if has_caught_up && !LogCheck::MoveWaitsForAssignment.decides(needs_assignment) {
                     self.complete_move(tp, env);
                 } else if has_caught_up && stage == Stage::Copying {
                     moving.transition(Stage::Assigning);

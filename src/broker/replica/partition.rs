@@ -22,6 +22,7 @@ use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, TopicPartition,
 use crate::log::partition_log::PartitionLog;
 use crate::note::Decided;
 use crate::rules::Rules;
+use crate::safety::{LogCheck, ReplicaCheck};
 
 /// A replica of a partition.
 #[derive(Clone, Debug)]
@@ -68,6 +69,26 @@ pub enum PartitionRole {
     Idle,
 }
 
+/// The safety checks that refuse one kind of request if its leader epoch is older or newer than the replica's.
+#[derive(Copy, Clone)]
+pub(super) struct EpochChecks {
+    older: ReplicaCheck,
+    newer: ReplicaCheck,
+}
+
+impl EpochChecks {
+    pub const FOLLOWER_FETCH: Self =
+        Self { older: ReplicaCheck::FencedFollowerFetch, newer: ReplicaCheck::UnknownEpochOfFollower };
+    pub const CONSUMER_FETCH: Self =
+        Self { older: ReplicaCheck::FencedConsumerFetch, newer: ReplicaCheck::UnknownEpochOfConsumer };
+    pub const LIST_OFFSETS: Self =
+        Self { older: ReplicaCheck::ListOffsetsEpoch, newer: ReplicaCheck::ListOffsetsEpoch };
+    pub const EPOCH_END: Self = Self {
+        older: ReplicaCheck::OffsetsForLeaderEpochFencing,
+        newer: ReplicaCheck::OffsetsForLeaderEpochFencing,
+    };
+}
+
 impl Partition {
     /// Creates a replica without a role. `checkpointed` is its high watermark from the checkpoint file.
     pub fn idle(tp: TopicPartition, log: PartitionLog, checkpointed: Option<Offset>) -> Partition {
@@ -84,7 +105,12 @@ impl Partition {
             last_cut: None,
             role: PartitionRole::Idle,
         };
-        partition.high_watermark = partition.bounded(checkpointed.unwrap_or(Offset::ZERO));
+        let (stored, end) = (
+            checkpointed.unwrap_or(Offset::ZERO).max(partition.log.start_offset()),
+            partition.log.end_offset(),
+        );
+        partition.high_watermark =
+            if LogCheck::HighWatermarkAfterRestart.decides(stored > end) { end } else { stored };
         partition
     }
 
@@ -132,13 +158,29 @@ impl Partition {
         request_epoch: Option<LeaderEpoch>,
         leader_only: bool,
     ) -> Result<(), KafkaError> {
+        self.serves_with(rules, request_epoch, leader_only, EpochChecks::CONSUMER_FETCH)
+    }
+
+    /// Like [`Partition::serves`], with the safety checks of a particular kind of request.
+    #[inline]
+    pub(super) fn serves_with(
+        &self,
+        rules: &Rules,
+        request_epoch: Option<LeaderEpoch>,
+        leader_only: bool,
+        checks: EpochChecks,
+    ) -> Result<(), KafkaError> {
         if rules.planted.serves_anybody() && self.role_is_given() {
             return Ok(());
         }
-        rules.fencing.check(request_epoch, self.leader_epoch)?;
+        let fencing = rules.fencing.check(request_epoch, self.leader_epoch);
+        let check = if fencing == Err(KafkaError::FencedLeaderEpoch) { checks.older } else { checks.newer };
+        if check.decides(fencing.is_err()) {
+            return fencing;
+        }
         let may = match self.role {
             PartitionRole::Leader(_) => true,
-            PartitionRole::Follower { .. } => !leader_only,
+            PartitionRole::Follower { .. } => !ReplicaCheck::ReadFromFollower.decides(leader_only),
             PartitionRole::Idle => false,
         };
         if may { Ok(()) } else { Err(KafkaError::NotLeaderOrFollower) }

@@ -8,6 +8,7 @@ use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::fetch::FetchResponse;
 use crate::node::Env;
 use crate::note::{Decided, Note};
+use crate::safety::ReplicaCheck;
 use crate::time::Timestamp;
 use std::sync::Arc;
 
@@ -44,9 +45,8 @@ impl ReplicaManager {
             let deferred_time = self.fetch_sessions.deferred_time_at(fetch.context, *index);
             let deletes = self.deletes.is_watched(tp);
             let low_watermark = deletes.then(|| self.low_watermark(tp));
-            if state.is_unassigned
-                || (state.diverging.is_some() && !self.era.rules.diverging_fetch.counts_offset())
-            {
+            let is_ignored = state.diverging.is_some() && !self.era.rules.diverging_fetch.counts_offset();
+            if state.is_unassigned || ReplicaCheck::DivergingFetchNotCounted.decides(is_ignored) {
                 continue;
             }
             let Some(partition) = self.partitions.get_mut(tp).map(Arc::make_mut) else { continue };

@@ -34,6 +34,7 @@ use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResp
 use crate::node::{Effect, Env, Purpose, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::rules::Rules;
+use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
@@ -290,9 +291,12 @@ impl ReplicaManager {
 
     /// Checks leadership and `min.insync.replicas` before an append.
     fn validate_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
-        let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;
-        let in_sync = partition.in_sync(leader.isr.len(), rules);
-        if acks == Acks::All && in_sync < partition.min_insync_replicas(rules) {
+        if ReplicaCheck::ProduceToFollower.decides(!partition.is_leader()) {
+            return Err(KafkaError::NotLeaderOrFollower);
+        }
+        let Some(leader) = partition.leader() else { return Ok(()) };
+        let is_too_small = partition.in_sync(leader.isr.len(), rules) < partition.min_insync_replicas(rules);
+        if ReplicaCheck::NotEnoughReplicas.decides(acks == Acks::All && is_too_small) {
             return Err(KafkaError::NotEnoughReplicas);
         }
         Ok(())
@@ -471,11 +475,15 @@ impl ReplicaManager {
         if rules.planted.acknowledges_when_deposed() && !partition.is_leader() {
             return Ok(true);
         }
-        let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;
-        let in_sync = partition.in_sync(leader.maximal_isr().len(), rules);
-        if partition.high_watermark < required {
+        if ReplicaCheck::LeadershipLostAfterAppend.decides(!partition.is_leader()) {
+            return Err(KafkaError::NotLeaderOrFollower);
+        }
+        let is_too_small = partition.leader().is_some_and(|leader| {
+            partition.in_sync(leader.maximal_isr().len(), rules) < partition.min_insync_replicas(rules)
+        });
+        if ReplicaCheck::ProduceWaitsForHighWatermark.decides(partition.high_watermark < required) {
             Ok(false)
-        } else if in_sync < partition.min_insync_replicas(rules) {
+        } else if ReplicaCheck::NotEnoughReplicasAfterAppend.decides(is_too_small) {
             Err(KafkaError::NotEnoughReplicasAfterAppend)
         } else {
             Ok(true)

@@ -17,6 +17,7 @@ use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::{epoch_cache, reelected_leader, same_leader};
+use crate::safety::ReplicaCheck;
 use std::sync::Arc;
 
 impl ReplicaManager {
@@ -121,7 +122,7 @@ impl ReplicaManager {
         let partition = self.partition_mut(tp).expect("only an existing leader is updated");
         // The leader learns its partition state both from the metadata log and from AlterPartition responses. Ignore
         // the state from the metadata log if it is older than the state that the leader has (`Partition.makeLeader`).
-        if state.zk_version < partition.zk_version {
+        if ReplicaCheck::StalePartitionEpoch.decides(state.zk_version < partition.zk_version) {
             return;
         }
         let keeps_change = rule.keeps_change(state.zk_version, partition.zk_version);

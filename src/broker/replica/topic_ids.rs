@@ -13,6 +13,7 @@
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::error::ErrorCode;
 use crate::ids::{TopicId, TopicPartition};
+use crate::safety::ReplicaCheck;
 
 impl ReplicaManager {
     /// Checks that the metadata cache has the topic id that a Produce or Fetch request names.
@@ -47,6 +48,9 @@ impl ReplicaManager {
     #[inline]
     pub(super) fn check_produced_id(&self, tp: TopicPartition, id: Option<TopicId>) -> Result<(), ErrorCode> {
         self.check_topic_id(tp, id)?;
-        self.check_log_id(tp, id).or(Err(ErrorCode::UNKNOWN_TOPIC_ID))
+        match ReplicaCheck::ProduceTopicId.decides(self.check_log_id(tp, id).is_err()) {
+            true => Err(ErrorCode::UNKNOWN_TOPIC_ID),
+            false => Ok(()),
+        }
     }
 }

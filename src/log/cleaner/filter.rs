@@ -21,6 +21,7 @@ use crate::log::compression::CompressionType;
 use crate::log::message_set;
 use crate::log::partition_log::{LogError, PartitionLog};
 use crate::log::records::{self, COMPRESSION, CONTROL, DELETE_HORIZON, LOG_APPEND_TIME, Record};
+use crate::safety::LogCheck;
 use crate::time::Timestamp;
 use bytes::Bytes;
 
@@ -89,9 +90,11 @@ impl Filter<'_> {
             false => self.segment_has_expired,
         };
         let is_control = header.attributes & CONTROL != 0;
-        let is_lone_marker = is_control && self.transactions.on_marker(&batch)?;
+        let is_lone_marker =
+            is_control && !LogCheck::MarkerOutlivesRecords.decides(!self.transactions.on_marker(&batch)?);
         let of_whole_batch = match is_control {
-            true => (is_lone_marker && has_expired).then_some(Removal::ExpiredMarker),
+            true => (is_lone_marker && !LogCheck::MarkerRetention.decides(!has_expired))
+                .then_some(Removal::ExpiredMarker),
             false => self.transactions.is_aborted(&header).then_some(Removal::Aborted),
         };
 
@@ -123,14 +126,17 @@ impl Filter<'_> {
     /// Returns why a record is removed, or `None` if it stays (`Cleaner.shouldRetainRecord`).
     fn removal_of(&self, record: &Record, is_control: bool, has_expired: bool) -> Option<Removal> {
         let has_no_key_to_compare = is_control && !self.log.lifecycle.rules.marker_key.is_compared();
-        if record.offset >= self.map.end || has_no_key_to_compare {
-            return None;
-        }
-        let Some(key) = &record.key else { return Some(Removal::NoKey) };
-        match self.map.last_offset(key) {
-            Some(later) if later > record.offset => Some(Removal::ReplacedBy(later)),
-            _ => (record.value.is_none() && has_expired).then_some(Removal::ExpiredTombstone),
-        }
+        let removal = match record.key.as_ref().map(|key| self.map.last_offset(key)) {
+            None => Removal::NoKey,
+            Some(Some(later)) if later > record.offset => Removal::ReplacedBy(later),
+            Some(_) if record.value.is_some() || LogCheck::TombstoneRetention.decides(!has_expired) => {
+                return None;
+            }
+            Some(_) => Removal::ExpiredTombstone,
+        };
+        let is_kept = LogCheck::MarkerKeyNotCompared.decides(has_no_key_to_compare)
+            || LogCheck::RecordBeyondOffsetMap.decides(record.offset >= self.map.end);
+        (!is_kept).then_some(removal)
     }
 
     /// Returns whether the log cleaner must keep a batch as an empty batch (a header only) after removing all its
@@ -141,7 +147,9 @@ impl Filter<'_> {
             Some(last) => last.last_offset == header.last_offset(),
             None => header.attributes & CONTROL != 0 && header.producer_epoch == producer.epoch,
         });
-        header.magic >= 2 && (is_last_of_producer || self.keeps_batch_before == Some(header.next_offset()))
+        header.magic >= 2
+            && (LogCheck::LastBatchOfProducer.decides(is_last_of_producer)
+                || LogCheck::LastCleanedBatch.decides(self.keeps_batch_before == Some(header.next_offset())))
     }
 }
 

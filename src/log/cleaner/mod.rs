@@ -30,6 +30,7 @@ use super::partition_log::{BatchInfo, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
 use crate::ids::Offset;
+use crate::safety::LogCheck;
 use crate::time::{Micros, Timestamp};
 use std::cmp::Ordering;
 
@@ -87,7 +88,8 @@ impl PartitionLog {
     /// Returns whether the log's entry in `cleaner-offset-checkpoint` is below the log start offset or above the log
     /// end offset.
     pub fn has_invalid_cleaner_checkpoint(&self) -> bool {
-        self.lifecycle.first_dirty.is_some_and(|offset| !(self.start..=self.end).contains(&offset))
+        let is_outside = |offset| !(self.start..=self.end).contains(&offset);
+        LogCheck::InvalidCleanerCheckpoint.decides(self.lifecycle.first_dirty.is_some_and(is_outside))
     }
 
     /// Resets the log's cleaner checkpoint to the log start offset, if the checkpointed offset is out of range.
@@ -127,9 +129,22 @@ impl PartitionLog {
         };
         let first_too_new = dirty.iter().find(is_too_new).map_or(self.active.base, |segment| segment.base);
         let first_unstable = self.producers.first_unstable(high_watermark).map(|first| first.max(self.start));
-        let stable = self.lifecycle.rules.cleanable_end.limit(first_unstable, high_watermark);
-        let limit = stable.map_or(first_too_new, |stable| stable.min(first_too_new)).max(first_dirty);
-        let first_uncleanable = self.segment_of(limit).0.base;
+        let limits = [
+            (LogCheck::MinimumCompactionLag, Some(first_too_new)),
+            (
+                LogCheck::CleaningAboveHighWatermark,
+                self.lifecycle.rules.cleanable_end.limit(None, high_watermark),
+            ),
+            (LogCheck::CleaningInOpenTransaction, first_unstable),
+        ];
+        let mut first_uncleanable = self.active.base;
+        for (check, limit) in limits {
+            if let Some(base) = limit.map(|limit| self.segment_of(limit.max(first_dirty)).0.base)
+                && check.decides(base < first_uncleanable)
+            {
+                first_uncleanable = base;
+            }
+        }
 
         let clean_bytes =
             self.segments().take_while(|segment| segment.base < first_dirty).map(|s| s.size).sum();

@@ -10,6 +10,7 @@ use crate::disk::Disk;
 use crate::ids::Offset;
 use crate::log::partition_log::{LogError, PartitionLog};
 use crate::log::records::CONTROL;
+use crate::safety::LogCheck;
 use bytes::Bytes;
 
 /// The log cleaner's offset map: the latest offset of each record key in the dirty part of the log, up to `end`.
@@ -43,7 +44,9 @@ impl OffsetMap {
                 let batch = log.read_batch(segment, number, disk)?;
                 if batch.header.attributes & CONTROL != 0 {
                     transactions.on_marker(&batch)?;
-                } else if !transactions.is_aborted(&batch.header) {
+                } else if !LogCheck::AbortedRecordReplacesNothing
+                    .decides(transactions.is_aborted(&batch.header))
+                {
                     for record in batch.records() {
                         let record = record.map_err(|_| LogError::Corrupt)?;
                         let Some(key) = record.key.filter(|_| record.offset >= first_dirty) else { continue };

@@ -20,6 +20,7 @@ use crate::log::index::{OFFSET_ENTRY, TIME_ENTRY};
 use crate::log::partition_log::{BatchInfo, LogError, PartitionLog};
 use crate::log::segment::{self, Added, Segment};
 use crate::log::transaction_index;
+use crate::safety::LogCheck;
 use crate::time::{Time, Timestamp};
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -179,8 +180,10 @@ impl PartitionLog {
             ];
             let together: [u64; 3] = std::array::from_fn(|file| used[file] + sizes[file]);
             let fits = together.iter().zip(limits).all(|(size, limit)| *size <= limit);
-            let offsets_fit =
-                |group: &Range<Offset>| segment.size == 0 || next - group.start - 1 <= i64::from(i32::MAX);
+            let offsets_fit = |group: &Range<Offset>| {
+                let overflows = segment.size > 0 && next - group.start - 1 > i64::from(i32::MAX);
+                !LogCheck::OffsetOverflow.decides(overflows)
+            };
             match groups.back_mut().filter(|group| fits && offsets_fit(group)) {
                 Some(group) => (group.end, used) = (next, together),
                 None => {
@@ -212,7 +215,10 @@ impl PartitionLog {
         }
         new.segment.finish_time_index(disk)?;
         new.segment.flush(disk)?;
-        new.aborts = round.transactions.take_index_entries();
+        let aborts = round.transactions.take_index_entries();
+        if LogCheck::AbortsOfCleanedSegment.decides(!aborts.is_empty()) {
+            new.aborts = aborts;
+        }
         let index = segment::path(&self.directory, group.start, transaction_index::SUFFIX) + CLEANED;
         transaction_index::write_flushed(&index, &new.aborts, disk)?;
         let modified = sources.last().map_or(round.started, |last| disk.modified(last.log));

@@ -19,6 +19,7 @@ use crate::log::partition_log::{BatchInfo, LogError, PartitionLog};
 use crate::log::recovery::InterruptedCompaction;
 use crate::log::segment::{self, Segment};
 use crate::log::transaction_index::IndexedAbort;
+use crate::safety::LogCheck;
 use crate::time::Time;
 use std::ops::Range;
 use std::sync::Arc;
@@ -127,6 +128,7 @@ impl PartitionLog {
 
 /// The renames and deletions that a restarting broker must perform if it crashed while the log cleaner was replacing
 /// segments.
+#[derive(Default)]
 pub(in crate::log) struct Completion<'a> {
     /// The names of the cleaned segments' `.swap` files, which log recovery renames to remove that suffix.
     pub swaps: Vec<&'a str>,
@@ -145,8 +147,9 @@ impl<'a> Completion<'a> {
         let first_unfinished =
             names.iter().filter(|name| name.ends_with(CLEANED)).filter_map(|name| offset_of(name)).min();
         let is_complete = |name: &&str| {
+            let is_unfinished = |base| first_unfinished.is_some_and(|first| base >= first);
             name.ends_with(SWAP)
-                && offset_of(name).is_some_and(|base| first_unfinished.is_none_or(|first| base < first))
+                && offset_of(name).is_some_and(|base| !LogCheck::IncompleteSwap.decides(is_unfinished(base)))
         };
         let swaps: Vec<&str> = names.iter().map(String::as_str).filter(is_complete).collect();
         let mut replaced = Vec::new();
@@ -171,7 +174,9 @@ pub(in crate::log) fn recover(
     names: &[String],
     disk: &mut dyn Disk,
 ) -> Result<Option<InterruptedCompaction>, DiskError> {
-    let Completion { swaps, replaced } = Completion::plan(directory, names, disk)?;
+    let planned = Completion::plan(directory, names, disk)?;
+    let completes = LogCheck::InterruptedSwap.decides(!planned.swaps.is_empty());
+    let Completion { swaps, replaced } = if completes { planned } else { Completion::default() };
     for old in replaced {
         segment::delete_with_suffix(directory, old, "", disk)?;
     }

@@ -2,6 +2,7 @@
 
 use crate::era::Release;
 use crate::ids::Offset;
+use crate::safety::ReplicaCheck;
 
 rule! {
     /// When a leader adds a follower to the ISR.
@@ -24,7 +25,8 @@ impl IsrAdmission {
         match self {
             IsrAdmission::AtHighWatermark => follower_end >= high_watermark,
             IsrAdmission::AtEpochStart | IsrAdmission::LiveAtEpochStart => {
-                follower_end >= high_watermark && follower_end >= epoch_start
+                !ReplicaCheck::IsrNeedsHighWatermark.decides(follower_end < high_watermark)
+                    && !ReplicaCheck::IsrNeedsEpochStart.decides(follower_end < epoch_start)
             }
         }
     }

@@ -10,6 +10,7 @@
 
 use crate::era::Release;
 use crate::ids::Offset;
+use crate::safety::ReplicaCheck;
 
 rule! {
     /// What a follower does when its log is longer than its leader's log (OFFSET_OUT_OF_RANGE).
@@ -41,7 +42,7 @@ pub fn decide(
     own_end: Offset,
     unclean_leader_election: bool,
 ) -> OutOfRange {
-    if leader_end >= own_end {
+    if !ReplicaCheck::FollowerAheadOfLeader.decides(leader_end < own_end) {
         return OutOfRange::AskLeaderStart;
     }
     match rule {

@@ -20,6 +20,7 @@ use crate::messages::ApiKey;
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 use crate::rules::earliest_epoch::{EarliestEpoch, end_offset_for};
 use crate::rules::empty_epoch_cache::{self, EmptyEpochCache};
+use crate::safety::ReplicaCheck;
 
 rule! {
     /// Where a follower of a new leader truncates its log before it fetches.
@@ -123,9 +124,11 @@ pub fn decide(
     let Some(leader_epoch) = leader_epoch else {
         return Cut::To(leader_end.min(follower.end));
     };
-    match end_offset_for(earliest, follower.epochs, follower.end, leader_epoch) {
+    let own = end_offset_for(earliest, follower.epochs, follower.end, leader_epoch);
+    let differs = own.is_some_and(|(epoch, end)| epoch != leader_epoch || end < leader_end);
+    match own.filter(|_| ReplicaCheck::TruncateToCommonEpoch.decides(differs)) {
         Some((epoch, end)) if epoch != leader_epoch => Cut::ToAndAskAgain(end.min(follower.end)),
-        Some((_, end)) => Cut::To(end.min(leader_end).min(follower.end)),
+        Some((_, end)) => Cut::To(end.min(follower.end)),
         None => Cut::To(leader_end.min(follower.end)),
     }
 }
