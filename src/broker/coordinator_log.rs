@@ -9,6 +9,7 @@ use crate::coordinator::{BYTES_PER_STEP, End, Load, SMALL_PARTITION, Store};
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::node::Env;
+use crate::safety::TransactionCheck;
 use std::collections::VecDeque;
 use std::ops::Range;
 
@@ -39,17 +40,21 @@ impl AppendedBatches {
         self.batches.remove(&partition);
     }
 
-    /// Removes and returns a batch that the high watermark has passed. An injected bug `ignores_replication`.
+    /// Removes and returns a batch that the high watermark has passed. `check` is the safety check that holds back
+    /// the other batches. An injected bug `ignores_replication`.
     pub fn pop_committed(
         &mut self,
         replicas: &ReplicaManager,
+        check: TransactionCheck,
         ignores_replication: bool,
     ) -> Option<(u64, Range<Offset>)> {
         let (&number, batches) = self.batches.iter_mut().find(|(number, batches)| {
             let led = replicas
                 .partition(TopicPartition { topic: self.topic, partition: **number })
                 .filter(|it| it.is_leader());
-            led.is_some_and(|replica| replica.high_watermark >= batches[0].1.end || ignores_replication)
+            led.is_some_and(|replica| {
+                !check.decides(replica.high_watermark < batches[0].1.end) || ignores_replication
+            })
         })?;
         let committed = batches.pop_front();
         if batches.is_empty() {

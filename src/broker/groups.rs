@@ -33,6 +33,7 @@ use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest}
 use crate::messages::offset_delete::OffsetDeleteRequest;
 use crate::messages::offset_fetch::OffsetFetchRequest;
 use crate::node::Env;
+use crate::safety::{GroupCheck, TransactionCheck};
 use crate::share::{SHARE_STATE_TOPIC, SharePartitionKey};
 use crate::time::Time;
 use crate::transaction::TRANSACTION_STATE_TOPIC;
@@ -188,7 +189,8 @@ impl DataPlane {
             let metadata = &self.replicas.metadata;
             let knows_topic = metadata.partitions_of(committed.partition.topic).is_some();
             let knows_it = metadata.contains(committed.partition);
-            let known = self.era.rules.committed_partition.exists(knows_topic, knows_it);
+            let exists = self.era.rules.committed_partition.exists(knows_topic, knows_it);
+            let known = !GroupCheck::CommitToUnknownPartition.decides(!exists);
             if !known {
                 unknown.push((committed.partition, KafkaError::UnknownTopicOrPartition));
             }
@@ -279,7 +281,11 @@ impl DataPlane {
                 )
             }
         };
-        let replication_factor = self.era.rules.offsets_topic.replication_factor(alive, wanted)?;
+        let replication_factor = match self.era.rules.offsets_topic.replication_factor(alive, wanted) {
+            Some(factor) => factor,
+            None if TransactionCheck::TooFewBrokersForInternalTopic.decides(true) => return None,
+            None => alive.max(1) as i16,
+        };
         let placement = Placement::Counted { partitions, replication_factor };
         let settings = settings.into_iter().map(|(name, value)| (name.to_owned(), value));
         Some((topic, placement, settings.collect_btree_map()))
@@ -375,8 +381,9 @@ impl DataPlane {
     pub(super) fn serve_shards(&mut self, env: &mut Env<'_>) {
         let responds_at_once = self.era.rules.planted_in_groups.responds_before_replication();
         loop {
+            let check = TransactionCheck::GroupWriteAwaitsReplication;
             if let Some((ticket, offsets)) =
-                self.groups.uncommitted.pop_committed(&self.replicas, responds_at_once)
+                self.groups.uncommitted.pop_committed(&self.replicas, check, responds_at_once)
             {
                 self.groups.make_mut().on_stored(ticket, Ok(offsets.start), env);
             } else if self.groups.has_marker_results() {

@@ -32,6 +32,7 @@ use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input};
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Time};
 use crate::transaction::coordinator::TransactionCoordinator;
 use crate::transaction::markers::{Leads, Told};
@@ -139,7 +140,9 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         let is_known = |partition: &TopicPartition| self.replicas.metadata.contains(*partition);
-        let refusal = (!request.partitions.iter().all(is_known)).then(|| refuse_unknown(request, is_known));
+        let refusal = TransactionCheck::AddOfUnknownPartition
+            .decides(!request.partitions.iter().all(is_known))
+            .then(|| refuse_unknown(request, is_known));
         // Call `with_transactions` even if the request is about to be rejected, because the call also gives the
         // transaction coordinator the current `transaction.version`.
         let coordinator = &mut self.with_transactions().coordinator;
@@ -332,7 +335,9 @@ impl DataPlane {
         let (metadata, rule) = (&self.replicas.metadata, self.era.rules.unknown_partition);
         let leads = |partition| match metadata.live_leader(partition) {
             Some((_, node)) => Leads::At(node),
-            None if metadata.contains(partition) => Leads::Nobody,
+            None if TransactionCheck::MarkerAwaitsLeader.decides(metadata.contains(partition)) => {
+                Leads::Nobody
+            }
             None if rule.is_gone() => Leads::Gone,
             None => Leads::Nobody,
         };

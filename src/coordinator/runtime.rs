@@ -16,6 +16,7 @@ use super::Store;
 use crate::collections::{SortedMap, SortedSet};
 use crate::ids::{ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::produce::Acks;
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -129,7 +130,9 @@ impl<Change, Event> Runtime<Change, Event> {
             if !changes.is_empty() {
                 self.unlogged.entry(shard).or_default().extend(changes);
             }
-            if self.is_committed(shard) {
+            if !TransactionCheck::ResponseAwaitsEarlierWrites
+                .decides(event.is_some() && !self.is_committed(shard))
+            {
                 return event;
             }
         } else {
@@ -140,7 +143,7 @@ impl<Change, Event> Runtime<Change, Event> {
             let last = self.batches.get(&shard).and_then(VecDeque::back);
             let has_room =
                 last.is_some_and(|last| matches!(last.stage, Stage::Open(_)) && last.bytes + bytes <= most);
-            if producer.is_some() || !has_room {
+            if !has_room || TransactionCheck::OwnBatchForTransaction.decides(producer.is_some()) {
                 let closes_at = (self.limits.linger > Micros::ZERO).then_some(now + self.limits.linger);
                 self.add_batch(
                     shard,

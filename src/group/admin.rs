@@ -28,6 +28,7 @@ use crate::messages::produce::Acks;
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::loading_group::Asks;
+use crate::safety::GroupCheck;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 
@@ -149,7 +150,10 @@ impl GroupCoordinator {
             (None, Some(group)) if group.state == GroupState::Empty || group.is_of_consumers() => {
                 group.state != GroupState::Empty
             }
-            (None, Some(_)) => return Err(ErrorCode::NON_EMPTY_GROUP),
+            (None, Some(_)) if GroupCheck::DeletionOfOffsetInUse.decides(true) => {
+                return Err(ErrorCode::NON_EMPTY_GROUP);
+            }
+            (None, Some(_)) => false,
             (None, None) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
         };
         Ok((self.newest_offsets(name), has_members))
@@ -174,7 +178,8 @@ impl GroupCoordinator {
             }
         };
         let error = |partition: TopicPartition| match exists(partition) {
-            true => (has_members && group.is_subscribed_to(partition.topic))
+            true => GroupCheck::DeletionOfOffsetInUse
+                .decides(has_members && group.is_subscribed_to(partition.topic))
                 .then_some(ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC),
             false => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
         };

@@ -24,6 +24,7 @@ use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
+use crate::safety::GroupCheck;
 use crate::time::Time;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -259,10 +260,29 @@ impl GroupCoordinator {
     /// Returns `Err(None)` for a Heartbeat that arrives during loading, from Kafka 2.0 on. The coordinator does not
     /// process that Heartbeat, but responds without an error.
     pub(super) fn check_ownership(&self, group: &str, asks: Asks) -> Result<(), Option<KafkaError>> {
+        self.check_ownership_with(
+            group,
+            asks,
+            (GroupCheck::RequestWhileLoading, GroupCheck::RequestToOtherBroker),
+        )
+    }
+
+    /// Like [`GroupCoordinator::check_ownership`], with the safety checks of one API.
+    pub(super) fn check_ownership_with(
+        &self,
+        group: &str,
+        asks: Asks,
+        (while_loading, other_broker): (GroupCheck, GroupCheck),
+    ) -> Result<(), Option<KafkaError>> {
         match self.owned.state(self.partition_of(group)) {
-            Some(LoadState::Active | LoadState::Removed) => Ok(()),
-            Some(LoadState::Loading | LoadState::Stuck) => Err(self.era.rules.loading_group.error(asks)),
-            Some(LoadState::Failed) | None => Err(Some(KafkaError::NotCoordinator)),
+            Some(LoadState::Loading | LoadState::Stuck) if while_loading.decides(true) => {
+                Err(self.era.rules.loading_group.error(asks))
+            }
+            Some(LoadState::Failed) if GroupCheck::RequestAfterFailedLoad.decides(true) => {
+                Err(Some(KafkaError::NotCoordinator))
+            }
+            None if other_broker.decides(true) => Err(Some(KafkaError::NotCoordinator)),
+            _ => Ok(()),
         }
     }
 

@@ -22,6 +22,7 @@ use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::phases::{Periodic, Phase};
 use crate::rules::deleted_offsets::DeletedOffsets;
 use crate::rules::offset_expiry::{Runs, Users};
+use crate::safety::GroupCheck;
 use crate::time::{Micros, Time, Timestamp};
 
 impl GroupCoordinator {
@@ -193,14 +194,20 @@ impl Group {
         now: Timestamp,
     ) -> bool {
         let committed = &known.committed;
-        let from = match runs {
-            Runs::Never => return false,
-            Runs::FromCommitUnlessSubscribed if self.is_subscribed_to(partition.topic) => return false,
-            Runs::FromCommit | Runs::FromCommitUnlessSubscribed => committed.commit_timestamp,
-            Runs::FromEmpty => self.state_since.unwrap_or(committed.commit_timestamp),
+        let is_due = |from: Timestamp| {
+            committed.expire_timestamp.unwrap_or(Timestamp(from.0 + retention.millis() as i64)) <= now
         };
-        let expires = committed.expire_timestamp.unwrap_or(Timestamp(from.0 + retention.millis() as i64));
-        expires <= now && !self.is_pending(partition)
+        let is_old = is_due(committed.commit_timestamp);
+        let has_expired = match runs {
+            Runs::Never => is_old && !GroupCheck::ExpiryDuringRebalance.decides(true),
+            Runs::FromCommitUnlessSubscribed => {
+                is_old && !GroupCheck::ExpiryOfSubscribedTopic.decides(self.is_subscribed_to(partition.topic))
+            }
+            Runs::FromCommit => is_old,
+            Runs::FromEmpty if is_due(self.state_since.unwrap_or(committed.commit_timestamp)) => true,
+            Runs::FromEmpty => is_old && !GroupCheck::ExpiryInRecentlyEmptiedGroup.decides(true),
+        };
+        has_expired && !GroupCheck::ExpiryOfPendingOffset.decides(self.is_pending(partition))
     }
 
     /// Whether the partition has an offset commit that is still waiting to be replicated, or whose transaction has not

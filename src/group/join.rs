@@ -25,6 +25,7 @@ use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::{Entropy, Env, Purpose};
 use crate::note::GroupNote;
 use crate::rules::static_rejoin::{Phase, Rejoin};
+use crate::safety::{GroupCheck, ShareCheck};
 use crate::time::Micros;
 use bytes::Bytes;
 
@@ -66,7 +67,7 @@ impl GroupCoordinator {
             Some(group) if !group.members.is_empty() => {
                 return self.join_consumer_group(requester, &request, env);
             }
-            _ if self.share_group(&name).is_some() => {
+            _ if ShareCheck::GroupOfOtherType.decides(self.share_group(&name).is_some()) => {
                 return env.reply(
                     requester.to,
                     refused(&no_member(), KafkaError::InconsistentGroupProtocol).into(),
@@ -152,7 +153,9 @@ impl Group {
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
-        if !self.supports(&request.protocol_type, &request.protocols) {
+        if GroupCheck::InconsistentProtocol
+            .decides(!self.supports(&request.protocol_type, &request.protocols))
+        {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         let id = match &request.instance {
@@ -186,7 +189,9 @@ impl Group {
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
         let id = &request.member;
-        if !self.supports(&request.protocol_type, &request.protocols) {
+        if GroupCheck::InconsistentProtocol
+            .decides(!self.supports(&request.protocol_type, &request.protocols))
+        {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         if self.pending.contains_key(id) {
@@ -198,7 +203,7 @@ impl Group {
             self.add_member(requester, id.clone(), request, context);
             return Ok(());
         }
-        if self.is_fenced(id, request.instance.as_ref()) {
+        if GroupCheck::FencedInstance.decides(self.is_fenced(id, request.instance.as_ref())) {
             return Err(KafkaError::FencedInstanceId);
         }
         let unknown_instance =
@@ -295,9 +300,11 @@ impl Group {
         };
         match context.era.rules.static_rejoin.decide(phase) {
             Rejoin::Wait => {}
-            Rejoin::Answer => self.complete_static_rejoin(rejoined, Ok(()), context),
+            Rejoin::Rebalance if GroupCheck::StaticRejoinNeedsRebalance.decides(true) => {
+                self.maybe_prepare_rebalance(Reason::StaticRejoined, context)
+            }
+            Rejoin::Answer | Rejoin::Rebalance => self.complete_static_rejoin(rejoined, Ok(()), context),
             Rejoin::Store => context.store_group(self, &self.assignments(), OnAppend::StaticRejoin(rejoined)),
-            Rejoin::Rebalance => self.maybe_prepare_rebalance(Reason::StaticRejoined, context),
         }
     }
 
@@ -332,7 +339,9 @@ impl Group {
     ) {
         let StaticRejoin { old, new, former_leader, former_timeouts } = &rejoined;
         let Some(requester) = self.member_mut(new).and_then(|member| member.joins.take()) else { return };
-        if let Err(error) = stored {
+        if let Err(error) = stored
+            && GroupCheck::UnstoredStaticRejoin.decides(true)
+        {
             let member = self.member_mut(new).expect("the static member was found above");
             (member.session_timeout, member.rebalance_timeout) = *former_timeouts;
             self.replace_static(new, old, context);

@@ -40,6 +40,7 @@ use crate::log::records::{ControlRecord, TRANSACTIONAL};
 use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
+use crate::safety::GroupCheck;
 use crate::time::{Time, Timestamp};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -269,9 +270,10 @@ impl GroupCoordinator {
 
     /// Like [`GroupCoordinator::on_resignation`]. `is_deleted` says whether the broker's replica has been deleted.
     pub(crate) fn resign(&mut self, partition: i32, is_deleted: bool, env: &mut Env<'_>) {
-        if !self.owned.resign(partition) {
+        if !GroupCheck::Resignation.decides(self.owned.state(partition).is_some()) {
             return;
         }
+        self.owned.resign(partition);
         self.schedule_next_load(env.now);
         let is_interrupted = is_deleted
             && self.shards.runtime.has_open_batch(partition)
@@ -296,6 +298,7 @@ impl GroupCoordinator {
     /// Returns the offset at which the coordinator stops loading a `__consumer_offsets` partition. Depending on the
     /// release, this is the high watermark or the log end offset (simulator rule `loaded-offsets`).
     pub fn end_of_loading(&self, high_watermark: Offset, log_end: Offset) -> Offset {
-        self.era.rules.loaded_offsets.end(high_watermark, log_end)
+        let end = self.era.rules.loaded_offsets.end(high_watermark, log_end);
+        if GroupCheck::LoadToLogEnd.decides(end > high_watermark) { end } else { end.min(high_watermark) }
     }
 }

@@ -20,23 +20,26 @@ use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::leave_group::LeavingMember;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::messages::{ApiKey, Response};
+use crate::safety::GroupCheck;
 
 impl Group {
-    /// Checks that a request is from a current member of the group (`validateMember`).
+    /// Checks that a request is from a current member of the group (`validateMember`). `unknown` is the safety check
+    /// that refuses any other member.
     pub(super) fn validate_member(
         &self,
         id: &str,
         instance: Option<&Name>,
+        unknown: GroupCheck,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
-        if self.is_fenced(id, instance) {
+        if GroupCheck::FencedInstance.decides(self.is_fenced(id, instance)) {
             return Err(KafkaError::FencedInstanceId);
         }
         let is_unknown = !self.has(id)
             || instance.is_some()
                 && self.static_member(instance).is_none()
                 && context.env.decide(context.era.rules.unknown_instance, |rule| rule.is_refused());
-        if is_unknown { Err(KafkaError::UnknownMemberId) } else { Ok(()) }
+        if unknown.decides(is_unknown) { Err(KafkaError::UnknownMemberId) } else { Ok(()) }
     }
 
     pub(super) fn heartbeat(
@@ -44,10 +47,12 @@ impl Group {
         request: &HeartbeatRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
-        self.validate_member(&request.member, request.instance.as_ref(), context)?;
+        self.validate_member(&request.member, request.instance.as_ref(), GroupCheck::UnknownMember, context)?;
         let syncing = self.state == GroupState::CompletingRebalance;
         let is_old = request.generation != self.generation;
-        if is_old && context.era.rules.heartbeat_generation.is_checked(syncing) {
+        if GroupCheck::HeartbeatOfOldGeneration
+            .decides(is_old && context.era.rules.heartbeat_generation.is_checked(syncing))
+        {
             return Err(KafkaError::IllegalGeneration);
         }
         match self.state {
@@ -56,11 +61,11 @@ impl Group {
                 self.restart_session(&request.member, context);
                 Ok(())
             }
-            GroupState::PreparingRebalance => {
+            GroupState::PreparingRebalance if GroupCheck::HeartbeatDuringRebalance.decides(true) => {
                 self.restart_session(&request.member, context);
                 Err(KafkaError::RebalanceInProgress)
             }
-            GroupState::Stable | GroupState::Empty => {
+            GroupState::PreparingRebalance | GroupState::Stable | GroupState::Empty => {
                 self.restart_session(&request.member, context);
                 Ok(())
             }
@@ -83,7 +88,7 @@ impl Group {
         // An operator removes a static member by its `group.instance.id` alone.
         let by_instance = self.static_member(instance.as_ref()).filter(|_| member.is_empty());
         let id = by_instance.unwrap_or_else(|| member.clone());
-        self.validate_member(&id, instance.as_ref(), context)?;
+        self.validate_member(&id, instance.as_ref(), GroupCheck::UnknownMember, context)?;
         self.remove_member(&id, Reason::Left, context);
         if rebalances_now {
             self.rebalance_without(Reason::Left, context);

@@ -34,6 +34,7 @@ use crate::messages::{Response, txn_offset_commit};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
+use crate::safety::GroupCheck;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 
@@ -206,10 +207,11 @@ impl GroupCoordinator {
         }
         if let Some(group) = self.consumer_group(&request.group) {
             let sender = (&*request.member, request.generation, requester.version >= HAS_MEMBER_EPOCH);
-            return group.validate_commit(sender, &request.partitions, (self.topics(), &self.era.rules), env);
+            let (known, stale) = ((self.topics(), &self.era.rules), GroupCheck::CommitOfStaleEpoch);
+            return group.validate_commit(sender, &request.partitions, known, stale, env);
         }
         if self.classic_group(&request.group).is_none() {
-            if request.generation >= 0 {
+            if GroupCheck::CommitToMissingGroup.decides(request.generation >= 0) {
                 let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
                 return Err(env.decide(self.era.rules.unknown_group, |rule| rule.error(knows_not_found)));
             }
@@ -224,13 +226,21 @@ impl GroupCoordinator {
                 false => Err(ErrorCode::UNKNOWN_MEMBER_ID),
             };
         }
-        let not_a_member =
-            match group.validate_member(&request.member, request.instance.as_ref(), &mut context) {
+        let (member, instance) = (&request.member, request.instance.as_ref());
+        let not_a_member = if request.generation < 0 && member.is_empty() && instance.is_none() {
+            GroupCheck::StandaloneCommitToActiveGroup.decides(true).then_some(KafkaError::UnknownMemberId)
+        } else {
+            match group.validate_member(member, instance, GroupCheck::CommitOfUnknownMember, &mut context) {
                 Err(KafkaError::FencedInstanceId) => return Err(ErrorCode::FENCED_INSTANCE_ID),
                 Err(error) => Some(error),
-                Ok(()) => (request.generation != group.generation).then_some(KafkaError::IllegalGeneration),
-            };
-        if group.state == GroupState::CompletingRebalance {
+                Ok(()) => GroupCheck::CommitOfOldGeneration
+                    .decides(request.generation != group.generation)
+                    .then_some(KafkaError::IllegalGeneration),
+            }
+        };
+        if group.state == GroupState::CompletingRebalance
+            && (not_a_member.is_some() || GroupCheck::CommitBeforeAssignment.decides(true))
+        {
             return Err(context.era.rules.commit_while_syncing.error(not_a_member).into());
         }
         not_a_member.map_or(Ok(()), Err)?;
@@ -291,11 +301,12 @@ impl GroupCoordinator {
         match self.validate_fetch(&request) {
             Ok(exists) if request.require_stable && self.is_new() => {
                 let name = request.group.clone();
-                self.after_writes(
-                    &name,
-                    OnAppend::Fetch(Box::new(StableFetch { requester, request, exists })),
-                    env,
-                );
+                let fetch = StableFetch { requester, request, exists };
+                let has_writes = self.has_uncommitted_writes(self.partition_of(&name));
+                match GroupCheck::StableFetchAwaitsWrites.decides(has_writes) {
+                    true => self.after_writes(&name, OnAppend::Fetch(Box::new(fetch)), env),
+                    false => self.respond_to_stable_fetch(fetch, None, env),
+                }
             }
             _ => self.on_offset_fetch(requester, &request, env),
         }
@@ -319,11 +330,15 @@ impl GroupCoordinator {
 
     /// Checks the coordinator and the member of an OffsetFetch request. Returns whether its group exists.
     fn validate_fetch(&self, request: &OffsetFetchRequest) -> Result<bool, ErrorCode> {
-        self.check_ownership(&request.group, Asks::Other)
+        let checks = (GroupCheck::OffsetFetchWhileLoading, GroupCheck::OffsetFetchFromOtherBroker);
+        self.check_ownership_with(&request.group, Asks::Other, checks)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
         let groups = if request.require_stable { &self.shards.newest } else { &self.shards.committed };
-        if let Some((group, member)) = groups.consumer_group(&request.group).zip(request.member.as_ref()) {
-            group.validate_fetch(member)?;
+        if let Some((group, member)) = groups.consumer_group(&request.group).zip(request.member.as_ref())
+            && let Err(error) = group.validate_fetch(member)
+            && GroupCheck::OffsetFetchOfStaleMember.decides(true)
+        {
+            return Err(error);
         }
         Ok(!self.is_new() || groups.get(&request.group).is_some())
     }
@@ -333,7 +348,7 @@ impl GroupCoordinator {
         let all = || group.into_iter().flat_map(|group| group.offsets.keys().copied()).collect();
         let asked = request.partitions.clone().unwrap_or_else(all);
         let committed = |partition| match request.require_stable
-            && group.is_some_and(|group| group.is_pending(partition))
+            && GroupCheck::UnstableOffset.decides(group.is_some_and(|group| group.is_pending(partition)))
         {
             true => (partition, Err(KafkaError::UnstableOffsetCommit)),
             false => (partition, Ok(committed_offset(group, partition))),

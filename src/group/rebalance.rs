@@ -19,6 +19,7 @@ use crate::error::KafkaError;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::note::GroupNote;
+use crate::safety::GroupCheck;
 use crate::time::Micros;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -56,7 +57,10 @@ impl Group {
     /// delay, which always runs to its end.
     pub(super) fn try_complete_join(&mut self, context: &mut GroupContext<'_, '_>) {
         let waits_for_members = matches!(self.join, Some(DelayedJoin::Rebalance { .. }));
-        if self.state == GroupState::PreparingRebalance && waits_for_members && self.have_all_joined() {
+        if self.state == GroupState::PreparingRebalance
+            && waits_for_members
+            && !GroupCheck::RebalanceAwaitsMembers.decides(!self.have_all_joined())
+        {
             self.complete_join(context);
         }
     }

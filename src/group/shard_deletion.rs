@@ -14,6 +14,7 @@ use crate::messages::delete_groups::DeleteGroupsResponse;
 use crate::node::Env;
 use crate::note::OffsetsRemoval;
 use crate::rules::offset_expiry::Users;
+use crate::safety::GroupCheck;
 
 /// The most offsets in one write that no request waits for. Kafka spreads such tombstones over several batches too.
 const OFFSETS_PER_WRITE: usize = 1_000;
@@ -94,8 +95,8 @@ impl GroupCoordinator {
 
     /// Handles DeleteGroups for a group of a loaded partition.
     pub(super) fn delete_logged_group(&mut self, requester: Requester, name: &Name, env: &mut Env<'_>) {
-        if !self.is_empty(name) {
-            let exists = self.shards.newest.get(name).is_some();
+        let exists = self.shards.newest.get(name).is_some();
+        if !exists || GroupCheck::DeletionOfActiveGroup.decides(!self.is_empty(name)) {
             let error = Some(if exists { ErrorCode::NON_EMPTY_GROUP } else { ErrorCode::GROUP_ID_NOT_FOUND });
             return self.reply_after_writes(name, requester, DeleteGroupsResponse { error }.into(), env);
         }
@@ -120,11 +121,14 @@ impl GroupCoordinator {
         };
         let expired =
             group.expired(self.era.rules.offset_expiry.runs(users), self.config.offsets_retention, env.wall);
-        let is_dead = self.is_empty(name)
-            && expired.len() == group.offsets.len()
-            && (group.pending_txn_offsets.is_empty()
-                || group.offsets.is_empty()
-                    && !env.decide(self.era.rules.transactional_group, |rule| rule.is_kept()));
+        let mut awaits_marker = || {
+            !group.pending_txn_offsets.is_empty()
+                && (!group.offsets.is_empty()
+                    || env.decide(self.era.rules.transactional_group, |rule| rule.is_kept()))
+        };
+        let is_dead = expired.len() == group.offsets.len()
+            && !GroupCheck::ExpiryOfActiveGroup.decides(!self.is_empty(name))
+            && !GroupCheck::ExpiryOfGroupInTransaction.decides(awaits_marker());
         for part in expired.chunks(OFFSETS_PER_WRITE) {
             self.write_tombstones(name, (part, OffsetsRemoval::Expired), false, None, env);
         }
@@ -149,7 +153,8 @@ impl GroupCoordinator {
                 || group.is_unstable(*partition)
                     && env.decide(self.era.rules.deleted_offsets, |rule| rule.has_tombstones())
         };
-        let gone: Vec<TopicPartition> = deleted.iter().copied().filter(needs_tombstone).collect();
+        let mut gone: Vec<TopicPartition> = deleted.iter().copied().filter(needs_tombstone).collect();
+        gone.retain(|_| GroupCheck::OffsetsOfDeletedTopic.decides(true));
         for part in gone.chunks(OFFSETS_PER_WRITE) {
             self.write_tombstones(name, (part, OffsetsRemoval::TopicDeleted), false, None, env);
         }

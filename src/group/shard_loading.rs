@@ -20,6 +20,7 @@ use crate::log::records::{ControlRecord, TRANSACTIONAL};
 use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
+use crate::safety::TransactionCheck;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -162,7 +163,7 @@ impl GroupCoordinator {
                 }
             }
             let offsets = batch.header.base_offset..batch.header.next_offset();
-            if offsets.start < high_watermark {
+            if !TransactionCheck::UncommittedLoadedBatch.decides(offsets.start >= high_watermark) {
                 changes.into_iter().for_each(|change| self.commit(shard, change, offsets.start, env));
             } else {
                 uncommitted.push((self.shards.runtime.add_appended(shard, changes, None), offsets));

@@ -38,6 +38,7 @@ use crate::messages::{ApiKey, Response};
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::Rules;
+use crate::safety::TransactionCheck;
 use crate::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -459,7 +460,9 @@ impl GroupCoordinator {
         // A classic group that is about to disappear must first respond to its waiting requests.
         self.fail_events(entries, failure, env);
         for (name, is_deletion) in changed {
-            self.restore(&name);
+            if TransactionCheck::FailedGroupWrite.decides(true) {
+                self.restore(&name);
+            }
             self.prune(&name, env);
             env.note(|| {
                 Note::Group(
@@ -596,7 +599,9 @@ impl GroupCoordinator {
 
     /// Makes the open batch of a partition ready to be appended, because a transaction marker must follow it.
     pub(crate) fn close_batch(&mut self, partition: i32) {
-        self.shards.runtime.close_batch(partition);
+        if TransactionCheck::MarkerAfterOpenBatch.decides(self.shards.runtime.has_open_batch(partition)) {
+            self.shards.runtime.close_batch(partition);
+        }
     }
 
     /// Adds a transaction marker that the broker has appended. Returns the ticket for [`GroupCoordinator::on_stored`].

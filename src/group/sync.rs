@@ -21,6 +21,7 @@ use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use crate::node::Env;
 use crate::note::GroupNote;
 use crate::rules::loading_group::Asks;
+use crate::safety::GroupCheck;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -72,14 +73,14 @@ impl Group {
     ) -> Result<(), KafkaError> {
         let id = request.member;
         let other = |named: &Option<Name>, own: &Option<Name>| named.is_some() && named != own;
-        self.validate_member(&id, request.instance.as_ref(), context)?;
-        if request.generation != self.generation {
+        self.validate_member(&id, request.instance.as_ref(), GroupCheck::UnknownMember, context)?;
+        if GroupCheck::SyncOfOldGeneration.decides(request.generation != self.generation) {
             return Err(KafkaError::IllegalGeneration);
-        } else if other(&request.protocol_type, &self.protocol_type)
-            || other(&request.protocol, &self.protocol)
-        {
+        } else if GroupCheck::InconsistentProtocol.decides(
+            other(&request.protocol_type, &self.protocol_type) || other(&request.protocol, &self.protocol),
+        ) {
             return Err(KafkaError::InconsistentGroupProtocol);
-        } else if self.state == GroupState::PreparingRebalance {
+        } else if GroupCheck::SyncDuringRebalance.decides(self.state == GroupState::PreparingRebalance) {
             return Err(KafkaError::RebalanceInProgress);
         }
         self.pending_sync.remove(&id);
@@ -91,7 +92,9 @@ impl Group {
             self.restart_session(&id, context);
             return Ok(());
         }
-        self.member_mut(&id).expect("the membership was checked above").syncs = Some(requester);
+        if let Some(member) = self.member_mut(&id) {
+            member.syncs = Some(requester);
+        }
         if self.is_leader(&id) {
             let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect_btree_map();
             for member in &self.members {
@@ -123,10 +126,13 @@ impl Group {
         stored: Result<Offset, KafkaError>,
         context: &mut GroupContext<'_, '_>,
     ) {
-        if self.state != GroupState::CompletingRebalance || self.generation != generation {
+        let is_outdated = self.state != GroupState::CompletingRebalance || self.generation != generation;
+        if GroupCheck::AssignmentOfOldGeneration.decides(is_outdated) {
             return;
         }
-        if let Err(error) = stored {
+        if let Err(error) = stored
+            && GroupCheck::UnstoredAssignment.decides(true)
+        {
             self.fail_sync_requests(group_write_error(error), context);
             return self.prepare_rebalance(Reason::NotStored, context);
         }

@@ -24,6 +24,7 @@ use crate::messages::txn_offset_commit::{
 };
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
+use crate::safety::GroupCheck;
 
 impl GroupCoordinator {
     /// Handles TxnOffsetCommit. If the broker failed to verify the transaction with the transaction coordinator,
@@ -119,7 +120,8 @@ impl GroupCoordinator {
             }
             let (sender, known) =
                 ((&*consumer.member, consumer.generation, true), (self.topics(), &self.era.rules));
-            return match group.validate_commit(sender, &request.partitions, known, env) {
+            let stale = GroupCheck::TxnCommitOfStaleEpoch;
+            return match group.validate_commit(sender, &request.partitions, known, stale, env) {
                 Err(ErrorCode::STALE_MEMBER_EPOCH) if requester.version < REPORTS_UNKNOWN_GROUP => {
                     Err(ErrorCode::ILLEGAL_GENERATION)
                 }
@@ -127,7 +129,7 @@ impl GroupCoordinator {
             };
         }
         if self.classic_group(&consumer.group).is_none() {
-            if consumer.generation >= 0 {
+            if GroupCheck::CommitToMissingGroup.decides(consumer.generation >= 0) {
                 let knows_not_found = requester.version >= REPORTS_UNKNOWN_GROUP;
                 return Err(env.decide(unknown_group, |rule| rule.error(knows_not_found)));
             }
@@ -148,8 +150,9 @@ impl GroupCoordinator {
             && identifies_member
             && context.env.decide(rules.offsets_of_members, |rule| rule.is_checked())
         {
-            group.validate_member(&consumer.member, instance, &mut context)?;
-            if consumer.generation != group.generation {
+            let unknown = GroupCheck::TxnCommitOfUnknownMember;
+            group.validate_member(&consumer.member, instance, unknown, &mut context)?;
+            if GroupCheck::TxnCommitOfOldGeneration.decides(consumer.generation != group.generation) {
                 return Err(ErrorCode::ILLEGAL_GENERATION);
             }
         }
@@ -200,7 +203,7 @@ impl GroupCoordinator {
         for name in self.in_transactions.remove(&(partition, producer_id)).unwrap_or_default() {
             let Some(group) = self.groups.get_mut(&name) else { continue };
             let Some(pending) = group.pending_txn_offsets.remove(&producer_id) else { continue };
-            if committed {
+            if !GroupCheck::AbortedOffsets.decides(!committed) {
                 let offsets = group.apply_txn_offsets(pending);
                 env.note(|| Note::Group(name, GroupNote::Committed { offsets }));
             }
@@ -223,7 +226,8 @@ impl Group {
         let mut taken = Vec::new();
         for (partition, record) in pending {
             let known = self.offsets.get(&partition);
-            if known.is_none_or(|known| known.appended_at < record.appended_at) {
+            let is_older = known.is_some_and(|known| known.appended_at >= record.appended_at);
+            if !GroupCheck::OvertakenTxnOffset.decides(is_older) {
                 taken.push((partition, record.committed.offset));
                 self.offsets.insert(partition, record);
                 self.changes.count(partition);

@@ -8,6 +8,7 @@ use super::partition::{Context, InFlight, Pending, SharePartition};
 use crate::common::share::{AcknowledgeType, RecordState, StateBatch, StateCause};
 use crate::error::ErrorCode;
 use crate::messages::share_acknowledge::AcknowledgementBatch;
+use crate::safety::ShareCheck;
 use crate::time::Time;
 
 impl Context<'_, '_> {
@@ -20,6 +21,16 @@ impl Context<'_, '_> {
 /// Returns the state of a released record with this delivery count.
 fn released(count: i16, last_delivery: i16) -> RecordState {
     if count >= last_delivery { RecordState::Archived } else { RecordState::Available }
+}
+
+/// Returns whether a member's acknowledgement of a record is refused, because the member does not hold the record.
+fn is_refused(record: &InFlight, member: &str) -> bool {
+    let check = match record.lock {
+        _ if record.pending.is_some() => ShareCheck::AcknowledgementDuringWrite,
+        Some(_) => ShareCheck::AcknowledgementOfOtherMember,
+        None => ShareCheck::AcknowledgementWithoutLock,
+    };
+    check.decides(!record.is_held_by(member))
 }
 
 impl SharePartition {
@@ -35,7 +46,10 @@ impl SharePartition {
             batches.iter().try_for_each(|batch| self.acknowledge_batch(member, batch, write, context));
         if result.is_err() {
             let records = self.runs.values_mut().flat_map(|run| &mut run.records);
-            records.for_each(|record| _ = record.pending.take_if(|pending| pending.write == write));
+            let is_undone = |pending: &mut Pending| {
+                ShareCheck::PartlyRefusedAcknowledgements.decides(pending.write == write)
+            };
+            records.for_each(|record| _ = record.pending.take_if(is_undone));
         }
         self.settle(context.rules);
         let batches = result.map(|()| self.pending_batches(write))?;
@@ -60,7 +74,8 @@ impl SharePartition {
         let lowest =
             self.run_at_or_before(*first).or_else(|| self.run_at_or_before(start).filter(|_| *first < start));
         let lowest = lowest.ok_or(ErrorCode::INVALID_RECORD_STATE)?;
-        if self.run_at_or_before(*last).is_none_or(|highest| *last >= highest.end) {
+        let is_unfetched = self.run_at_or_before(*last).is_none_or(|highest| *last >= highest.end);
+        if ShareCheck::AcknowledgementOfUnfetchedRecord.decides(is_unfetched) {
             return Err(ErrorCode::INVALID_REQUEST);
         }
         for (from, run) in self.runs.range_mut(lowest.start..=*last) {
@@ -68,7 +83,7 @@ impl SharePartition {
             if to <= start {
                 continue;
             }
-            if !run.is_split && !run.records[run.records.len() - 1].is_held_by(member) {
+            if !run.is_split && is_refused(&run.records[run.records.len() - 1], member) {
                 return Err(ErrorCode::INVALID_RECORD_STATE);
             }
             run.is_split |= *from < start.max(*first) || to - 1 > *last || types.len() > 1;
@@ -78,7 +93,7 @@ impl SharePartition {
                 }
                 let number = types[if types.len() == 1 { 0 } else { (offset - first) as usize }];
                 let kind = AcknowledgeType::of(number).expect("the request has been validated");
-                if !record.is_held_by(member)
+                if is_refused(record, member)
                     || kind == AcknowledgeType::Renew && !context.config.allows_renewals
                 {
                     return Err(ErrorCode::INVALID_RECORD_STATE);
@@ -119,8 +134,9 @@ impl SharePartition {
         for (first, run) in &mut self.runs {
             let mut follows_other = false;
             for (offset, record) in (*first..).zip(&mut run.records) {
-                if !record.is_held_by(member) {
-                    follows_other |= record.lock.is_some() && record.pending.is_none();
+                let is_held = record.lock.is_some() && record.pending.is_none();
+                if !is_held || ShareCheck::SessionEndKeepsOtherLocks.decides(!record.is_held_by(member)) {
+                    follows_other |= is_held;
                     continue;
                 }
                 if follows_other
@@ -164,10 +180,12 @@ impl SharePartition {
         self.transition(i64::MIN..i64::MAX, context, |offset, record| {
             let pending = record.pending.take_if(|pending| pending.write == write)?;
             let (state, count, cause) = match &mut record.lock {
-                _ if is_stored => (pending.state, pending.count, pending.cause),
+                _ if !ShareCheck::UnstoredAcknowledgement.decides(!is_stored) => {
+                    (pending.state, pending.count, pending.cause)
+                }
                 Some((_, until)) if *until <= now => {
                     (has_expired, *until) = (true, Time::NEVER);
-                    rule.releases().then_some((
+                    ShareCheck::LockExpiredDuringFailedWrite.decides(rule.releases()).then_some((
                         released(record.count, limit),
                         record.count,
                         StateCause::LockExpired,
@@ -188,7 +206,10 @@ impl SharePartition {
     pub(crate) fn expire_locks(&mut self, context: &mut Context<'_, '_>) -> Vec<StateBatch> {
         let (now, start, limit) = (context.env.now, self.start, context.last_delivery());
         let batches = self.transition(i64::MIN..i64::MAX, context, |offset, record| {
-            record.lock.as_ref().filter(|(_, until)| *until <= now && record.pending.is_none())?;
+            record.lock.as_ref().filter(|(_, until)| *until <= now)?;
+            if ShareCheck::LockExpiryDuringWrite.decides(record.pending.is_some()) {
+                return None;
+            }
             let state = if offset < start { RecordState::Archived } else { released(record.count, limit) };
             Some((InFlight::new(state, record.count), StateCause::LockExpired))
         });

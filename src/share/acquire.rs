@@ -10,6 +10,7 @@ use super::partition::{Context, InFlight, Run, SharePartition};
 use crate::common::share::{RecordState, StateCause};
 use crate::messages::share_fetch::{AcquiredRecords, FetchLimits};
 use crate::rules::Rules;
+use crate::safety::ShareCheck;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -58,10 +59,17 @@ impl SharePartition {
         let from = match self.run_at_or_before(first.start) {
             Some(run) if run.end > first.start => run.start,
             Some(_) => first.start,
-            None => context.env.decide(context.rules.start_within_batch, |rule| {
-                let is_below = rule.acquires_below_start() && !self.runs.is_empty();
-                if is_below { first.start } else { first.start.max(self.start) }
-            }),
+            None => {
+                let from = context.env.decide(context.rules.start_within_batch, |rule| {
+                    let is_below = rule.acquires_below_start() && !self.runs.is_empty();
+                    if is_below { first.start } else { first.start.max(self.start) }
+                });
+                if ShareCheck::RecordsBelowStartOffset.decides(from > first.start) {
+                    from
+                } else {
+                    first.start
+                }
+            }
         };
         let starts_in_gap = self.unread_from.is_some_and(|unread| unread <= read.from)
             && self.run_at_or_before(read.from).is_none_or(|run| run.end <= read.from);
@@ -150,11 +158,14 @@ impl SharePartition {
         let (limit, rules) = (context.config.delivery_limit, context.rules);
         let suspect_count = ((limit + 1) / 2).max(2);
         let own = self.runs.get_mut(&run.start).expect("the run exists");
-        let available =
-            run.clone().zip(&own.records).filter(|(at, it)| read.contains(at) && is_available(it, rules));
+        let is_free = |record: &InFlight| {
+            !record.state.is_finished() && !ShareCheck::LockedRecord.decides(!is_available(record, rules))
+        };
+        let available = run.clone().zip(&own.records).filter(|(at, it)| read.contains(at) && is_free(it));
         let Some(highest) = available.map(|(_, record)| record.count).max() else { return };
         let is_suspect = highest >= suspect_count
-            && context.env.decide(rules.suspect_records, |rule| rule.are_throttled());
+            && context.env.decide(rules.suspect_records, |rule| rule.are_throttled())
+            && ShareCheck::OftenDeliveredRecords.decides(true);
         if is_suspect && !fetch.acquired.is_empty() {
             return fetch.left = 0;
         }
@@ -165,7 +176,7 @@ impl SharePartition {
         let (mut taken, mut is_halved) = (0, false);
         let batches =
             self.transition(run.start.max(read.start)..run.end.min(read.end), context, |_, record| {
-                if taken >= most || !is_available(record, rules) {
+                if taken >= most || !is_free(record) {
                     return None;
                 }
                 if is_suspect && limit > 2 && record.count == limit - 1 {

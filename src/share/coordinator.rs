@@ -20,6 +20,7 @@ use crate::log::batch::RecordBatch;
 use crate::messages::schema::Malformed;
 use crate::messages::share_state::{StateCall, StateResult};
 use crate::node::Env;
+use crate::safety::{ShareCheck, TransactionCheck};
 use crate::time::Timestamp;
 use std::ops::Range;
 use std::sync::Arc;
@@ -33,6 +34,20 @@ pub(super) struct Stored {
     updates: u32,
     /// The highest leader epoch in any record. An initialization does not lower it.
     fence: LeaderEpoch,
+}
+
+impl Stored {
+    /// The state of a share-partition without any record.
+    const NONE: Stored = Stored {
+        snapshot: Snapshot {
+            epoch: 0,
+            created_at: Timestamp(0),
+            written_at: Timestamp(0),
+            state: StoredState::NONE,
+        },
+        updates: 0,
+        fence: LeaderEpoch(0),
+    };
 }
 
 pub(super) type States = SortedMap<SharePartitionKey, Stored>;
@@ -131,13 +146,16 @@ impl ShareCoordinator {
         env: &mut Env<'_>,
     ) {
         let number = self.partition_of(&key).partition;
-        let decided = match self.owned.state(number) {
-            Some(LoadState::Active) if exists => {
-                self.decide(self.shards[&number].newest.get(&key), &call, env)
-            }
-            Some(LoadState::Active) => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
-            Some(LoadState::Loading) => Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
-            _ => Err(ErrorCode::NOT_COORDINATOR),
+        let state = self.owned.state(number);
+        let is_owned = matches!(state, Some(LoadState::Active | LoadState::Loading));
+        let decided = if ShareCheck::CallToOtherBroker.decides(!is_owned) {
+            Err(ErrorCode::NOT_COORDINATOR)
+        } else if ShareCheck::CallWhileLoading.decides(state == Some(LoadState::Loading)) {
+            Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
+        } else if ShareCheck::CallForUnknownPartition.decides(!exists) {
+            Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        } else {
+            self.decide(self.shards.get(&number).and_then(|shard| shard.newest.get(&key)), &call, env)
         };
         match decided {
             Ok((record, state)) => {
@@ -160,17 +178,19 @@ impl ShareCoordinator {
         env: &mut Env<'_>,
     ) -> Result<(Option<Record>, Option<StoredState>), ErrorCode> {
         let (rules, state) = (&self.era.rules, stored.map(|it| &it.snapshot.state));
-        let unfenced = |leader_epoch: LeaderEpoch| match stored {
-            Some(stored) if leader_epoch < stored.fence => Err(ErrorCode::FENCED_LEADER_EPOCH),
-            _ => stored.ok_or(ErrorCode::INVALID_REQUEST),
+        let none = Stored::NONE;
+        let unfenced = |leader_epoch: LeaderEpoch, check: ShareCheck| match stored {
+            Some(stored) if check.decides(leader_epoch < stored.fence) => Err(ErrorCode::FENCED_LEADER_EPOCH),
+            None if ShareCheck::CallWithoutState.decides(true) => Err(ErrorCode::INVALID_REQUEST),
+            _ => Ok(stored.unwrap_or(&none)),
         };
-        let check_state_epoch = |epoch: i32| match state {
-            Some(state) if epoch < state.state_epoch => Err(ErrorCode::FENCED_STATE_EPOCH),
+        let check_state_epoch = |epoch: i32, check: ShareCheck| match state {
+            Some(state) if check.decides(epoch < state.state_epoch) => Err(ErrorCode::FENCED_STATE_EPOCH),
             _ => Ok(()),
         };
         match *call {
             StateCall::Initialize { state_epoch, start, is_reset } => {
-                check_state_epoch(state_epoch)?;
+                check_state_epoch(state_epoch, ShareCheck::InitializationOfOldStateEpoch)?;
                 if !is_reset
                     && state.is_some_and(|it| it.start.is_some())
                     && rules.repeated_initialization.is_ignored()
@@ -192,21 +212,26 @@ impl ShareCoordinator {
                 ))
             }
             StateCall::Read(leader_epoch) => {
-                let stored = unfenced(leader_epoch)?;
+                let stored = unfenced(leader_epoch, ShareCheck::ReadOfOldLeaderEpoch)?;
                 let fencing = StoredState { leader_epoch, batches: Vec::new(), ..stored.snapshot.state };
-                Ok((
-                    (leader_epoch > stored.fence).then(|| self.record_of(stored, fencing, env.wall)),
-                    state.cloned(),
-                ))
+                let fences = ShareCheck::ReadStoresLeaderEpoch.decides(leader_epoch > stored.fence);
+                let record = fences.then(|| self.record_of(stored, fencing, env.wall));
+                Ok((record, Some(stored.snapshot.state.clone())))
             }
             StateCall::Write(ref change) => {
-                let stored = unfenced(change.leader_epoch)?;
-                check_state_epoch(change.state_epoch)?;
+                let stored = unfenced(change.leader_epoch, ShareCheck::WriteOfOldLeaderEpoch)?;
+                check_state_epoch(change.state_epoch, ShareCheck::WriteOfOldStateEpoch)?;
                 let own = &stored.snapshot.state;
-                let (start, finished) = env.decide(rules.stored_start, |rule| match rule.can_fall() {
-                    true => (change.start, change.finished),
-                    false => (change.start, change.finished).max((own.start, own.finished)),
+                let sent = (change.start, change.finished);
+                let kept = env.decide(rules.stored_start, |rule| match rule.can_fall() {
+                    true => sent,
+                    false => sent.max((own.start, own.finished)),
                 });
+                let (start, finished) = if kept.0 == sent.0 || ShareCheck::FallingStartOffset.decides(true) {
+                    kept
+                } else {
+                    sent
+                };
                 let update =
                     StoredState { start, finished, batches: combine(&change.batches, start), ..*own };
                 Ok((Some(self.record_of(stored, update, env.wall)), None))
@@ -299,6 +324,15 @@ impl ShareCoordinator {
         self.shards.iter().map(of_shard).collect()
     }
 
+    /// Like [`ShareCoordinator::redundant`], for the task that deletes the records.
+    pub(crate) fn prunable(&self) -> Vec<(TopicPartition, Offset)> {
+        let limited = |(partition, needed): (TopicPartition, Offset)| {
+            let last = self.shards[&partition.partition].last_snapshot;
+            (partition, if ShareCheck::PruningKeepsSnapshots.decides(needed < last) { needed } else { last })
+        };
+        self.redundant().into_iter().map(limited).collect()
+    }
+
     /// Applies a record to the committed state, and returns the new state. `base` is the offset of its batch.
     fn commit(
         &mut self,
@@ -333,7 +367,10 @@ impl ShareCoordinator {
             Err(error) => {
                 let Some((number, entries)) = self.runtime.fail(ticket) else { return };
                 self.fail(entries, coordinator::told(error));
-                return self.restore(number);
+                if TransactionCheck::FailedShareWrite.decides(true) {
+                    self.restore(number);
+                }
+                return;
             }
         };
         let Some((number, entries)) = self.runtime.commit(ticket) else { return };
@@ -392,7 +429,7 @@ impl ShareCoordinator {
         let (mut uncommitted, mut end) = (Vec::new(), Offset::ZERO);
         for (offsets, records) in batches {
             end = offsets.end;
-            match offsets.start < high_watermark {
+            match !TransactionCheck::UncommittedLoadedBatch.decides(offsets.start >= high_watermark) {
                 true => records
                     .iter()
                     .for_each(|(key, record, _)| _ = self.commit(number, key, record, offsets.start)),

@@ -8,6 +8,7 @@ use crate::config::ShareGroupConfig;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::node::Env;
 use crate::rules::Rules;
+use crate::safety::ShareCheck;
 use crate::time::Time;
 use std::ops::Range;
 use std::sync::Arc;
@@ -139,7 +140,8 @@ impl SharePartition {
     pub(super) fn settle(&mut self, rules: &Rules) {
         let (mut next, mut deadline, mut unread) = (self.end, Time::NEVER, self.unread_from);
         for (first, run) in &self.runs {
-            next = next.min(unread.filter(|unread| unread < first).unwrap_or(next));
+            let gap = unread.filter(|unread| ShareCheck::GapIsFetchedAgain.decides(unread < first));
+            next = next.min(gap.unwrap_or(next));
             unread = unread.map(|unread| unread.max(first + run.records.len() as i64));
             for (offset, record) in (*first..).zip(&run.records).filter(|(_, it)| it.pending.is_none()) {
                 assert!(
@@ -254,10 +256,13 @@ impl SharePartition {
         let is_passed =
             |it: &InFlight| it.state.is_finished() || passes_acquired && it.state == RecordState::Acquired;
         let ends = |(first, run): &(&i64, &Run)| **first + run.records.len() as i64;
+        let follows_gap = |run: &(&i64, &Run)| self.unread_from.is_some_and(|unread| ends(run) > unread);
         let read =
-            self.runs.iter().take_while(|run| self.unread_from.is_none_or(|unread| ends(run) <= unread));
+            self.runs.iter().take_while(|run| !ShareCheck::StartOffsetStopsAtGap.decides(follows_gap(run)));
         let records = read.flat_map(|(first, run)| (*first..).zip(&run.records));
-        let passed = records.take_while(|(_, record)| is_passed(record)).last().map(|(offset, _)| offset + 1);
+        let stops =
+            |record: &InFlight| ShareCheck::StartOffsetStopsAtUnfinishedRecord.decides(!is_passed(record));
+        let passed = records.take_while(|(_, record)| !stops(record)).last().map(|(offset, _)| offset + 1);
         if let Some(passed) = passed.filter(|_| self.run_at_or_before(self.start).is_some()) {
             self.runs.retain(|first, run| ends(&(first, run)) > passed);
             // The offsets between two runs have no records, unless they are still unread.

@@ -27,6 +27,7 @@ use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::messages::produce::Acks;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
+use crate::safety::TransactionCheck;
 use crate::time::{Time, Timers};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -176,11 +177,17 @@ impl TransactionCoordinator {
     /// - NOT_COORDINATOR if this broker is not the id's coordinator.
     /// - COORDINATOR_LOAD_IN_PROGRESS if this broker is still loading the id's partition.
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
-        match self.owned.get(partition_for(id, self.partitions)) {
+        let owned = self.owned.get(partition_for(id, self.partitions));
+        let (state, epoch) = owned.unwrap_or((LoadState::Failed, LeaderEpoch(0)));
+        match state {
             _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
-            None | Some((LoadState::Failed, _)) => Err(KafkaError::NotCoordinator),
-            Some((LoadState::Loading | LoadState::Stuck, _)) => Err(KafkaError::CoordinatorLoadInProgress),
-            Some((LoadState::Active | LoadState::Removed, epoch)) => Ok(epoch),
+            LoadState::Failed if TransactionCheck::NotCoordinator.decides(true) => {
+                Err(KafkaError::NotCoordinator)
+            }
+            LoadState::Loading | LoadState::Stuck if TransactionCheck::StillLoading.decides(true) => {
+                Err(KafkaError::CoordinatorLoadInProgress)
+            }
+            _ => Ok(epoch),
         }
     }
 
@@ -247,12 +254,13 @@ impl TransactionCoordinator {
     /// Handles the result of an append to the transaction log: applies the pending change, or reports the error.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
         let Some(Pending { id, epoch, next, response }) = self.writes.complete(ticket) else { return };
-        let stored = match self.epoch_for(&id) {
-            // Apply the result of the append only if the coordinator epoch is unchanged. During the append, this broker
-            // may have lost the leadership of the partition and regained it.
-            Ok(current) if current == epoch => stored.map_err(append_error),
-            _ => return self.respond(response, Err(KafkaError::NotCoordinator), env),
-        };
+        // Apply the result of the append only if the coordinator epoch is unchanged. During the append, this broker
+        // may have lost the leadership of the partition and regained it.
+        if TransactionCheck::AppendOfOldCoordinatorEpoch.decides(self.epoch_for(&id) != Ok(epoch)) {
+            return self.respond(response, Err(KafkaError::NotCoordinator), env);
+        }
+        let error = stored.err().filter(|_| TransactionCheck::FailedStateAppend.decides(true));
+        let stored = error.map(append_error).map_or(Ok(()), Err);
         let Some(metadata) = self.ids.get_mut(&id) else { return };
         metadata.pending = None;
         if stored.is_ok() {
@@ -279,14 +287,20 @@ impl TransactionCoordinator {
             (Err(error), Some(next)) => {
                 let fences = matches!(response, PendingResponse::Successor(_) | PendingResponse::NoResponse)
                     && next.state == TransactionState::PrepareAbort;
-                if fences && self.era.rules.coordinators_abort.raises_before_writing(next.client_version) {
+                if fences
+                    && TransactionCheck::FailedFence
+                        .decides(self.era.rules.coordinators_abort.raises_before_writing(next.client_version))
+                {
                     // The coordinator failed to write the abort that fences the producer, so no producer has received
                     // the bumped epoch. The next attempt to fence the producer can reuse that epoch.
                     (metadata.now.producer, metadata.has_failed_fence) = (next.producer, true);
                 }
                 let completes =
                     matches!(next.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort);
-                if completes && error == KafkaError::CoordinatorNotAvailable {
+                if completes
+                    && TransactionCheck::FailedCompletion
+                        .decides(error == KafkaError::CoordinatorNotAvailable)
+                {
                     // All transaction markers are written, so the transaction must complete. The coordinator retries
                     // the failed append of the CompleteCommit or CompleteAbort record.
                     metadata.pending = Some(next.state);
@@ -319,7 +333,7 @@ impl TransactionCoordinator {
     /// `request.timeout.ms` at the latest.
     pub(super) fn retry_completions(&mut self) {
         for (id, epoch, next) in std::mem::take(&mut self.failed_completions) {
-            if self.epoch_for(&id) == Ok(epoch) {
+            if !TransactionCheck::CompletionOfOldCoordinatorEpoch.decides(self.epoch_for(&id) != Ok(epoch)) {
                 self.store_completion(&id, epoch, next);
             }
         }
@@ -365,7 +379,7 @@ impl TransactionCoordinator {
     pub fn on_told(&mut self, id: &Name, epoch: i32, env: &Env<'_>) {
         self.retry_completions();
         let Ok(current) = self.epoch_for(id) else { return };
-        if current.0 == epoch
+        if !TransactionCheck::CompletionOfOldCoordinatorEpoch.decides(current.0 != epoch)
             && let Some(metadata) = self.ids.get(id)
         {
             let complete = metadata.complete(env.wall);

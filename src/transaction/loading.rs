@@ -26,6 +26,7 @@ use crate::log::batch::RecordBatch;
 use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Time};
 
 /// The time after its election at which a coordinator starts to load a `__transaction_state` partition.
@@ -51,7 +52,8 @@ impl TransactionCoordinator {
     /// coordinator may reload the partition as a result.
     pub(crate) fn on_change(&mut self, partition: i32, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let Some(is_new) = self.owned.get(partition).map(|(_, current)| current != epoch) else { return };
-        if env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new)) {
+        let reloads = env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new));
+        if TransactionCheck::ReloadInNewEpoch.decides(reloads) {
             self.abandon_changes(partition, env);
             self.unload(partition);
             self.on_election(partition, epoch, env.now);
@@ -125,7 +127,9 @@ impl TransactionCoordinator {
                 )
             });
             self.ids.insert(id.clone(), metadata);
-            if matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
+            let is_prepared =
+                matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort);
+            if TransactionCheck::LoadedPreparedTransaction.decides(is_prepared) {
                 self.send_markers(&id, epoch);
             }
         }
@@ -133,6 +137,9 @@ impl TransactionCoordinator {
 
     /// Unloads a partition that this broker has stopped leading.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
+        if self.owned.state(partition).is_some() && !TransactionCheck::Resignation.decides(true) {
+            return;
+        }
         for id in self.unload(partition) {
             env.note(|| Note::Transaction(id, TransactionNote::Unloaded));
         }

@@ -14,6 +14,7 @@ use crate::error::KafkaError;
 use crate::ids::{NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::rules::marker_answer::MarkerAnswer;
+use crate::safety::TransactionCheck;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -143,7 +144,7 @@ impl Markers {
     ) -> Told {
         for (place, ((id, epoch), marker)) in ids.iter().zip(&request.markers).enumerate() {
             let Some(pending) = self.pending.get_mut(id) else { continue };
-            if pending.end.coordinator_epoch != *epoch {
+            if TransactionCheck::MarkerResponseOfOldEpoch.decides(pending.end.coordinator_epoch != *epoch) {
                 // The WriteTxnMarkers response is from an older coordinator epoch. This broker lost the transactional
                 // id's `__transaction_state` partition and regained it.
                 if rule.forgets(pending.end.coordinator_epoch, *epoch) {
@@ -152,17 +153,23 @@ impl Markers {
                 continue;
             }
             let Some(answer) = answer else {
-                pending.queued.extend(&marker.partitions);
+                if TransactionCheck::LostMarkerRequest.decides(true) {
+                    pending.queued.extend(&marker.partitions);
+                }
                 continue;
             };
             for (partition, error) in &answer.markers[place].1 {
                 match error {
-                    None => _ = pending.left.remove(partition),
-                    Some(KafkaError::InvalidProducerEpoch | KafkaError::TransactionCoordinatorFenced) => {
+                    Some(KafkaError::InvalidProducerEpoch | KafkaError::TransactionCoordinatorFenced)
+                        if TransactionCheck::FencedMarker.decides(true) =>
+                    {
                         self.pending.remove(id);
                         break;
                     }
-                    Some(_) => _ = pending.queued.insert(*partition),
+                    Some(_) if TransactionCheck::FailedMarker.decides(true) => {
+                        _ = pending.queued.insert(*partition)
+                    }
+                    _ => _ = pending.left.remove(partition),
                 }
             }
         }
@@ -170,7 +177,9 @@ impl Markers {
     }
 
     fn take_complete(&mut self) -> Told {
-        let is_complete = |(_, pending): &(&Arc<str>, &PendingMarkers)| pending.left.is_empty();
+        let is_complete = |(_, pending): &(&Arc<str>, &PendingMarkers)| {
+            !TransactionCheck::CompletionAwaitsMarkers.decides(!pending.left.is_empty())
+        };
         let complete = self.pending.iter().filter(is_complete);
         let complete: Told =
             complete.map(|(id, pending)| (id.clone(), pending.end.coordinator_epoch)).collect();

@@ -8,6 +8,7 @@ use super::records::{TransactionLogValue, TransactionState};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Timestamp};
 use std::collections::BTreeSet;
 
@@ -193,9 +194,9 @@ impl TransactionMetadata {
                 || known_id == id
                 || Some(known_id) == self.now.previous_id && known_epoch >= LAST_EPOCH
         };
-        if self.pending.is_some() {
+        if TransactionCheck::InitDuringTransition.decides(self.pending.is_some()) {
             return Err(KafkaError::ConcurrentTransactions);
-        } else if !known.is_none_or(is_ours) {
+        } else if TransactionCheck::InitOfOtherProducerId.decides(!known.is_none_or(is_ours)) {
             return Err(KafkaError::ProducerFenced);
         }
         let empty = TransitMetadata {
@@ -208,13 +209,18 @@ impl TransactionMetadata {
             ..self.now.clone()
         };
         match self.now.state {
-            TransactionState::PrepareCommit | TransactionState::PrepareAbort => {
+            TransactionState::PrepareCommit | TransactionState::PrepareAbort
+                if TransactionCheck::InitDuringCompletion.decides(true) =>
+            {
                 Err(KafkaError::ConcurrentTransactions)
             }
-            TransactionState::Ongoing => {
+            TransactionState::Ongoing if TransactionCheck::InitAbortsOpenTransaction.decides(true) => {
                 Ok(TransitMetadata { state: TransactionState::PrepareEpochFence, ..self.now.clone() })
             }
-            _ if self.now.is_exhausted() && known.is_none_or(|(_, known)| known == epoch) => {
+            _ if self.now.is_exhausted()
+                && TransactionCheck::InitWithExhaustedEpoch
+                    .decides(known.is_none_or(|(_, known)| known == epoch)) =>
+            {
                 let new = new_id().ok_or(KafkaError::CoordinatorLoadInProgress)?;
                 let last_epoch = if known.is_some() { epoch } else { NO_EPOCH };
                 Ok(TransitMetadata { producer: (new, 0), last_epoch, previous_id: Some(id), ..empty })
@@ -225,31 +231,52 @@ impl TransactionMetadata {
             _ if self.now.is_exhausted() => Err(KafkaError::UnknownServerError),
             _ => {
                 let (epoch, last_epoch) = match known {
-                    None => (epoch + 1, NO_EPOCH),
                     Some((_, known)) if epoch == NO_EPOCH || known == epoch => (epoch + 1, epoch),
                     // The InitProducerId request is a retry: the coordinator has already bumped the epoch, but the
                     // producer did not receive the response.
-                    Some((_, known)) if known == self.now.last_epoch => (epoch, self.now.last_epoch),
-                    Some(_) => return Err(KafkaError::ProducerFenced),
+                    Some((_, known))
+                        if TransactionCheck::RetriedInit.decides(known == self.now.last_epoch) =>
+                    {
+                        (epoch, self.now.last_epoch)
+                    }
+                    Some(_) if TransactionCheck::InitOfOldEpoch.decides(true) => {
+                        return Err(KafkaError::ProducerFenced);
+                    }
+                    _ if epoch == NO_EPOCH || TransactionCheck::InitBumpsEpoch.decides(true) => {
+                        (epoch + 1, NO_EPOCH)
+                    }
+                    _ => (epoch, NO_EPOCH),
                 };
                 Ok(TransitMetadata { producer: (id, epoch), last_epoch, ..empty })
             }
         }
     }
 
-    /// Checks that a request with this producer id and epoch may add or verify partitions.
-    fn check(&self, producer: ProducerIdAndEpoch) -> Result<(), KafkaError> {
-        if producer.0 != self.now.producer.0 {
+    /// Checks that a request with this producer id and epoch may add or verify partitions. The caller passes the
+    /// safety checks of its request type.
+    fn check(
+        &self,
+        producer: ProducerIdAndEpoch,
+        (old_epoch, completing): (TransactionCheck, TransactionCheck),
+    ) -> Result<(), KafkaError> {
+        let is_prepared =
+            matches!(self.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort);
+        if TransactionCheck::AddOfOtherProducerId.decides(producer.0 != self.now.producer.0) {
             Err(KafkaError::InvalidProducerIdMapping)
-        } else if producer.1 != self.now.producer.1 || producer.1 == NO_EPOCH {
+        } else if old_epoch.decides(producer.1 != self.now.producer.1 || producer.1 == NO_EPOCH) {
             // A transactional id has `NO_EPOCH` until its first InitProducerId succeeds. No producer is valid before
             // then.
             Err(KafkaError::ProducerFenced)
-        } else if matches!(self.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
+        } else if completing.decides(is_prepared) {
             Err(KafkaError::ConcurrentTransactions)
         } else {
             Ok(())
         }
+    }
+
+    /// Checks that no transition is pending. `check` is the safety check of the caller's request type.
+    fn check_not_pending(&self, check: TransactionCheck) -> Result<(), KafkaError> {
+        if check.decides(self.pending.is_some()) { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) }
     }
 
     /// Computes the transition that adds partitions, and starts a transaction if none is open. Returns `None` if the
@@ -265,11 +292,11 @@ impl TransactionMetadata {
         now: Timestamp,
         pending_first: bool,
     ) -> Result<Option<TransitMetadata>, KafkaError> {
-        let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
         if pending_first {
-            busy?;
+            self.check_not_pending(TransactionCheck::AddDuringTransition)?;
         }
-        self.check(producer).and(busy)?;
+        self.check(producer, (TransactionCheck::AddOfOldEpoch, TransactionCheck::AddDuringCompletion))?;
+        self.check_not_pending(TransactionCheck::AddDuringTransition)?;
         let is_ongoing = self.now.state == TransactionState::Ongoing;
         if is_ongoing && partitions.iter().all(|partition| self.now.partitions.contains(partition)) {
             return Ok(None);
@@ -296,8 +323,12 @@ impl TransactionMetadata {
         producer: ProducerIdAndEpoch,
         partition: TopicPartition,
     ) -> Result<bool, KafkaError> {
-        self.check(producer)?;
-        Ok(self.now.partitions.contains(&partition))
+        self.check(
+            producer,
+            (TransactionCheck::VerificationOfOldEpoch, TransactionCheck::VerificationDuringCompletion),
+        )?;
+        Ok(!TransactionCheck::VerificationOfMissingPartition
+            .decides(!self.now.partitions.contains(&partition)))
     }
 
     /// Returns the producer id and epoch with which the coordinator aborts the open transaction to fence its producer.
@@ -320,11 +351,10 @@ impl TransactionMetadata {
     ) -> Result<Ended, KafkaError> {
         let Ending { producer: (id, epoch), committed, by_producer, bumps } = ending;
         let (own_id, own_epoch) = self.now.producer;
-        let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
         if bumps {
             // Check for a pending state transition before checking the request's producer epoch. The request may
             // already carry the bumped epoch that the pending transition will set.
-            busy?;
+            self.check_not_pending(TransactionCheck::EndDuringTransition)?;
         }
         // With `transaction.version` 2, the coordinator bumps the producer epoch at the end of every transaction. An
         // EndTxn request that has the previous epoch is therefore a retry of the request that caused the bump.
@@ -332,7 +362,7 @@ impl TransactionMetadata {
         let rotated =
             has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
         let is_retry = has_own_epochs && (rotated || id == own_id && epoch.checked_add(1) == Some(own_epoch));
-        if id != own_id && !rotated {
+        if TransactionCheck::EndOfOtherProducerId.decides(id != own_id && !rotated) {
             return Err(KafkaError::InvalidProducerIdMapping);
         }
         use TransactionState::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
@@ -342,22 +372,29 @@ impl TransactionMetadata {
             _ if by_producer => epoch == own_epoch,
             _ => epoch >= own_epoch,
         };
-        if !is_valid_epoch {
+        if TransactionCheck::EndOfOldEpoch.decides(!is_valid_epoch) {
             return Err(KafkaError::ProducerFenced);
         }
-        busy?;
+        self.check_not_pending(TransactionCheck::EndDuringTransition)?;
         let has_same_result =
             matches!((self.now.state, committed), (CompleteCommit, true) | (CompleteAbort, false));
         match (self.now.state, committed) {
             (Ongoing, _) => {}
-            (PrepareCommit, true) | (PrepareAbort, false) => return Err(KafkaError::ConcurrentTransactions),
-            (CompleteCommit | CompleteAbort, _) if has_same_result && (is_retry || !has_own_epochs) => {
+            (PrepareCommit, true) | (PrepareAbort, false)
+                if TransactionCheck::EndDuringCompletion.decides(true) =>
+            {
+                return Err(KafkaError::ConcurrentTransactions);
+            }
+            (CompleteCommit | CompleteAbort, _)
+                if TransactionCheck::RetriedEnd.decides(has_same_result && (is_retry || !has_own_epochs)) =>
+            {
                 return Ok(Ended::Already(self.now.producer));
             }
             // With `transaction.version` 2, a producer may abort when no transaction is open. The abort then only bumps
             // the producer epoch.
             (Empty | CompleteCommit | CompleteAbort, false) if has_own_epochs && !is_retry => {}
-            _ => return Err(KafkaError::InvalidTxnState),
+            _ if TransactionCheck::EndInWrongState.decides(true) => return Err(KafkaError::InvalidTxnState),
+            _ => return Ok(Ended::Already(self.now.producer)),
         }
         let state = if committed { PrepareCommit } else { PrepareAbort };
         let start = if self.now.state == Ongoing { self.now.start } else { now };
@@ -371,13 +408,14 @@ impl TransactionMetadata {
             // throws an exception, so return UNKNOWN_SERVER_ERROR.
             true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
             true => {
-                let next_id = match self.now.is_exhausted() {
+                let next_id = match TransactionCheck::EndWithExhaustedEpoch.decides(self.now.is_exhausted()) {
                     true => Some(new_id().ok_or(KafkaError::CoordinatorLoadInProgress)?),
                     false => None,
                 };
                 let client_version = next.client_version.max(2);
+                let bump = i16::from(TransactionCheck::EndBumpsEpoch.decides(true));
                 TransitMetadata {
-                    producer: (id, epoch.saturating_add(1)),
+                    producer: (id, epoch.saturating_add(bump)),
                     last_epoch: epoch,
                     next_id,
                     client_version,
@@ -412,8 +450,8 @@ impl TransactionMetadata {
     /// Returns whether the open transaction has exceeded its timeout.
     pub fn is_timed_out(&self, now: Timestamp) -> bool {
         self.now.state == TransactionState::Ongoing
-            && self.pending.is_none()
             && self.now.start.0 + (self.now.timeout.millis() as i64) < now.0
+            && !TransactionCheck::TimeoutDuringTransition.decides(self.pending.is_some())
     }
 
     /// Returns whether the transactional id has had no transaction and no update for the duration `after`.
@@ -422,7 +460,8 @@ impl TransactionMetadata {
             self.now.state,
             TransactionState::Empty | TransactionState::CompleteCommit | TransactionState::CompleteAbort
         );
-        is_idle && self.pending.is_none() && self.now.last_update.0 + (after.millis() as i64) <= now.0
+        self.now.last_update.0 + (after.millis() as i64) <= now.0
+            && !TransactionCheck::ExpiryOfIdInUse.decides(!is_idle || self.pending.is_some())
     }
 }
 

@@ -30,6 +30,7 @@ use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdRes
 use crate::messages::list_transactions::TransactionListing;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Timestamp};
 use regex_lite::{Regex, RegexBuilder};
 
@@ -150,12 +151,14 @@ impl TransactionCoordinator {
         // version. Use the cluster's `transaction.version`.
         let version = self.transaction_version;
         let mut next_id = None;
-        if fences {
+        if TransactionCheck::AbortBumpsEpoch.decides(fences) {
             let last_epoch = self.era.rules.last_epoch;
             if !env.decide(last_epoch, |rule| rule.can_abort(producer.1)) {
                 return Err(KafkaError::UnknownServerError);
             }
-            if env.decide(last_epoch, |rule| rule.rotates_id(metadata.now.is_exhausted(), version)) {
+            let rotates =
+                env.decide(last_epoch, |rule| rule.rotates_id(metadata.now.is_exhausted(), version));
+            if TransactionCheck::AbortWithExhaustedEpoch.decides(rotates) {
                 next_id = Some(ids.take(env.now).ok_or(KafkaError::CoordinatorLoadInProgress)?);
             }
             producer = metadata.fence(|epoch, failed| rule.next(epoch, failed));

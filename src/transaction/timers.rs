@@ -10,6 +10,7 @@ use super::records::TransactionState;
 use crate::error::KafkaError;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
+use crate::safety::TransactionCheck;
 use crate::time::{Micros, Time};
 
 /// The time after which the coordinator tries again to fence a producer. A new producer retries as often.
@@ -70,7 +71,9 @@ impl TransactionCoordinator {
     }
 
     fn abort_timed_out(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
-        let late = self.ids.iter().filter(|(_, metadata)| metadata.is_timed_out(env.wall));
+        let late = self.ids.iter().filter(|(_, metadata)| {
+            TransactionCheck::TimedOutTransaction.decides(metadata.is_timed_out(env.wall))
+        });
         let late: Vec<Name> = late.map(|(id, _)| id.clone()).collect();
         // If an abort fails, the next periodic check finds the timed-out transaction again.
         late.iter().for_each(|id| self.abort_for_timeout(id, ids, env));

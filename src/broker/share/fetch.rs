@@ -16,6 +16,7 @@ use crate::messages::share_acknowledge::ShareAcknowledgeRequest;
 use crate::messages::share_fetch::{FetchLimits, SharedRecords};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
+use crate::safety::ShareCheck;
 use crate::security::Access;
 use crate::share::{Read, SharePartitionKey, TopicIdPartition};
 use crate::time::Time;
@@ -152,10 +153,18 @@ impl Shares {
             let led = self.partitions.get(&key).filter(|led| led.load == *load).and_then(Led::active)?;
             let (from, replica) =
                 (led.fetch_offset(&config, &data.era.rules)?, data.replicas.partition(led.partition)?);
-            let limit = match config.reads_committed {
-                true => replica.log.last_stable_offset(replica.high_watermark),
-                false => replica.high_watermark,
-            };
+            let (mut limit, log_end) = (replica.high_watermark, replica.log.end_offset());
+            if limit < log_end && !ShareCheck::UnreplicatedRecords.decides(true) {
+                limit = log_end;
+            }
+            if config.reads_committed {
+                let stable = replica.log.last_stable_offset(limit);
+                limit = if ShareCheck::RecordsOfOpenTransaction.decides(stable != limit) {
+                    stable
+                } else {
+                    limit
+                };
+            }
             Some(Readable { key, partition: led.partition, offsets: Offset(from)..limit, end: led.end })
         };
         fetch.partitions.iter().filter_map(readable).collect()
@@ -201,7 +210,8 @@ impl Shares {
             let hidden = batches
                 .iter()
                 .filter(|batch| !isolation.gives(batch) && batch.header.attributes & CONTROL == 0);
-            read.aborted = hidden.map(offsets_of).collect();
+            read.aborted =
+                hidden.filter(|_| ShareCheck::AbortedRecords.decides(true)).map(offsets_of).collect();
         }
         let acquired = self
             .update(key, data, env, |led, context| led.acquire(member, limits, &read, context))

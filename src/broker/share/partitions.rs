@@ -14,6 +14,7 @@ use crate::messages::share_acknowledge::AcknowledgementBatch;
 use crate::messages::share_state::{StateCall, StateResult};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
+use crate::safety::ShareCheck;
 use crate::share::{
     Change, Context, PartitionChange, SharePartition, SharePartitionKey, StateBatch, StoredState,
 };
@@ -73,7 +74,7 @@ impl DataPlane {
     pub(in crate::broker) fn stop_sharing(&mut self, partition: TopicPartition, env: &mut Env<'_>) {
         if let Some(shares) = &mut self.shares {
             shares.drop_partitions(
-                |_, led| led.partition == partition,
+                |_, led| ShareCheck::LostLeadership.decides(led.partition == partition),
                 "the broker is no longer the leader",
                 env,
             );
@@ -90,7 +91,11 @@ impl Shares {
         data: &DataPlane,
     ) -> Result<u64, ErrorCode> {
         let replica = data.replicas.hosted(partition)?;
-        replica.serves(&data.era.rules, None, true)?;
+        if let Err(error) = replica.serves(&data.era.rules, None, true)
+            && ShareCheck::FetchFromFollower.decides(true)
+        {
+            return Err(error.into());
+        }
         if let Some(led) = self.partitions.get(&key) {
             return Ok(led.load);
         }
@@ -99,6 +104,11 @@ impl Shares {
             .submit(vec![(key.clone(), StateCall::Read(leader_epoch))], Caller::Load(key.clone(), load));
         self.partitions.insert(key, Led { load, partition, leader_epoch, state: None });
         Ok(load)
+    }
+
+    /// Returns the share-partition for the result of a call, unless it has been dropped since the load with this id.
+    fn of_load(&self, key: &SharePartitionKey, load: u64) -> Option<&Led> {
+        self.partitions.get(key).filter(|led| !ShareCheck::ResultOfEarlierLoad.decides(led.load != load))
     }
 
     /// Finishes a load with the state that the share coordinator has returned.
@@ -110,9 +120,7 @@ impl Shares {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        let Some(&Led { partition, leader_epoch, .. }) =
-            self.partitions.get(key).filter(|led| led.load == load)
-        else {
+        let Some(&Led { partition, leader_epoch, .. }) = self.of_load(key, load) else {
             return;
         };
         let config = data.groups.share_config(&key.group);
@@ -261,7 +269,7 @@ impl Shares {
             waiting.response.results.insert(key.partition, result);
             waiting.writes -= 1;
         }
-        let Some(led) = self.partitions.get(&key).filter(|led| led.load == load) else { return };
+        let Some(led) = self.of_load(&key, load) else { return };
         match purpose {
             Purpose::FirstStart => {
                 self.persister
@@ -271,6 +279,7 @@ impl Shares {
             Purpose::Acknowledgements(_) | Purpose::SessionEnd => {
                 self.update(&key, data, env, |state, context| state.on_written(id, result.is_ok(), context));
                 if let Err(ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) = result
+                    && ShareCheck::FencedSharePartition.decides(true)
                 {
                     self.drop_partitions(
                         |of, _| *of == key,

@@ -8,6 +8,7 @@ use crate::error::ErrorCode;
 use crate::ids::{ConnectionId, TopicPartition};
 use crate::messages::share_acknowledge::{CLOSE, OPEN, ShareAcknowledgeRequest};
 use crate::messages::share_fetch::ShareFetchRequest;
+use crate::safety::ShareCheck;
 use crate::share::TopicIdPartition;
 use std::sync::Arc;
 
@@ -49,7 +50,7 @@ impl Sessions {
         let session = self.by_member.get_mut(&key_of(request)).ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
         if request.session_epoch == session.epoch {
             session.epoch = session.epoch.checked_add(1).unwrap_or(1);
-        } else if request.session_epoch != CLOSE {
+        } else if ShareCheck::WrongSessionEpoch.decides(request.session_epoch != CLOSE) {
             return Err(ErrorCode::INVALID_SHARE_SESSION_EPOCH);
         }
         Ok(session)
@@ -142,7 +143,10 @@ impl Sessions {
     pub fn pop_closed(&mut self, is_busy: impl Fn(ConnectionId) -> bool) -> Option<(SessionKey, bool)> {
         let connection = self.gone.remove(self.gone.iter().position(|connection| !is_busy(*connection))?);
         let key = self.by_connection.remove(&connection)?;
-        let is_current = self.by_member.get(&key).is_some_and(|session| session.connection == connection);
+        let is_replaced = |session: &Session| {
+            ShareCheck::DisconnectOfReplacedSession.decides(session.connection != connection)
+        };
+        let is_current = self.by_member.get(&key).is_some_and(|session| !is_replaced(session));
         Some((key, is_current))
     }
 }

@@ -12,6 +12,7 @@ use crate::ids::{Offset, Topic, TopicId, TopicPartition};
 use crate::messages::share_state::{self, StateResult};
 use crate::messages::{ApiKey, Request};
 use crate::node::{Env, ReplyTo};
+use crate::safety::TransactionCheck;
 use crate::share::{Change, ShareCoordinator};
 use crate::time::Time;
 use std::sync::Arc;
@@ -105,7 +106,10 @@ impl StateTopic {
         }
         let responds_at_once = data.era.rules.planted_in_share_groups.responds_before_replication();
         loop {
-            if let Some((ticket, offsets)) = self.appended.pop_committed(&data.replicas, responds_at_once) {
+            let check = TransactionCheck::ShareWriteAwaitsReplication;
+            if let Some((ticket, offsets)) =
+                self.appended.pop_committed(&data.replicas, check, responds_at_once)
+            {
                 self.coordinator.on_stored(ticket, Ok(offsets), changes);
                 continue;
             }
@@ -138,7 +142,7 @@ impl StateTopic {
         }
         if self.prune_at <= env.now {
             self.prune_at = env.now + data.config.share.prune_interval;
-            for (partition, offset) in self.coordinator.redundant() {
+            for (partition, offset) in self.coordinator.prunable() {
                 if data
                     .replicas
                     .partition(partition)

@@ -25,6 +25,7 @@ use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use crate::messages::{ApiKey, Response};
 use crate::node::Env;
 use crate::note::GroupNote;
+use crate::safety::GroupCheck;
 use crate::time::Micros;
 use std::collections::BTreeSet;
 
@@ -232,7 +233,7 @@ impl Operation<'_, '_> {
     ) -> Result<(ConsumerMember, ClassicProtocols), Refusal> {
         let member = self.sender(id, instance)?;
         let classic = member.subscription.classic.clone().ok_or(UNKNOWN_MEMBER)?;
-        if member.assignment.epoch != generation {
+        if GroupCheck::ClassicMemberOfOldEpoch.decides(member.assignment.epoch != generation) {
             return Err(Refusal(ErrorCode::ILLEGAL_GENERATION, "The generation is not the member's epoch."));
         }
         Ok((member, classic))
@@ -260,7 +261,8 @@ impl Operation<'_, '_> {
         if differs(&request.protocol_type, PROTOCOL_TYPE) || differs(&request.protocol, protocol) {
             return Err(OTHER_PROTOCOL);
         }
-        if member.assignment.state != MemberState::Unrevoked && self.is_behind(&member) {
+        let must_rejoin = member.assignment.state != MemberState::Unrevoked && self.is_behind(&member);
+        if GroupCheck::ClassicMemberMustRejoin.decides(must_rejoin) {
             self.await_join(&request.member, &member);
             return Err(Refusal(ErrorCode::REBALANCE_IN_PROGRESS, "The member must rejoin."));
         }
@@ -293,7 +295,7 @@ impl Operation<'_, '_> {
                 group.targets.get(id).is_none_or(|target| target.iter().all(is_available))
             }
         };
-        let must_rejoin = can_proceed || self.is_behind(&member);
+        let must_rejoin = GroupCheck::ClassicMemberMustRejoin.decides(can_proceed || self.is_behind(&member));
         if must_rejoin {
             self.await_join(id, &member);
         }

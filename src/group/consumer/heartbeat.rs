@@ -7,7 +7,7 @@
 //!    and reconciles this member.
 //! 4. The response is sent when all writes to the partition of `__consumer_offsets` are committed.
 
-use super::operation::{Operation, Refusal, Timeout};
+use super::operation::{Operation, Refusal, Timeout, UNKNOWN_MEMBER};
 use super::patterns::PatternChange;
 use super::records::Record;
 use super::state::{Assignment, ConsumerMember, Partitions, Subscription, by_topic};
@@ -25,6 +25,7 @@ use crate::messages::consumer_group_heartbeat::{
 };
 use crate::node::Env;
 use crate::note::GroupNote;
+use crate::safety::GroupCheck;
 use std::sync::Arc;
 
 const NO_GROUP: Refusal = Refusal(ErrorCode::GROUP_ID_NOT_FOUND, "There is no consumer group with this id.");
@@ -206,7 +207,15 @@ impl Operation<'_, '_> {
         if let Some(holder) = self.holder(instance)?.filter(|_| joins) {
             return self.replace(&holder, id, is_classic);
         }
-        let member = if joins { self.member(&id).unwrap_or_default() } else { self.sender(&id, instance)? };
+        let is_removed = !joins && instance.is_none() && !self.group().members.contains_key(&id);
+        if GroupCheck::HeartbeatOfRemovedConsumer.decides(is_removed) {
+            return Err(UNKNOWN_MEMBER);
+        }
+        let member = if joins || is_removed {
+            self.member(&id).unwrap_or_default()
+        } else {
+            self.sender(&id, instance)?
+        };
         // Kafka looks up the target of a static member by its `group.instance.id`, which may be new.
         let target = if joins && instance.is_some() { Arc::default() } else { self.group().target(&id) };
         Ok(Sender { id, member, target, is_replacement: false })
@@ -215,7 +224,8 @@ impl Operation<'_, '_> {
     /// Gives the place of the static member `former` to the member `id`.
     fn replace(&mut self, former: &Name, id: Name, is_classic: bool) -> Result<Sender, Refusal> {
         let (mut member, target) = (self.member(former)?, self.group().target(former));
-        if !is_classic && !member.is_classic() && member.assignment.epoch != LEAVE_TEMPORARILY {
+        let is_in_use = !is_classic && !member.is_classic() && member.assignment.epoch != LEAVE_TEMPORARILY;
+        if GroupCheck::UnreleasedInstance.decides(is_in_use) {
             let message = "The member with this group.instance.id has not left the group.";
             return Err(Refusal(ErrorCode::UNRELEASED_INSTANCE_ID, message));
         }
@@ -238,16 +248,20 @@ impl Operation<'_, '_> {
             own.assigned.range((*id, i32::MIN)..=(*id, i32::MAX)).next().is_some()
                 && numbers.iter().all(|number| own.assigned.contains_key(&(*id, *number)))
         };
+        let may_own_more = || request.owned.as_ref().is_none_or(|owned| !owned.iter().all(is_assigned));
         let has_missed_a_response = request.epoch < own.epoch
             && request.epoch == own.previous_epoch
-            && request.owned.as_ref().is_some_and(|owned| owned.iter().all(is_assigned))
+            && !GroupCheck::PreviousEpochWithOtherPartitions.decides(may_own_more())
             && !self.rules().planted_in_groups.fences_the_previous_epoch();
         let is_accepted = request.epoch == own.epoch
             || has_missed_a_response
             || request.epoch == JOIN && self.decide(|rules| rules.known_joiner, |rule| rule.is_accepted());
         let message =
             "The member epoch is not the current one. The member must give up its partitions and join again.";
-        is_accepted.then_some(()).ok_or(Refusal(ErrorCode::FENCED_MEMBER_EPOCH, message))
+        match GroupCheck::FencedMemberEpoch.decides(!is_accepted) {
+            true => Err(Refusal(ErrorCode::FENCED_MEMBER_EPOCH, message)),
+            false => Ok(()),
+        }
     }
 
     /// Stores the subscription of a member. Returns whether its topic names and its regular expression have changed.

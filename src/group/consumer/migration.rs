@@ -25,6 +25,7 @@ use crate::hash_order::HashOrder;
 use crate::ids::TopicId;
 use crate::messages::schema::{Malformed, Reader};
 use crate::note::GroupNote;
+use crate::safety::{GroupCheck, ShareCheck};
 use crate::time::Micros;
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -85,7 +86,7 @@ impl Operation<'_, '_> {
     /// Creates the consumer group, in place of the classic group with its id if there is one.
     pub(super) fn become_consumer_group(&mut self) -> Result<(), Refusal> {
         let refusal = |message| Refusal(ErrorCode::GROUP_ID_NOT_FOUND, message);
-        if self.coordinator.share_group(self.name).is_some() {
+        if ShareCheck::GroupOfOtherType.decides(self.coordinator.share_group(self.name).is_some()) {
             return Err(refusal("The group is a share group."));
         }
         let Some(classic) = self.coordinator.classic_group(self.name) else { return self.create() };
@@ -97,7 +98,7 @@ impl Operation<'_, '_> {
             return Err(refusal(
                 "group.consumer.migration.policy does not allow the upgrade of a classic group.",
             ));
-        } else if !classic.is_of_consumers() {
+        } else if GroupCheck::UnsafeUpgrade.decides(!classic.is_of_consumers()) {
             return Err(refusal("The group is a classic group of another protocol type."));
         } else if classic.members.len() > config.max_size {
             return Err(refusal("The classic group has more than group.consumer.max.size members."));
@@ -117,7 +118,7 @@ impl Operation<'_, '_> {
             let malformed = |_| refusal("A subscription or assignment of the classic group is malformed.");
             let (target, has_user_data) =
                 read_assignment(&member.assignment, self.topics()).map_err(malformed)?;
-            if has_user_data {
+            if GroupCheck::UnsafeUpgrade.decides(has_user_data) {
                 return Err(refusal(
                     "The classic group uses a custom assignor, whose user data would be lost.",
                 ));
@@ -262,7 +263,7 @@ impl Operation<'_, '_> {
         self.note(|_| GroupNote::Converted { to_consumer: false, epoch: group.epoch });
         self.delete_group()?;
         self.set_classic_group(classic, true)?;
-        if rebalances {
+        if GroupCheck::RebalanceAfterDowngrade.decides(rebalances) {
             self.report();
             let (group, mut context) =
                 self.coordinator.group_with_context(self.name, self.env).expect("the group is classic");

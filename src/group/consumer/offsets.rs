@@ -10,6 +10,7 @@ use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::offset_fetch::FetchingMember;
 use crate::node::Env;
 use crate::rules::Rules;
+use crate::safety::GroupCheck;
 
 impl ConsumerMember {
     /// Returns the error of a request that has another epoch than this member.
@@ -20,18 +21,26 @@ impl ConsumerMember {
 
 impl ConsumerGroup {
     /// Checks the member and the epoch of an offset commit. `knows_epochs` is false for a version of OffsetCommit that
-    /// members of the consumer protocol must not use.
+    /// members of the consumer protocol must not use. `stale` is the safety check that refuses an old epoch.
     pub(in crate::group) fn validate_commit(
         &self,
         (id, epoch, knows_epochs): (&str, i32, bool),
         partitions: &[OffsetCommitPartition],
         (topics, rules): (&Topics, &Rules),
+        stale: GroupCheck,
         env: &mut Env<'_>,
     ) -> Result<(), ErrorCode> {
         if epoch < 0 && self.members.is_empty() || rules.planted_in_groups.accepts_any_commit() {
             return Ok(());
         }
-        let member = self.members.get(id).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
+        let Some(member) = self.members.get(id) else {
+            let check = if epoch < 0 {
+                GroupCheck::StandaloneCommitToActiveGroup
+            } else {
+                GroupCheck::CommitOfRemovedConsumer
+            };
+            return if check.decides(true) { Err(ErrorCode::UNKNOWN_MEMBER_ID) } else { Ok(()) };
+        };
         if !knows_epochs && !member.is_classic() {
             return Err(ErrorCode::UNSUPPORTED_VERSION);
         }
@@ -48,7 +57,7 @@ impl ConsumerGroup {
             || epoch < own.epoch
                 && partitions.iter().all(is_owned_since)
                 && env.decide(rules.older_commit, |rule| rule.is_checked_by_partition());
-        is_accepted.then_some(()).ok_or(member.stale_epoch())
+        if stale.decides(!is_accepted) { Err(member.stale_epoch()) } else { Ok(()) }
     }
 
     /// Checks the member of an OffsetFetch request, which needs exactly its current epoch.

@@ -15,6 +15,7 @@ use crate::group::topics::Topics;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::{Rule, Rules};
+use crate::safety::GroupCheck;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -132,7 +133,7 @@ impl Operation<'_, '_> {
     /// Returns the member that sends a request with these ids.
     pub fn sender(&self, id: &str, instance: Option<&Name>) -> Result<ConsumerMember, Refusal> {
         match self.holder(instance)? {
-            Some(holder) if *holder != *id => {
+            Some(holder) if GroupCheck::FencedConsumerInstance.decides(*holder != *id) => {
                 Err(Refusal(ErrorCode::FENCED_INSTANCE_ID, "Another member has this group.instance.id."))
             }
             None if instance.is_some() => Err(UNKNOWN_MEMBER),

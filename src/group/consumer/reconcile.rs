@@ -16,6 +16,7 @@ use crate::collections::{Collect, SortedSet};
 use crate::group::Name;
 use crate::ids::TopicId;
 use crate::note::GroupNote;
+use crate::safety::GroupCheck;
 use crate::time::Micros;
 use std::sync::Arc;
 
@@ -43,7 +44,9 @@ impl Operation<'_, '_> {
         let current = &member.assignment;
         let is_settled = match current.state {
             MemberState::Stable => current.epoch == self.group().assignment_epoch,
-            MemberState::Unrevoked => owns_any(reported, &current.revoking),
+            MemberState::Unrevoked => {
+                GroupCheck::UnconfirmedRevocation.decides(owns_any(reported, &current.revoking))
+            }
             MemberState::Unreleased => self.rules().planted_in_groups.never_hands_over(),
         };
         let next = match is_settled {
@@ -146,7 +149,8 @@ impl Operation<'_, '_> {
         let (mut assigned, revoking): (Owned, Owned) =
             current.assigned.iter().partition(|(partition, _)| is_wanted(partition) && !gives_up_all);
         let previous_epoch = current.epoch;
-        if !revoking.is_empty() && owns_any(reported, &revoking) {
+        if GroupCheck::RevocationBeforeNewEpoch.decides(!revoking.is_empty() && owns_any(reported, &revoking))
+        {
             let epoch = match current.state {
                 MemberState::Unrevoked => {
                     self.decide(|rules| rules.second_revocation, |rule| rule.epoch(current.epoch))
@@ -164,7 +168,7 @@ impl Operation<'_, '_> {
                 || self.rules().planted_in_groups.shares_partitions()
                 || current.revoking.contains_key(partition)
                     && self.decide(|rules| rules.returned_partition, |rule| rule.is_free());
-            if is_free {
+            if !GroupCheck::UnreleasedPartition.decides(!is_free) {
                 assigned.insert(*partition, epoch);
             } else {
                 state = MemberState::Unreleased;
@@ -192,7 +196,8 @@ impl Operation<'_, '_> {
         revoking.extend(&current.revoking);
         let renews = self.rules().unsubscribed_topics.renews_epoch();
         let previous_epoch = if renews { current.epoch } else { current.previous_epoch };
-        Some(match !revoking.is_empty() && owns_any(reported, &revoking) {
+        let must_revoke = !revoking.is_empty() && owns_any(reported, &revoking);
+        Some(match GroupCheck::RevocationOfUnsubscribedTopic.decides(must_revoke) {
             true => Assignment {
                 epoch: current.epoch,
                 previous_epoch,

@@ -8,6 +8,7 @@ use crate::hash_order::HashOrder;
 use crate::ids::TopicId;
 use crate::messages::consumer_group_heartbeat::{LEAVE, TopicPartitions};
 use crate::rules::Rules;
+use crate::safety::GroupCheck;
 use crate::time::Timestamp;
 use bytes::Bytes;
 use std::cmp::Reverse;
@@ -376,6 +377,7 @@ impl ConsumerGroup {
             let other = self.owners.insert(*partition, assignment.epoch);
             if other.is_some_and(|other| !is_tolerant || other >= assignment.epoch)
                 && !rules.planted_in_groups.shares_partitions()
+                && GroupCheck::SecondOwner.decides(true)
             {
                 return Err(TWO_OWNERS);
             }

@@ -20,6 +20,7 @@ use crate::messages::share_group_describe::{DescribedShareGroup, DescribedShareM
 use crate::messages::share_group_heartbeat::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use crate::node::Env;
 use crate::note::GroupNote;
+use crate::safety::ShareCheck;
 use std::sync::Arc;
 
 const NOT_FOUND: Refusal = Refusal(ErrorCode::GROUP_ID_NOT_FOUND, "There is no share group with this id.");
@@ -138,7 +139,9 @@ impl Operation<'_, '_> {
     pub(super) fn find_share_group(&mut self, creates: bool) -> Result<(), Refusal> {
         match self.coordinator.shards.newest.get(self.name) {
             Some(Kind::Share(_)) => Ok(()),
-            None if creates => self.change(Change::NewShareGroup(self.name.clone()), None),
+            other if creates && !ShareCheck::GroupOfOtherType.decides(other.is_some()) => {
+                self.change(Change::NewShareGroup(self.name.clone()), None)
+            }
             _ => Err(NOT_FOUND),
         }
     }
@@ -167,7 +170,9 @@ impl Operation<'_, '_> {
         if request.epoch == LEAVE {
             self.note(|_| GroupNote::MemberLeft { member: id.clone() });
             return self.remove_share_member(id).map(|()| response);
-        } else if ![JOIN, before.epoch, before.previous_epoch].contains(&request.epoch) {
+        } else if ShareCheck::FencedMemberEpoch
+            .decides(![JOIN, before.epoch, before.previous_epoch].contains(&request.epoch))
+        {
             return Err(Refusal(
                 ErrorCode::FENCED_MEMBER_EPOCH,
                 "The member has another epoch. It must rejoin.",
@@ -210,11 +215,14 @@ impl Operation<'_, '_> {
 
     /// Returns the initialized partitions of the topics that a subscription has.
     fn assignable<'a>(&self, names: impl IntoIterator<Item = &'a Name>) -> Partitions {
-        let (initialized, ids) = (
-            &self.share_group().partitions.initialized,
-            names.into_iter().filter_map(|name| self.topics().get(name)),
-        );
-        ids.flat_map(|info| initialized.range((info.id, 0)..=(info.id, i32::MAX)).copied()).collect_set()
+        let (initialized, mut assignable) = (&self.share_group().partitions.initialized, Partitions::new());
+        for info in names.into_iter().filter_map(|name| self.topics().get(name)) {
+            assignable.extend(initialized.range((info.id, 0)..=(info.id, i32::MAX)).copied());
+            let all = (0..info.partitions).map(|number| (info.id, number));
+            let missing = all.filter(|partition| !initialized.contains(partition));
+            assignable.extend(missing.filter(|_| !ShareCheck::UninitializedPartition.decides(true)));
+        }
+        assignable
     }
 
     /// Raises the group epoch for this reason, or if the subscribed topics or their initialized partitions have

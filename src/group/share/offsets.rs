@@ -24,6 +24,7 @@ use crate::messages::share_state::{StateCall, StateCalls, StateResult};
 use crate::messages::{ApiKey, Response};
 use crate::node::Env;
 use crate::note::GroupNote;
+use crate::safety::ShareCheck;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -76,8 +77,8 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
     ) {
         match error {
-            Some(error) => work.purpose.refuse(error, env),
-            None => self.shards.state_work.push(work),
+            Some(error) if ShareCheck::UnstoredIntent.decides(true) => work.purpose.refuse(error, env),
+            _ => self.shards.state_work.push(work),
         }
     }
 
@@ -93,7 +94,9 @@ impl GroupCoordinator {
         let begun = status.and_then(|()| {
             let begun = self.operate(name, env, |operation| {
                 operation.find_share_group(matches!(purpose, Purpose::Alter(..)))?;
-                operation.share_group().members.is_empty().then_some(()).ok_or(NOT_EMPTY)?;
+                if ShareCheck::ChangeOfActiveGroup.decides(!operation.share_group().members.is_empty()) {
+                    return Err(NOT_EMPTY);
+                }
                 let calls = plan(operation, &mut purpose)?;
                 Ok(Some(OnAppend::Share(Box::new(StateWork {
                     group: name.clone(),
@@ -209,9 +212,15 @@ impl GroupCoordinator {
                     (requester, DeleteShareGroupOffsetsResponse { topics: Ok(topics) }.into())
                 }
                 Purpose::DeleteGroup(requester) => {
-                    first_error
-                        .map_or(Ok(()), |error| Err(Refusal(error, "The state could not be deleted.")))?;
-                    operation.share_group().members.is_empty().then_some(()).ok_or(NOT_EMPTY)?;
+                    if let Some(error) = first_error
+                        && ShareCheck::UndeletedState.decides(true)
+                    {
+                        return Err(Refusal(error, "The state could not be deleted."));
+                    }
+                    let has_members = !operation.share_group().members.is_empty();
+                    if ShareCheck::DeletionOfRejoinedGroup.decides(has_members) {
+                        return Err(NOT_EMPTY);
+                    }
                     let tombstones =
                         [Record::TargetEpoch(None), Record::Partitions(None), Record::Epoch(None)];
                     tombstones.into_iter().try_for_each(|record| operation.add_share(record))?;
@@ -302,7 +311,8 @@ impl Operation<'_, '_> {
         }
         let is_known = |id: TopicId| all.names.contains_key(&id) && !all.deleting.contains(&id);
         let at_zero = missing.iter().any(|(id, _)| is_known(*id))
-            && self.decide(|rules| rules.added_share_partition, |rule| rule.starts_at_zero());
+            && self.decide(|rules| rules.added_share_partition, |rule| rule.starts_at_zero())
+            && ShareCheck::AddedPartitionStartsAtZero.decides(true);
         let starts =
             missing.into_iter().map(|partition| (partition, (at_zero && is_known(partition.0)).then_some(0)));
         let calls = self.initialize(starts.collect_map(), false)?;
@@ -338,9 +348,10 @@ impl Operation<'_, '_> {
             partitions: it.topics().named(partitions),
             error,
         });
+        let has_failed = ShareCheck::FailedInitialization.decides(error.is_some());
         self.change_partitions(|all| {
             all.initializing.retain(|partition| !partitions.contains(partition));
-            all.initialized.extend(partitions.iter().filter(|_| error.is_none()));
+            all.initialized.extend(partitions.iter().filter(|_| !has_failed));
         })
     }
 
