@@ -188,12 +188,17 @@ fn reference(text: &str) -> Option<(&str, &str)> {
         let end = if text.starts_with('$') { Some(1) } else { text.find(|c| !is_in_name(c)) };
         return Some(text.split_at(end.unwrap_or(text.len())));
     };
+    split_at_closing_brace(inner)
+}
+
+/// Splits the text after a `{` at the `}` that closes it. Returns `None` if there is none.
+pub(crate) fn split_at_closing_brace(text: &str) -> Option<(&str, &str)> {
     let mut open = 1;
-    let end = inner.find(|c| {
+    let end = text.find(|c| {
         open += i32::from(c == '{') - i32::from(c == '}');
         open == 0
     })?;
-    Some((&inner[..end], &inner[end + 1..]))
+    Some((&text[..end], &text[end + 1..]))
 }
 
 #[cfg(test)]

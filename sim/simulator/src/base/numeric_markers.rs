@@ -57,6 +57,11 @@ pub fn encodings(value: u32) -> [Vec<u8>; 5] {
     ]
 }
 
+/// Returns whether bytes have no ASCII control characters other than white space.
+pub fn is_printable(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
+}
+
 /// Which numbers are ids in a run.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NumericMarkers {
@@ -89,8 +94,7 @@ impl NumericMarkers {
         if self.feeds == 0 {
             return found;
         }
-        let is_text = std::str::from_utf8(bytes).is_ok()
-            && bytes.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace());
+        let is_text = std::str::from_utf8(bytes).is_ok() && is_printable(bytes);
         for start in 0..bytes.len() {
             let value =
                 self.in_digits(bytes, start, is_text).or_else(|| self.in_binary(bytes, start, is_text));

@@ -14,7 +14,6 @@ use crate::harness::system_file::ReadSystem;
 use crate::host::{Clock, Date, Warn, supervised};
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{counted, harmless};
-use simulator::scenarios::cluster::TopicSpec;
 use simulator::scenarios::eras;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
@@ -22,6 +21,7 @@ use simulator::scenarios::step::{Service, Step};
 use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::verbs::service::topic_of_service;
 use simulator::scenarios::words::Span;
 use simulator::search::explore::part::Part;
 use std::collections::BTreeSet;
@@ -168,13 +168,7 @@ fn with_topics(parsed: &Parsed, topics: &[(String, u16)], brokers: usize) -> Par
     let mut scenario = Scenario::clone(&parsed.scenario);
     for (name, partitions) in topics {
         if scenario.cluster.topics.get(name).is_none() {
-            let replication_factor = Some(brokers.min(3) as i16);
-            let spec = TopicSpec {
-                partitions: Some((*partitions).into()),
-                replication_factor,
-                ..TopicSpec::default()
-            };
-            scenario.cluster.topics.put(name, spec);
+            scenario.cluster.topics.put(name, topic_of_service(*partitions, brokers));
         }
     }
     Parsed::of(&parsed.source.name, scenario)

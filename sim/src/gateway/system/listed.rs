@@ -6,7 +6,7 @@
 //! words of an element and of those around it name its field.
 
 use simulator::base::markers::{feed_of, occurrences};
-use simulator::base::numeric_markers::NumericMarkers;
+use simulator::base::numeric_markers::{NumericMarkers, is_printable};
 use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -27,7 +27,7 @@ pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<s
     for (number, piece) in (0..).zip(pieces) {
         let mut found = occurrences(piece, numeric);
         found.sort_unstable();
-        let uses = if found.len() > 1 && is_text(piece) {
+        let uses = if found.len() > 1 && is_printable(piece) {
             Text::new(piece, &found).list(number, 0)
         } else {
             uses_in_bytes(number, &found)
@@ -44,10 +44,6 @@ pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<s
         }
     }
     ids
-}
-
-fn is_text(bytes: &[u8]) -> bool {
-    bytes.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
 }
 
 /// Returns whether one feed has several different ids among these.

@@ -1,7 +1,7 @@
 //! Reads the configuration of a Spring Boot application: its YAML and properties files, profiles and placeholders.
 
 use crate::formats::properties::{self, Property, plain_text};
-use crate::formats::variables::Values;
+use crate::formats::variables::{Values, split_at_closing_brace};
 use crate::formats::yaml::tree::{Value, Yaml};
 use crate::formats::yaml::{self, Repeated};
 use simulator::scenarios::problem::Problem;
@@ -186,13 +186,7 @@ impl Configuration {
             text.split_once("${").filter(|_| *replaced < MOST_REPLACED && result.len() < LONGEST)
         {
             *replaced += 1;
-            let mut open = 1;
-            let closes = |letter| {
-                open += i32::from(letter == '{') - i32::from(letter == '}');
-                open == 0
-            };
-            let Some(end) = after.find(closes) else { break };
-            let reference = &after[..end];
+            let Some((reference, rest)) = split_at_closing_brace(after) else { break };
             let (name, default) =
                 reference.split_once(':').map_or((reference, None), |(name, own)| (name, Some(own)));
             // `url: ${URL:a}` refers to a variable, although both names have the same relaxed form.
@@ -201,7 +195,7 @@ impl Configuration {
             result += &value
                 .or(default)
                 .map_or(format!("${{{reference}}}"), |value| self.resolved(value, replaced));
-            text = &after[end + 1..];
+            text = rest;
         }
         result + text
     }

@@ -126,6 +126,18 @@ pub(in crate::scenarios) fn fill_in(template: &str, id: &str, number: u64) -> St
     template.replace("{id}", id).replace("{number}", &number.to_string())
 }
 
+/// The number of partitions of a service's topic that nothing declares.
+const DEFAULT_PARTITIONS: u16 = 3;
+
+/// Returns a topic for a service in a cluster with this number of brokers.
+pub fn topic_of_service(partitions: u16, brokers: usize) -> TopicSpec {
+    TopicSpec {
+        partitions: Some(partitions.into()),
+        replication_factor: Some(brokers.min(3) as i16),
+        ..TopicSpec::default()
+    }
+}
+
 impl Scenario {
     /// Returns the argument of the scenario's `service` step, if it has one.
     pub fn service(&self) -> Option<&Service> {
@@ -143,12 +155,7 @@ impl Scenario {
         let further =
             service.system.iter().flat_map(|system| &system.topics).filter_map(|name| topic_named(name).ok());
         for topic in service.fed().into_iter().chain(named).chain(further) {
-            let spec = TopicSpec {
-                partitions: Some(3),
-                replication_factor: Some(brokers.min(3) as i16),
-                ..TopicSpec::default()
-            };
-            self.cluster.topics.add(topic.to_string(), spec).ok();
+            self.cluster.topics.add(topic.to_string(), topic_of_service(DEFAULT_PARTITIONS, brokers)).ok();
         }
         let has_idempotence = |era: &Era| ApiKey::InitProducerId.newest_version(era.release).is_some();
         let in_order = match eras::of(self).unwrap_or_default().iter().chain(asked).all(has_idempotence) {
