@@ -98,8 +98,7 @@ impl Searching<'_> {
         };
         let job = |index: usize| {
             let seed = search.seeds.first + search.seeds.part.in_whole((done + index) as u64);
-            let is_needed = || seed <= last_needed.load(Ordering::Relaxed);
-            let is_cancelled = || !is_needed() || search.is_interrupted();
+            let is_cancelled = || seed > last_needed.load(Ordering::Relaxed) || search.is_interrupted();
             let on_cancel = &|run| {
                 if search.is_interrupted() {
                     stopped.lock().expect("no run panics").insert(seed, run);
