@@ -143,6 +143,8 @@ pub(crate) struct Activity<'a> {
     pub delay_of_messages: Micros,
     /// When the injected errors that have begun and have a duration will have ended.
     pub lasting_errors_end: Time,
+    /// When the throttle times of the instances so far will have ended.
+    pub throttled_until: Time,
     /// Whether a fault still waits for its first request or response.
     pub has_waiting_fault: bool,
     /// The time by which all outages and delays of a system's servers so far will have ended.
@@ -155,6 +157,8 @@ pub(crate) struct Replication {
     pub partitions: i32,
     /// The brokers that have its first partition.
     pub replicas: Vec<i32>,
+    /// The leader of each partition.
+    pub leaders: Vec<Option<i32>>,
     pub min_insync_replicas: usize,
 }
 

@@ -139,7 +139,8 @@ pub struct TestArguments {
     /// The seeds to run; B is not included [default: 0..10, or the file's seed].
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = options::seeds)]
     pub seeds: Option<Range<u64>>,
-    /// Run further seeds until this much real time has passed, as in 10m. With --seeds, stop at its end too.
+    /// Run further seeds until this much real time has passed, as in 10m, and prefer those whose faults have led to new
+    /// requests and errors. With --seeds, run only its seeds.
     #[arg(long, value_name = "TIME", conflicts_with = "seed", value_parser = options::wall_time)]
     pub budget: Option<Duration>,
     /// Run only part K of N of the seeds, as in `trial explore`.

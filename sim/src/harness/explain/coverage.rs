@@ -20,12 +20,18 @@ fn moments(cells: &[&Cell]) -> String {
     clauses.join("; ")
 }
 
+/// Leaves out the pairs of faults.
 fn by_kind<'a>(cells: impl Iterator<Item = &'a Cell>) -> BTreeMap<&'static str, Vec<&'a Cell>> {
     let mut kinds: BTreeMap<&str, Vec<&Cell>> = BTreeMap::new();
-    for cell in cells {
+    for cell in cells.filter(|cell| cell.with.is_none()) {
         kinds.entry(cell.kind).or_default().push(cell);
     }
     kinds
+}
+
+/// Returns the names of the pairs of faults among some cells, as in `evict with leader_down`.
+fn pairs<'a>(cells: impl Iterator<Item = &'a Cell>) -> Vec<String> {
+    cells.filter_map(|cell| Some(format!("{} with {}", cell.kind, cell.with?))).collect()
 }
 
 /// Returns the few lines that sum a search up. It has none if no random fault was possible.
@@ -33,11 +39,13 @@ pub(crate) fn summary(coverage: &Coverage) -> Vec<String> {
     if coverage.possible.is_empty() {
         return Vec::new();
     }
+    let hit_pairs = pairs(coverage.hit.keys());
+    let untried_pairs = pairs(coverage.untried()).len();
     let mut lines = vec![format!(
         "{} took effect, in {} of the {} possible combinations of kind and moment",
         counted(coverage.hit.values().sum(), "random fault", "random faults"),
-        coverage.hit.len(),
-        coverage.possible.len()
+        coverage.hit.len() - hit_pairs.len(),
+        coverage.possible.len() - hit_pairs.len() - untried_pairs
     )];
     let hit = by_kind(coverage.hit.keys());
     let mut at_any_time = Vec::new();
@@ -51,6 +59,9 @@ pub(crate) fn summary(coverage: &Coverage) -> Vec<String> {
     }
     if !at_any_time.is_empty() {
         lines.push(format!("  at any time: {}", at_any_time.join(", ")));
+    }
+    if !hit_pairs.is_empty() {
+        lines.push(format!("  in pairs: {}", few(&hit_pairs, ", ")));
     }
     let untried = by_kind(coverage.untried());
     let (partly, never): (Vec<&str>, Vec<&str>) =
@@ -67,6 +78,9 @@ pub(crate) fn summary(coverage: &Coverage) -> Vec<String> {
         let counts: Vec<String> =
             partly.iter().map(|kind| format!("{} of {kind}", untried[kind].len())).collect();
         clauses.push(format!("further combinations: {}", counts.join(", ")));
+    }
+    if untried_pairs > 0 {
+        clauses.push(counted(untried_pairs as u64, "pair of faults", "pairs of faults"));
     }
     if !clauses.is_empty() {
         lines.push(format!("never tried: {}", clauses.join("; ")));
@@ -93,18 +107,28 @@ mod tests {
     #[test]
     fn the_summary_names_what_took_effect_and_what_was_never_tried() {
         let kill = |point, api| Cell::at("kill_instance", point, Target::Api(api));
-        let hit = [(kill(Point::After, ApiKey::OffsetCommit), 2), (Cell::at_any_time("cut"), 1)];
-        let untried =
-            [kill(Point::Before, ApiKey::Produce), Cell::at_any_time("reassign"), Cell::at_any_time("hold")];
+        let pair = |with| Cell { with: Some(with), ..Cell::at_any_time("evict") };
+        let hit = [
+            (kill(Point::After, ApiKey::OffsetCommit), 2),
+            (Cell::at_any_time("cut"), 1),
+            (pair("leader_cut_off"), 1),
+        ];
+        let untried = [
+            kill(Point::Before, ApiKey::Produce),
+            Cell::at_any_time("reassign"),
+            Cell::at_any_time("hold"),
+            pair("throttling"),
+        ];
         let possible = hit.iter().map(|(cell, _)| *cell).chain(untried).collect();
         assert_eq!(
             summary(&Coverage { possible, hit: hit.into(), verbs: ["kill_instance", "cut", "hold"].into() }),
             [
-                "3 random faults took effect, in 2 of the 5 possible combinations of kind and moment",
+                "4 random faults took effect, in 2 of the 5 possible combinations of kind and moment",
                 "  2 kill_instance: after OffsetCommit",
                 "  at any time: 1 cut",
+                "  in pairs: evict with leader_cut_off",
                 "  only as parts of those: hold",
-                "never tried: reassign; further combinations: 1 of hold, 1 of kill_instance",
+                "never tried: reassign; further combinations: 1 of hold, 1 of kill_instance; 1 pair of faults",
             ]
         );
         assert!(summary(&Coverage::default()).is_empty());

@@ -12,7 +12,7 @@ use std::fmt;
 const EXPIRE_ON_EXIT: &str = "expire_on_exit";
 
 /// The kinds of random faults. Each but the last is the verb of a step that begins such a fault.
-pub(super) const KINDS: [&str; 36] = [
+pub(super) const KINDS: [&str; 37] = [
     "kill_instance",
     "stop_instance",
     "pause_instance",
@@ -40,6 +40,7 @@ pub(super) const KINDS: [&str; 36] = [
     "close_idle",
     "pause_feed",
     "lose_broker",
+    "set_quota",
     "lose_request",
     "lose_reply",
     "answer_503",

@@ -3,6 +3,7 @@
 use super::candidate::Recovery;
 use super::servers::ServerUsage;
 use crate::harness::cluster::{Cluster, Replication, Requested};
+use crate::harness::history::throughput::Demand;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::messages::ApiKey::{
@@ -124,6 +125,8 @@ pub(super) struct Circumstances<'a> {
     pub instances: &'a [InstanceId],
     /// The services that can have a further instance.
     pub addable: Vec<Option<PartName>>,
+    /// The bytes of the instances, for those of Produce and Fetch that have lately had any.
+    pub demand: Vec<(ApiKey, Demand)>,
     pub now: Time,
 }
 
@@ -146,6 +149,11 @@ impl<'a> Circumstances<'a> {
             .retain(|service| service.is_none_or(|service| is_member(service) && !single.contains(&service)));
         let internal = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(Topic::new);
         let used = usage.written.keys().chain(&usage.fetched).chain(&internal);
+        // A cluster without instances may have no observations.
+        let demand = |api| {
+            instances.first()?;
+            Some((api, cluster.observations().throughput.demand(api, cluster.now())?))
+        };
         Circumstances {
             usage,
             timeouts: cluster.activity().timeouts,
@@ -154,6 +162,7 @@ impl<'a> Circumstances<'a> {
             can_lose_broker: cluster.can_lose_broker(),
             instances,
             addable,
+            demand: [ApiKey::Produce, ApiKey::Fetch].into_iter().filter_map(demand).collect(),
             now: cluster.now(),
         }
     }

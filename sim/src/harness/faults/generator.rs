@@ -2,17 +2,21 @@
 //!
 //! The faults come in episodes: one fault, and up to three that are armed just before it. A fed service gets those of
 //! its seed's theme. Two episodes in three take the next cell of the seed's share that the run has not had, and the
-//! third draws a cell by its weight, because a fault shows a bug only at some moments. Other runs always draw.
+//! third draws a cell by its weight, because a fault shows a bug only at some moments. In some seeds, the third
+//! combines two themes or throttles the clients instead. Other runs always draw. A seed's favourites come in addition.
 
-use super::candidate::{Candidate, Recovery, Use};
+use super::candidate::{Candidate, Recovery, Setback, Use};
 use super::chaos::Chaos;
 use super::circumstances::Circumstances;
+use super::combinations::{self, Combinations};
+use super::favourites::Favourites;
 use super::machines::Machines;
 use super::operators::Operators;
 use super::profile::Profile;
 use super::servers::Servers;
-use super::steps::{duration, seconds, to_instance, wait};
+use super::steps::{duration, renamed, seconds, to_instance, wait};
 use super::theme::{Share, Theme};
+use super::throttles::Throttles;
 use super::{errors, messages, outages, processes};
 use crate::harness::history::coverage::{Cell, Target};
 use crate::harness::plan::{RemarkKind, ServicePlan, Setup};
@@ -47,6 +51,8 @@ pub(crate) struct Generator {
     chaos: Chaos,
     draws: Draws,
     share: Share,
+    favourites: Option<Favourites>,
+    throttles: Option<Throttles>,
     machines: Machines,
     broker_ids: Vec<i32>,
     /// The service, if it is fed and has the faults of an application.
@@ -102,6 +108,8 @@ impl Generator {
             chaos: chaos.clone(),
             draws: Draws::new(setup.seed),
             share: Share::of(setup.seed),
+            favourites: Favourites::split(setup.seed).1,
+            throttles: fed.as_ref().and_then(|service| Throttles::new(service, ready)),
             machines,
             broker_ids: ready.names.brokers.iter().map(|broker| broker.id).collect(),
             instances,
@@ -122,6 +130,11 @@ impl Generator {
         self.draws.about(Purpose::Fault, number)
     }
 
+    /// Returns the random values with which the faults of episode `number` are combined.
+    fn draw_to_combine(&self, number: u32) -> Draw {
+        self.draws.about(Purpose::Burst, number)
+    }
+
     /// Returns the time between the end of the previous episode and the start of episode `number`.
     pub(super) fn pause_before(&self, number: u32) -> Micros {
         let (least, most) =
@@ -134,15 +147,18 @@ impl Generator {
         Micros(self.draw(number).between(12, 1, self.pause_before(number).millis()) * 1000)
     }
 
-    /// Returns whether the run may go on for minutes after its feed. Those cost almost nothing in virtual time, unless
-    /// the user has set a limit that the service would then miss.
+    /// Returns whether the run may go on for minutes after its feed. Those cost almost nothing in virtual time.
     fn is_patient(&self) -> bool {
+        self.clock == Clock::Virtual && self.allows_long_delays()
+    }
+
+    /// Returns whether the feed is long, and the user has set no limit that a correct service could miss.
+    fn allows_long_delays(&self) -> bool {
         let has_limit = |service: &ServicePlan| {
             service.has_deadline || service.strictness.remarks.contains(&RemarkKind::Delay)
         };
         let is_long = |service: &ServicePlan| service.span >= SHORTEST_PATIENT_FEED;
-        self.clock == Clock::Virtual
-            && self.fed.as_ref().is_some_and(|service| is_long(service) && !has_limit(service))
+        self.fed.as_ref().is_some_and(|service| is_long(service) && !has_limit(service))
     }
 
     /// Returns all faults that the options allow now, with the details that they would have in episode `number`.
@@ -166,14 +182,25 @@ impl Generator {
             all.extend(self.of_fed_service(service, draw, &name, circumstances));
         }
         all.extend(self.machines.candidates(draw, &name, circumstances.usage));
+        if self.allows_long_delays() {
+            let combinations =
+                Combinations { circumstances, brokers: &self.broker_ids, machines: &self.machines, draw };
+            all.extend(combinations.candidates(&all));
+            all.extend(self.throttles.iter().flat_map(|throttles| throttles.candidates(circumstances)));
+        }
         all.retain(|one| self.chaos.allows(&one.steps) && (!one.usage.is_last() || self.is_patient()));
         if self.chaos.profile == Profile::Application {
             all.retain(|one| one.theme != Theme::Cluster);
         }
-        let causes: Vec<Use> = all.iter().map(|one| one.usage).collect();
-        all.retain(
-            |one| !matches!(one.usage, Use::Disturbs(recovery) if !causes.contains(&Use::Causes(recovery))),
-        );
+        let usages: Vec<Use> = all.iter().map(|one| one.usage).collect();
+        all.retain(|one| match one.usage {
+            Use::Disturbs(recovery) => usages.contains(&Use::Causes(recovery)),
+            Use::Accompanies(setback) => usages.contains(&Use::Setback(setback)),
+            Use::Setback(setback) => {
+                setback == Setback::Throttling || usages.contains(&Use::Accompanies(setback))
+            }
+            _ => true,
+        });
         all
     }
 
@@ -218,6 +245,7 @@ impl Generator {
     pub(super) fn episode(&self, all: &[Candidate], turn: &Turn<'_>) -> Option<Episode> {
         let draw = self.draw(turn.number);
         let mut all: Vec<&Candidate> = all.iter().collect();
+        all.retain(|one| !is_throttle(one) || !turn.tried.contains(&one.cell));
         if turn.spares_processes {
             all.retain(|one| {
                 matches!(one.usage, Use::Alone | Use::Causes(_)) && !one.steps.iter().any(may_end_stall)
@@ -232,18 +260,93 @@ impl Generator {
         let pool = self.pool(&all, turn);
         let is_drawn = self.fed.is_none() || turn.number % 3 == 2;
         let untried = untried(&pool, self.share, CELLS_OF_SEED, turn);
-        let first = untried.first().copied().filter(|_| !is_drawn).or_else(|| weighed(draw, 1, &pool))?;
+        let first = if is_drawn { self.extra(&all, &pool, turn) } else { untried.first().copied() };
+        let own = self.around(first.or_else(|| weighed(draw, 1, &pool))?, &all, &untried, turn)?;
+        Some(match self.favourite(&all, turn) {
+            Some(favourite) if !own.iter().any(|one| one.usage.is_extra()) => {
+                self.joined(favourite, own, turn)
+            }
+            _ => own,
+        })
+    }
+
+    /// Returns the throttle or the change that takes the place of a fault drawn from `pool`, if the seed has one.
+    fn extra<'a>(
+        &self,
+        all: &[&'a Candidate],
+        pool: &[&Candidate],
+        turn: &Turn<'_>,
+    ) -> Option<&'a Candidate> {
+        if pool.iter().all(|one| is_at_server(one)) {
+            None
+        } else if self.share.throttles() {
+            all.iter().copied().find(|one| is_throttle(one))
+        } else {
+            self.change(all, turn).filter(|_| self.share.combines())
+        }
+    }
+
+    /// Returns a change that the run has not had with its setback. The default seeds take the most promising one.
+    fn change<'a>(&self, all: &[&'a Candidate], turn: &Turn<'_>) -> Option<&'a Candidate> {
+        let mut changes = combinations::changes(all);
+        changes.retain(|one| !turn.tried.contains(&one.cell));
+        let first = combinations::first_of(&changes).filter(|_| self.share.round == 0);
+        first.or_else(|| weighed(self.draw_to_combine(turn.number), 4, &changes))
+    }
+
+    /// Returns the faults for a favourite of the seed. Every second episode has one, if it is possible.
+    fn favourite(&self, all: &[&Candidate], turn: &Turn<'_>) -> Option<Episode> {
+        let favourites = self.favourites.filter(|_| turn.number % 2 == 1)?;
+        let first = all.iter().find(|one| favourites.has(turn.number / 2, &one.cell))?;
+        let episode = self.around(first, all, &[], turn)?;
+        // The wait for a real session timeout would take the rest of the feed.
+        let hits_process = episode.iter().flat_map(|one| &one.steps).any(Step::is_of_service);
+        (!hits_process || self.fed.is_none() || !self.share.has_real_timeouts()).then_some(episode)
+    }
+
+    /// Returns the episode in which the seed's `own` faults hit the recovery from a `favourite`. It has only the
+    /// favourite if the two together could take more than one broker away, or delay the service for too long.
+    fn joined(&self, mut favourite: Episode, own: Episode, turn: &Turn<'_>) -> Episode {
+        let hits_cluster = |episode: &Episode| episode.iter().any(|one| one.theme == Theme::Cluster);
+        let stays_alone = |one: &Candidate| one.usage.is_extra() || is_at_server(one);
+        if !self.allows_long_delays()
+            || hits_cluster(&favourite) && hits_cluster(&own)
+            || favourite.iter().chain(&own).any(stays_alone)
+        {
+            return favourite;
+        }
+        let last = favourite.pop().expect("an episode has a fault");
+        favourite.push(last.hurried(self.draw_to_combine(turn.number)));
+        let name = format!("favourite-{}", turn.number + 1);
+        for fault in &mut favourite {
+            fault.steps = fault.steps.drain(..).map(|step| renamed(step, &name)).collect();
+        }
+        [favourite, own].concat()
+    }
+
+    /// Returns `first` with the faults from `all` that it needs, and those from `untried` that can accompany it.
+    fn around(
+        &self,
+        first: &Candidate,
+        all: &[&Candidate],
+        untried: &[&Candidate],
+        turn: &Turn<'_>,
+    ) -> Option<Episode> {
         let armed = |one: &Candidate| Candidate { steps: one.steps[..1].to_vec(), ..one.clone() };
         match first.usage {
             Use::Disturbs(recovery) => {
                 let mut episode = vec![armed(first)];
-                episode.extend(companions(first, first.usage, &untried).into_iter().map(armed));
-                all.retain(|one| one.usage == Use::Causes(recovery));
-                episode.push(weighed(draw, 20, &all)?.clone());
+                episode.extend(companions(first, first.usage, untried).into_iter().map(armed));
+                let causes =
+                    Vec::from_iter(all.iter().copied().filter(|one| one.usage == Use::Causes(recovery)));
+                episode.push(weighed(self.draw(turn.number), 20, &causes)?.clone());
                 Some(episode)
             }
+            Use::Accompanies(_) => {
+                combinations::episode(first, all, self.draw_to_combine(turn.number), self.share.round > 0)
+            }
             _ if first.theme == Theme::Errors && self.fed.is_some() => {
-                let companions = companions(first, Use::Mild, &untried).into_iter().map(armed);
+                let companions = companions(first, Use::Mild, untried).into_iter().map(armed);
                 Some(companions.chain([first.clone()]).collect())
             }
             _ => Some(vec![first.clone()]),
@@ -252,6 +355,7 @@ impl Generator {
 
     /// Returns the candidates among which an episode's first fault is chosen.
     fn pool<'a>(&self, all: &[&'a Candidate], turn: &Turn<'_>) -> Vec<&'a Candidate> {
+        let all = Vec::from_iter(all.iter().copied().filter(|one| !one.usage.is_extra()));
         let select = |is_wanted: &dyn Fn(&Candidate) -> bool| {
             let some: Vec<&Candidate> = all.iter().copied().filter(|one| is_wanted(one)).collect();
             (!some.is_empty()).then_some(some)
@@ -263,7 +367,6 @@ impl Generator {
         } else {
             // Every second episode of a system is at one of its servers.
             let has_kills = matches!(theme, Theme::Crashes | Theme::Starts);
-            let is_at_server = |one: &Candidate| matches!(one.cell.target(), Some(Target::Server(_)));
             select(&|one| {
                 turn.number.is_multiple_of(2)
                     && is_at_server(one)
@@ -271,16 +374,24 @@ impl Generator {
             })
             .or_else(|| select(&|one| one.theme == theme && !is_at_server(one)))
         };
-        pool.unwrap_or_else(|| all.to_vec())
+        pool.unwrap_or(all)
     }
 
     /// Returns the episode that outlasts the feed, if it is time for that and the seed has one.
     fn last_episode(&self, all: &[&Candidate], turn: &Turn<'_>) -> Option<Episode> {
         let theme = self.share.theme;
         // Records must still be fed when a broker's session has expired, and others have taken over its partitions.
-        let begins_within = seconds(if theme == Theme::Cluster { 14 } else { 7 });
-        if turn.time_left > begins_within {
+        let begins_within = match theme {
+            Theme::Cluster => 14,
+            Theme::Starts => 12,
+            Theme::Crashes | Theme::Errors => 7,
+        };
+        if turn.time_left > seconds(begins_within) {
             return None;
+        }
+        if self.share.ends_with_pair() {
+            let last = Vec::from_iter(all.iter().copied().filter(|one| one.usage.is_last()));
+            return self.around(self.change(&last, turn)?, &last, &[], turn);
         }
         let ends_with_outage = self.share.ends_with_outage();
         let usage = if ends_with_outage { Use::LastOutage } else { Use::Last };
@@ -321,6 +432,14 @@ fn untried<'a>(
     }
     order.retain(|one| !turn.tried.contains(&one.cell));
     order
+}
+
+fn is_at_server(one: &Candidate) -> bool {
+    matches!(one.cell.target(), Some(Target::Server(_)))
+}
+
+fn is_throttle(one: &Candidate) -> bool {
+    one.usage == Use::Setback(Setback::Throttling)
 }
 
 fn weighed<'a>(draw: Draw, place: usize, pool: &[&'a Candidate]) -> Option<&'a Candidate> {

@@ -3,9 +3,10 @@
 use super::circumstances::{Circumstances, Usage};
 use super::generator::{Generator, Turn};
 use super::steps::allowing_no_effect;
+use super::throttles;
 use crate::harness::cluster::{Cluster, Requested};
 use crate::harness::history::Fault;
-use crate::harness::history::coverage::{Cell, Coverage};
+use crate::harness::history::coverage::{Cell, Coverage, Target};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::base::programs::system::Transfer;
@@ -177,6 +178,11 @@ impl<'a> Injector<'a> {
         let mut coverage = Coverage { possible: &self.possible | &self.tried(), ..Coverage::default() };
         coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
         for (fault, place) in &self.injected {
+            if let (throttles::KIND, Some(Target::Api(api))) = (fault.cell.kind, fault.cell.target())
+                && !cluster.observations().throughput.throttled.contains(&api)
+            {
+                continue;
+            }
             for (index, step) in (place.index..).zip(&fault.steps) {
                 if cluster.has_taken_effect(StepPlace { index, ..*place }) {
                     coverage.verbs.insert(step.verb());

@@ -186,7 +186,7 @@ impl Machines {
         let disk = |fault| Step::Disk(DiskStep { at: node(broker), fault });
         let power_off = || Step::PowerOff(PowerOff { node: node(broker), survives: SurvivesWord::Nothing });
         match kind {
-            Kind::Kill => restart_after(&[Step::Kill(node(broker))]),
+            Kind::Kill => self.kill(broker, span),
             Kind::Pause => pause(broker),
             Kind::Shutdown => {
                 let condition = Condition::Not(Box::new(Condition::Alive(node(broker))));
@@ -234,6 +234,11 @@ impl Machines {
             Kind::PauseController => pause(&controller()),
             Kind::IsolateController => isolate(&controller()),
         }
+    }
+
+    /// Returns the steps that kill a broker, and start it again after `span`.
+    pub fn kill(&self, broker: &str, span: Micros) -> Vec<Step> {
+        [vec![Step::Kill(node(broker)), steps::wait(span)], restart(broker, self.has_zookeeper)].concat()
     }
 
     /// Returns the steps that kill all brokers, and start them again after `span`.

@@ -1,13 +1,16 @@
 //! The faults of a run: their schedule, and the random ones of `--chaos`. A fault is a list of scenario steps.
 //!
 //! Each family of random faults lists its [`candidate`]s for the [`circumstances`] of the moment. The [`generator`]
-//! chooses among them by the seed's [`theme`], and the [`injector`] decides when.
+//! chooses among them by the seed's [`theme`] and [`favourites`], and the [`injector`] decides when.
 
 mod candidate;
 mod chaos;
 mod circumstances;
+mod combinations;
 mod errors;
+mod favourites;
 mod generator;
+mod guide;
 mod injector;
 mod machines;
 mod messages;
@@ -23,10 +26,12 @@ pub(super) mod steps;
 #[cfg(test)]
 mod tests;
 mod theme;
+mod throttles;
 
 pub(crate) use chaos::{Chaos, Omitted, Optional};
 pub(crate) use errors::never_injected;
 pub(crate) use generator::Generator;
+pub(super) use guide::Guide;
 pub(super) use injector::{Injector, Opportunity, Service};
 pub(crate) use profile::Profile;
 pub(crate) use schedule::{Feed, Schedule, Timing};

@@ -12,6 +12,7 @@ use kafka::messages::ApiKey::{
     JoinGroup, OffsetCommit, OffsetFetch, Produce, ShareAcknowledge, ShareFetch, ShareGroupHeartbeat,
     SyncGroup, TxnOffsetCommit,
 };
+use kafka::time::Micros;
 use simulator::scenarios::step::{InstanceStep, Step, Victim};
 use simulator::scenarios::words::Span;
 use simulator::search::explore::draw::Draw;
@@ -169,6 +170,34 @@ fn steps(kind: Kind, moment: Trigger, draw: Draw, circumstances: &Circumstances<
         Kind::TimeOut => Step::TimeOutTransaction(client()),
     };
     vec![fault, wait(seconds(2))]
+}
+
+/// Returns the faults that can accompany a setback, without their waits. An instance that ends is down for `span`.
+pub(super) fn changes(draw: Draw, span: Micros, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+    let changes = [
+        (Kind::Evict, Before(circumstances.usage.counterpart(Heartbeat)), 4),
+        (Kind::Kill, Now, 3),
+        (Kind::Add, Now, 3),
+        (Kind::Stop, Now, 2),
+        (Kind::Pause, Now, 2),
+        (Kind::TimeOut, After(Produce), 2),
+        (Kind::Fence, Before(EndTxn), 1),
+    ];
+    let mut all = Vec::new();
+    for (kind, moment, weight) in changes {
+        if !is_possible(kind, moment, circumstances) {
+            continue;
+        }
+        let mut fault = steps(kind, moment, draw, circumstances).swap_remove(0);
+        if let Step::KillInstance(ended) | Step::StopInstance(ended) = &mut fault {
+            ended.span = Some(Span(span));
+        }
+        // The member with the next heartbeat may not be one that the setback hits.
+        let count = if kind == Kind::Evict && circumstances.instances.len() > 1 { 2 } else { 1 };
+        let cell = moment.cell(fault.verb());
+        all.push(Candidate { cell, ..Candidate::at_any_time(Theme::Crashes, weight, vec![fault; count]) });
+    }
+    all
 }
 
 pub(super) fn candidates(draw: Draw, chaos: &Chaos, circumstances: &Circumstances<'_>) -> Vec<Candidate> {

@@ -220,7 +220,7 @@ fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
         if !faults[..index].last().is_some_and(|previous| fault.accompanies(previous)) {
             all.push(steps::wait(fault.pause));
         }
-        all.extend(fault.steps.iter().map(|step| renamed(step.clone(), &name)));
+        all.extend(fault.steps.iter().map(|step| steps::renamed(step.clone(), &name)));
     }
     let mut waits = steps::duration(all);
     // The feed need not outlast a final fault that lasts for minutes.
@@ -240,19 +240,4 @@ fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
             }
         }
     }
-}
-
-/// Replaces the name that a generated step gives itself or releases.
-fn renamed(mut step: Step, name: &str) -> Step {
-    let own = match step.bare_mut() {
-        Step::Release(own) => Some(own),
-        Step::Hold(messages) | Step::Drop(messages) => messages.name.as_mut(),
-        Step::Delay(delay) => delay.name.as_mut(),
-        Step::Respond(respond) => respond.name.as_mut(),
-        _ => None,
-    };
-    if let Some(own) = own {
-        name.clone_into(own);
-    }
-    step
 }

@@ -95,3 +95,18 @@ pub fn duration(steps: &[Step]) -> Micros {
     };
     steps.iter().map(of_step).fold(Micros::ZERO, |sum, span| sum + span)
 }
+
+/// Replaces the name that a generated step gives itself or releases.
+pub fn renamed(mut step: Step, name: &str) -> Step {
+    let own = match step.bare_mut() {
+        Step::Release(own) => Some(own),
+        Step::Hold(messages) | Step::Drop(messages) => messages.name.as_mut(),
+        Step::Delay(delay) => delay.name.as_mut(),
+        Step::Respond(respond) => respond.name.as_mut(),
+        _ => None,
+    };
+    if let Some(own) = own {
+        name.clone_into(own);
+    }
+    step
+}

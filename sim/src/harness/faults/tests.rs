@@ -1,16 +1,19 @@
 //! Tests of the generator, with made-up circumstances.
 
-use super::candidate::{Candidate, Use};
+use super::candidate::{Candidate, Setback, Use};
 use super::chaos::{Chaos, KINDS, Omitted, Optional};
 use super::circumstances::{Circumstances, OFFSETS_TOPIC, TRANSACTIONS_TOPIC, Usage};
+use super::favourites::Favourites;
 use super::generator::{Generator, Turn};
 use super::ordinary::{denial, replacements};
 use super::profile::Profile;
-use super::steps::{allowing_no_effect, seconds};
+use super::steps::{allowing_no_effect, node, seconds};
+use super::theme::Theme;
 use crate::harness::cluster::{Replication, Requested, Steps};
 use crate::harness::history::Fault;
 use crate::harness::history::coverage::Cell;
-use crate::harness::plan::Setup;
+use crate::harness::history::throughput::Demand;
+use crate::harness::plan::{Quotas, ServicePlan, Setup, WrittenFaults};
 use crate::host::Clock;
 use crate::scenarios::text::parse::parse;
 use kafka::ids::Topic;
@@ -95,7 +98,12 @@ fn usage(apis: &[ApiKey], version: i16) -> Usage {
 
 /// Returns the circumstances of two members in a cluster that allows every fault.
 fn circumstances(usage: &Usage) -> Circumstances<'_> {
-    let replication = Replication { partitions: 3, replicas: vec![0, 1, 2], min_insync_replicas: 2 };
+    let replication = Replication {
+        partitions: 3,
+        replicas: vec![0, 1, 2],
+        leaders: vec![Some(0), Some(1), Some(2)],
+        min_insync_replicas: 2,
+    };
     let topics = ["orders", "invoices", OFFSETS_TOPIC, TRANSACTIONS_TOPIC];
     Circumstances {
         usage,
@@ -105,6 +113,11 @@ fn circumstances(usage: &Usage) -> Circumstances<'_> {
         can_lose_broker: true,
         instances: INSTANCES,
         addable: vec![None],
+        demand: [Produce, Fetch]
+            .into_iter()
+            .filter(|api| usage.has(*api))
+            .map(|api| (api, Demand { rate: 900, peak: 2000 }))
+            .collect(),
         now: Time::ZERO,
     }
 }
@@ -205,7 +218,7 @@ fn an_error_is_injected_only_where_the_cluster_can_give_it() {
     let mut plain = Circumstances { has_authorizer: false, ..circumstances(&old) };
     plain.topics.insert(
         Topic::new("invoices"),
-        Replication { partitions: 1, replicas: vec![0], min_insync_replicas: 1 },
+        Replication { partitions: 1, replicas: vec![0], leaders: vec![Some(0)], min_insync_replicas: 1 },
     );
     let impossible = [
         "GROUP_AUTHORIZATION_FAILED",
@@ -304,11 +317,16 @@ fn only_some_seeds_restart_instances_before_their_last_fault() {
 fn the_seeds_are_spread_over_the_table() {
     let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
     let circumstances = circumstances(&usage);
-    let possible = cells(&candidates(&circumstances));
+    let all = candidates(&circumstances);
+    let possible = cells(&Vec::from_iter(all.iter().filter(|one| !one.usage.is_extra()).cloned()));
     let tried =
         |seeds: u64| cells(&Vec::from_iter((0..seeds).flat_map(|seed| faults_of(seed, 10, &circumstances))));
-    assert!(tried(10).len() * 10 >= possible.len() * 7, "{} of {}", tried(10).len(), possible.len());
-    assert_eq!(Vec::from_iter(&possible - &tried(60)), [""; 0]);
+    let by_default = &possible & &tried(10);
+    assert!(by_default.len() * 10 >= possible.len() * 7, "{} of {}", by_default.len(), possible.len());
+    let later = tried(60);
+    assert_eq!(Vec::from_iter(&possible - &later), [""; 0]);
+    let extras = &cells(&all) - &possible;
+    assert!((&extras & &later).len() * 2 >= extras.len());
 }
 
 #[test]
@@ -337,5 +355,97 @@ fn a_service_without_progress_keeps_its_processes() {
             generator.episode(&generator.candidates(number, &circumstances(&usage)), &turn).unwrap();
         let mut steps = episode.iter().flat_map(|fault| &fault.steps);
         assert!(steps.all(|step| !step.is_of_service() && !["respond", "evict"].contains(&step.verb())));
+    }
+}
+
+/// Returns the scenario that has some faults after its `service` step.
+fn setup_with<'a>(faults: impl IntoIterator<Item = &'a Candidate>) -> Setup {
+    let steps = faults.into_iter().flat_map(|fault| fault.steps.clone()).collect();
+    let text = Steps::Built(allowing_no_effect(steps)).text().into_owned();
+    setup(0, &format!(", {}", &text[1..text.len() - 1]))
+}
+
+#[test]
+fn the_default_seeds_combine_themes_and_throttle() {
+    let usage = usage(COPY, 13);
+    let mut extras = Vec::new();
+    for seed in 0..10 {
+        let faults = faults_of(seed, 9, &circumstances(&usage));
+        extras.extend(
+            faults.iter().filter(|one| one.usage.is_extra()).map(|one| format!("{seed}: {}", one.cell)),
+        );
+    }
+    let expected = [
+        "5: kill_instance with coordinator_down",
+        "5: kill at the broker for Heartbeat",
+        "6: kill at the broker for Fetch",
+        "6: evict before Heartbeat with leader_down",
+        "6: kill_instance with leader_down",
+        "6: kill at the broker for Fetch",
+        "6: add_instance with leader_cut_off",
+        "6: cut at the broker for Fetch",
+        "8: set_quota at the broker for Produce",
+        "8: set_quota at the broker for Fetch",
+    ];
+    assert_eq!(extras, expected);
+}
+
+#[test]
+fn a_setback_hits_the_broker_with_its_role() {
+    let usage = usage(COPY, 13);
+    let mut circumstances = circumstances(&usage);
+    let killed = |circumstances: &Circumstances<'_>, setback| {
+        let mut all = candidates(circumstances).into_iter();
+        all.find(|one| one.usage == Use::Setback(setback)).map(|one| one.steps[0].clone())
+    };
+    circumstances.topics.get_mut(&Topic::new(OFFSETS_TOPIC)).unwrap().leaders = vec![Some(1); 3];
+    circumstances.topics.get_mut(&Topic::new("orders")).unwrap().leaders = vec![Some(1), None, Some(2)];
+    assert_eq!(killed(&circumstances, Setback::CoordinatorDown), Some(Step::Kill(node("broker-1"))));
+    assert_eq!(killed(&circumstances, Setback::LeaderDown), Some(Step::Kill(node("broker-2"))));
+    circumstances.topics.get_mut(&Topic::new("orders")).unwrap().leaders = vec![Some(1); 3];
+    assert_eq!(killed(&circumstances, Setback::LeaderDown), None);
+    assert!(cells(&candidates(&circumstances)).iter().all(|cell| !cell.contains("leader_down")));
+}
+
+#[test]
+fn a_throttle_spares_the_feed_and_the_quotas_of_the_user() {
+    let usage = usage(COPY, 13);
+    let all = candidates(&circumstances(&usage));
+    let saved = setup_with(all.iter().find(|one| one.cell.kind == "set_quota"));
+    let ready = saved.validate().unwrap();
+    let Step::SetQuota(first) = ready.scenario().steps[1].bare() else { panic!("the fault sets a quota") };
+    assert_eq!(first.client_id.as_deref(), Some("trial-feed"));
+    let plan = ServicePlan::of(&ready).unwrap();
+    assert_eq!((plan.quotas, plan.written_faults), (Quotas::Temporary, WrittenFaults::OfCluster));
+    assert!(plan.with_quota.is_empty());
+
+    let own = setup(0, r#", {"set_quota": {"settings": {"consumer_byte_rate": 5000}}}"#);
+    let ready = own.validate().unwrap();
+    assert_eq!(ServicePlan::of(&ready).unwrap().quotas, Quotas::Lasting);
+    let chaos = Chaos { profile: Profile::Services, ..Chaos::NONE };
+    let generator = Generator::new(&chaos, &own, &ready, Clock::Virtual).unwrap().unwrap();
+    assert!(!kinds(&generator.candidates(0, &circumstances(&usage))).contains("set_quota"));
+}
+
+#[test]
+fn any_favourite_gives_valid_episodes_with_at_most_one_fault_of_the_cluster() {
+    let usage = usage(&[COPY, TRANSACTIONS].concat(), 13);
+    let circumstances = circumstances(&usage);
+    let all = candidates(&circumstances);
+    for (plain, favourite) in (10..).zip(all.iter().filter(|one| !one.usage.is_last()).step_by(3)) {
+        let generator = generator(Favourites::join(plain, [favourite.cell; 2]), &[], &[]);
+        let turn =
+            Turn { number: 1, tried: &BTreeSet::new(), time_left: seconds(200), spares_processes: false };
+        let episode = generator.episode(&generator.candidates(1, &circumstances), &turn).unwrap();
+        let has_real_timeouts = [3, 7, 9].contains(&(plain % 10));
+        assert!(
+            has_real_timeouts || episode.iter().any(|one| one.cell == favourite.cell),
+            "{}",
+            favourite.cell
+        );
+        let of_cluster =
+            |one: &&Candidate| one.theme == Theme::Cluster && !matches!(one.usage, Use::Disturbs(_));
+        assert!(episode.iter().filter(of_cluster).count() <= 1, "{episode:?}");
+        assert!(setup_with(&episode).validate().is_ok(), "{episode:?}");
     }
 }

@@ -1,9 +1,11 @@
 //! Which kinds of faults a seed has. A restart ends most hangs, so only some seeds kill instances.
 
-/// The number of consecutive seeds after which the themes repeat. It is the default number of seeds.
-const ROUND: u64 = 10;
+use super::favourites::Favourites;
 
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+/// The number of consecutive seeds after which the themes repeat. It is the default number of seeds.
+pub(super) const ROUND: u64 = 10;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Theme {
     /// Instances are killed, stopped, paused and added while they work.
     Crashes,
@@ -32,6 +34,7 @@ pub(super) struct Share {
 
 impl Share {
     pub fn of(seed: u64) -> Share {
+        let (seed, _) = Favourites::split(seed);
         let place = (seed % ROUND) as usize;
         let theme = THEMES[place];
         let count_in = |themes: &[Theme]| themes.iter().filter(|other| **other == theme).count();
@@ -42,6 +45,26 @@ impl Share {
     /// for up to 45 s, in which further faults would find no traffic.
     pub fn has_real_timeouts(self) -> bool {
         self.theme == Theme::Cluster
+    }
+
+    /// Returns whether every third episode combines two themes. After the first round, the small tables of the faults
+    /// of processes have been tried, so all their seeds do that.
+    pub fn combines(self) -> bool {
+        match self.theme {
+            Theme::Crashes => self.round > 0 || self.position > 0,
+            Theme::Starts => self.round > 0,
+            Theme::Errors | Theme::Cluster => false,
+        }
+    }
+
+    /// Returns whether the seed ends with two faults that must come last. One of the default seeds does.
+    pub fn ends_with_pair(self) -> bool {
+        self.theme == Theme::Starts && (self.round > 0 || self.position > 0)
+    }
+
+    /// Returns whether the seed throttles the clients.
+    pub fn throttles(self) -> bool {
+        self.theme == Theme::Errors && self.position + 1 == self.count
     }
 
     /// Returns whether the seed ends with an outage. The other seeds of its theme end without one of their brokers.

@@ -36,6 +36,8 @@ pub(crate) struct Cell {
     /// The name of an injected error, unless it is drawn from several.
     pub error: Option<&'static str>,
     pub length: Length,
+    /// The name of the second fault, if this one is combined with one of another theme.
+    pub with: Option<&'static str>,
 }
 
 /// How long a fault lasts, compared with the patience of a client.
@@ -75,7 +77,7 @@ impl Coverage {
 
 impl Cell {
     pub fn at_any_time(kind: &'static str) -> Cell {
-        Cell { kind, moment: None, error: None, length: Length::Short }
+        Cell { kind, moment: None, error: None, length: Length::Short, with: None }
     }
 
     pub fn at(kind: &'static str, point: Point, target: Target) -> Cell {
@@ -116,6 +118,9 @@ impl fmt::Display for Cell {
         if let Some((point, target)) = self.moment {
             write!(f, " {point} {target}")?;
         }
+        if let Some(second) = self.with {
+            write!(f, " with {second}")?;
+        }
         f.write_str(match self.length {
             Length::Short => "",
             Length::BeyondRetries => " (beyond retries)",
@@ -133,6 +138,7 @@ impl Serialize for Coverage {
                 "of": cell.target().map(|target| target.to_string()),
                 "error": cell.error,
                 "length": cell.length,
+                "with": cell.with,
             })
         };
         let mut hit = Vec::new();

@@ -11,7 +11,9 @@ pub(crate) mod facts;
 mod logs;
 pub(crate) mod printed_errors;
 mod run;
+pub(crate) mod sequences;
 pub(crate) mod system;
+pub(crate) mod throughput;
 pub(crate) mod traffic;
 
 pub(crate) use check::Check;

@@ -6,7 +6,9 @@ use super::conduct::Conduct;
 use super::controls::Controls;
 use super::coverage::{Cell, Coverage};
 use super::logs::{Logs, Positions, entries_of};
+use super::sequences::Sequences;
 use super::system::{CommandFailure, SystemObservations};
+use super::throughput::Throughput;
 use super::traffic::{FaultSpan, Followed, Traffic};
 use crate::harness::plan::{ServicePlan, WrittenFaults};
 use crate::host::Caveat;
@@ -182,6 +184,8 @@ pub(crate) struct Observations {
     pub logs: Logs,
     pub baselines: Baselines,
     pub conduct: Conduct,
+    pub sequences: Sequences,
+    pub throughput: Throughput,
     pub controls: Controls,
     pub system: SystemObservations,
     /// The different ids that were reported as processed, in the order of their first reports.

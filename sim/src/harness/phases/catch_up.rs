@@ -1,6 +1,6 @@
 //! The last phase of a run: the faults have ended, and the service finishes its input.
 
-use super::limits::{CRASHES_IN_A_ROW, kept_crashing};
+use super::limits::{CRASHES_IN_A_ROW, is_throttled, kept_crashing};
 use crate::harness::checks::commits::Lag;
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::service::ServiceVerdict;
@@ -119,7 +119,8 @@ impl CatchUp {
         let Situation { service, cluster, activity, .. } = *situation;
         let now = cluster.now();
         let progress = (cluster.progress(service), cluster.observations().reported.len());
-        if progress != self.progress || situation.is_feeding || now < situation.faults_end {
+        let has_fault = now < situation.faults_end || is_throttled(service, activity, now);
+        if progress != self.progress || situation.is_feeding || has_fault {
             self.longest_pause = self.longest_pause.max(self.quiet(now));
             self.progress = progress;
             self.progressed_at = now;

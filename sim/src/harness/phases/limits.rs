@@ -1,8 +1,10 @@
 //! How long the harness waits for a service before it gives up.
 
+use crate::harness::cluster::Activity;
 use crate::harness::history::Ending;
+use crate::harness::plan::{Quotas, ServicePlan};
 use crate::host::{Clock, Host};
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::{Exit, InstanceId};
 use std::collections::BTreeMap;
@@ -15,6 +17,16 @@ const LONGEST_TEST: Duration = Duration::from_secs(25 * 3600);
 
 /// The crashes of one instance, without a fault and without progress, after which the service is given up.
 pub(super) const CRASHES_IN_A_ROW: u32 = 5;
+
+/// How long after the feed a throttled service is still excused, so that a run ends even if a quota stays in place.
+const LONGEST_THROTTLING: Micros = Micros(600_000_000);
+
+/// Returns whether a fault throttles the service now. A quota that the user has set for good is no fault.
+pub(super) fn is_throttled(service: &ServicePlan, activity: &Activity<'_>, now: Time) -> bool {
+    service.quotas != Quotas::Lasting
+        && now < activity.throttled_until
+        && activity.feed_ends.is_some_and(|ends| now < ends + LONGEST_THROTTLING)
+}
 
 /// Returns why a test is given up, if it is. While `calls` of the control API are open, it may be waiting for those.
 pub(crate) fn endless(host: &dyn Host, calls: usize) -> Option<Ending> {

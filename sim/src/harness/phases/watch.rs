@@ -1,7 +1,7 @@
 //! Watches a fed service in all phases: whether it could work, and whether it makes progress.
 
 use super::backlog::Backlog;
-use super::limits::{CRASHES_IN_A_ROW, kept_crashing};
+use super::limits::{CRASHES_IN_A_ROW, is_throttled, kept_crashing};
 use super::storm::Storm;
 use crate::harness::checks::stalls::UNREMARKABLE_STALL;
 use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
@@ -104,7 +104,7 @@ impl Watch {
         let is_disturbed = self.note_disturbed_messages(activity, now);
         let was_waiting = self.backlog.is_waiting();
         self.backlog.update(service, cluster.observations(), &cluster.positions(service), now);
-        let can_work = has_all_parts && cluster.can_serve();
+        let can_work = has_all_parts && cluster.can_serve() && !is_throttled(service, activity, now);
         if !can_work || is_disturbed {
             self.backlog.hindered_at = now;
             self.storm.on_hindered();

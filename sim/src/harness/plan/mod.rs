@@ -8,7 +8,7 @@ pub(crate) mod system;
 
 #[cfg(test)]
 pub(crate) use service::Role;
-pub(crate) use service::{ServicePlan, WrittenFaults};
+pub(crate) use service::{Quotas, ServicePlan, WrittenFaults};
 pub(crate) use setup::{Setup, brokers_of, date_of, strictness_of, with_service};
 pub(super) use stall::longest_stall;
 pub(crate) use strictness::{RemarkKind, Strictness};

@@ -8,6 +8,7 @@ use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::RecordId;
+use simulator::scenarios::file::Scenario;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
@@ -35,6 +36,33 @@ pub(crate) enum WrittenFaults {
     OfCluster,
 }
 
+/// The client quotas that a scenario sets.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Quotas {
+    None,
+    /// The last step about quotas removes some, so throttling is a fault.
+    Temporary,
+    /// The service must work within its quotas.
+    Lasting,
+}
+
+impl Quotas {
+    fn of(scenario: &Scenario) -> Quotas {
+        let cluster = &scenario.cluster;
+        let tables = cluster.brokers.0.0.iter().map(|(_, own)| own).chain([&cluster.settings]);
+        let has_setting = tables.flat_map(|table| &table.0).any(|(name, _)| name.starts_with("quota."));
+        match scenario.steps.iter().rfind(|step| matches!(step.bare(), Step::SetQuota(_))) {
+            Some(last) if removes_quota(last) => Quotas::Temporary,
+            None if !has_setting => Quotas::None,
+            _ => Quotas::Lasting,
+        }
+    }
+}
+
+fn removes_quota(step: &Step) -> bool {
+    matches!(step.bare(), Step::SetQuota(set) if set.settings.0.iter().all(|(_, limit)| limit.is_none()))
+}
+
 impl WrittenFaults {
     fn of(steps: &[Step]) -> WrittenFaults {
         use Step::{Delay, Drop, Evict, FenceProducer, Hold, Release, Respond, Service, TimeOutTransaction};
@@ -45,6 +73,7 @@ impl WrittenFaults {
                 Respond(_) | Hold(_) | Drop(_) | Delay(_) => faults = WrittenFaults::Aimed,
                 Evict(_) | FenceProducer(_) | TimeOutTransaction(_) => faults = WrittenFaults::Aimed,
                 _ if step.is_of_service() => faults = WrittenFaults::Aimed,
+                _ if removes_quota(step) => return WrittenFaults::OfCluster,
                 _ if matches!(step.kind(), Kind::Fault | Kind::Trigger) => return WrittenFaults::OfCluster,
                 _ => {}
             }
@@ -79,6 +108,7 @@ pub(crate) struct ServicePlan {
     pub written_faults: WrittenFaults,
     /// The client ids for which a step sets a quota, and which no simulated client has by its name.
     pub with_quota: Vec<String>,
+    pub quotas: Quotas,
 }
 
 impl ServicePlan {
@@ -92,6 +122,7 @@ impl ServicePlan {
         with_quota.retain(|id| ready.names.clients.iter().all(|client| client.name != *id));
         let plan = ServicePlan {
             with_quota,
+            quotas: Quotas::of(ready.scenario()),
             role: if step.is_test() { Role::Test } else { Role::Service },
             instances: step.instance_ids(),
             system: step.system.clone().map(Arc::new),

@@ -10,6 +10,7 @@ use super::reduction::{self, Attempt, Reduced, Wait};
 use super::results::{Progress, Results, Shrinking, StoppedSeed};
 use super::without_faults::WithoutFaults;
 use crate::harness::checks::awaited::awaited;
+use crate::harness::faults::Guide;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::run::{Control, FinishedRun};
 use crate::host::real::processes::allow_more_files;
@@ -42,6 +43,8 @@ struct Searching<'a> {
     reduced: BTreeMap<u64, Box<Reduced>>,
     /// The runs that a signal has stopped, by their seeds.
     stopped: &'a Mutex<BTreeMap<u64, FinishedRun>>,
+    /// It learns only if no seeds were named, and otherwise leaves each seed as it is.
+    guide: &'a Mutex<Guide>,
 }
 
 impl SeedSearch<'_> {
@@ -60,8 +63,16 @@ impl SeedSearch<'_> {
             return Ok(results);
         };
         let stopped = &Mutex::default();
-        let mut searching =
-            Searching { search: self, calm: &calm, listener, results, reduced: BTreeMap::new(), stopped };
+        let guide = &Mutex::default();
+        let mut searching = Searching {
+            search: self,
+            calm: &calm,
+            listener,
+            results,
+            reduced: BTreeMap::new(),
+            stopped,
+            guide,
+        };
         searching.run_all_seeds()?;
         searching.save_stopped()?;
         searching.conclude()?;
@@ -87,7 +98,7 @@ impl Searching<'_> {
 
     /// Runs the seeds that have no result yet. Returns the first whose run was cut short, if there is one.
     fn run_seeds(&mut self, wait: Wait, budget: Option<Duration>) -> Result<Option<Finished>, Problem> {
-        let Searching { search, calm, stopped, .. } = *self;
+        let Searching { search, calm, stopped, guide, .. } = *self;
         let done = self.results.seeds.len();
         let has_enough = AtomicBool::new(false);
         // The seeds after this one are not needed any more.
@@ -97,8 +108,9 @@ impl Searching<'_> {
             has_enough.store(true, Ordering::Relaxed);
         };
         let job = |index: usize| {
-            let seed = search.seeds.first + search.seeds.part.in_whole((done + index) as u64);
-            let is_cancelled = || seed > last_needed.load(Ordering::Relaxed) || search.is_interrupted();
+            let plain = search.seeds.first + search.seeds.part.in_whole((done + index) as u64);
+            let seed = guide.lock().expect("no run panics").seed_for(plain);
+            let is_cancelled = || plain > last_needed.load(Ordering::Relaxed) || search.is_interrupted();
             let on_cancel = &|run| {
                 if search.is_interrupted() {
                     stopped.lock().expect("no run panics").insert(seed, run);
@@ -106,13 +118,13 @@ impl Searching<'_> {
             };
             let on_failure = |run: &FinishedRun| {
                 if !search.keep_going || run.is_cut_short {
-                    end_after(seed);
+                    end_after(plain);
                 }
             };
             let control = Control { on_cancel, ..Control::until(&is_cancelled) };
             let finished = search.run_seed(seed, calm, wait, control, &on_failure);
             if !matches!(finished, Ok(Some(_))) {
-                end_after(seed);
+                end_after(plain);
             }
             finished
         };
@@ -120,7 +132,7 @@ impl Searching<'_> {
         let pool = Jobs { at_most: budget, stop: &has_enough, ..search.pool(count) };
         let mut suspect = None;
         let mut last = Ok(true);
-        // Seeds arrive in their order, so the results do not depend on `jobs`.
+        // Seeds arrive in their order, so the results do not depend on `jobs`. Only the favourites do.
         jobs::in_parallel(&pool, job, |finished, bar| {
             last = bar.suspend(|| match finished? {
                 Some(finished) if !finished.run.is_cut_short => self.add(finished),
@@ -167,7 +179,7 @@ impl Searching<'_> {
 
     /// Reports and saves a seed. Returns whether more seeds are wanted.
     fn add(&mut self, Finished { run, judged, mut result }: Finished) -> Result<bool, Problem> {
-        let Searching { search, results, listener, .. } = self;
+        let Searching { search, results, listener, guide, .. } = self;
         let is_failure = result.outcome.is_failure();
         let is_first = results.seeds.iter().all(|other| other.outcome != result.outcome);
         let can_shrink = is_failure
@@ -187,6 +199,9 @@ impl Searching<'_> {
         saved?;
         let goes_on = (search.keep_going || !result.fails()) && !result.has_failed_control;
         results.coverage.add(&run.history.coverage());
+        if search.seeds.count.is_none() {
+            guide.lock().expect("no run panics").learn(result.seed, &run.history);
+        }
         results.seeds.push(result);
         results.left = results.left.map(|left| left - 1);
         Ok(goes_on)

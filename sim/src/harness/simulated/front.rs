@@ -65,6 +65,8 @@ pub(super) struct Front<'a> {
     skipped_to: Time,
     /// When a broker's port has last refused connections.
     refused_at: Option<Time>,
+    /// The latest end of a throttle time that a response has given to an instance.
+    throttled_until: Time,
 }
 
 struct Connection {
@@ -117,6 +119,7 @@ impl<'a> Front<'a> {
             denials: 0,
             skipped_to: Time::ZERO,
             refused_at: None,
+            throttled_until: Time::ZERO,
         }
     }
 
@@ -151,6 +154,14 @@ impl<'a> Front<'a> {
                 && world.nodes.slot(broker).status == Status::Up
         };
         self.connections.values().filter(is_idle).map(|connection| connection.real).collect()
+    }
+
+    /// Returns when the throttle times of the instances so far will have ended. A client waits for that even on a new
+    /// connection, and before 2.0 it learns of a throttle time only at its end.
+    pub fn throttled_until(&self, world: &World) -> Time {
+        let of_instances = self.connections.iter().filter(|(_, connection)| connection.instance.is_some());
+        let muted = of_instances.filter_map(|(id, one)| world.nodes.broker(one.ends.1)?.muted_until(*id));
+        muted.fold(self.throttled_until, Time::max)
     }
 
     /// Closes the connections that have been unused for `span`, and returns their number.
@@ -316,7 +327,7 @@ impl<'a> Front<'a> {
             (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
             self.outputs.push_back(Output::Requested(Requested::of(&request, version)));
             if let (Some(service), Some(instance)) = (&mut self.service, connection.instance) {
-                service.on_request(instance, client_id, &request);
+                service.on_request(instance, (client_id, connection.ends.1), &request, world.now());
             }
             self.heartbeats.on_request(simulated, connection.ends, &request);
             world.send_external(simulated, version, request);
@@ -398,7 +409,20 @@ impl<'a> Front<'a> {
             if waited >= SLOW && !may_wait {
                 service.on_trouble(*instance, Trouble::SlowResponse, world.now());
             }
-            service.on_response(*instance, &response, world.now());
+            service.on_response(
+                *instance,
+                (&connection.client_id, connection.ends.1),
+                &response,
+                world.now(),
+            );
+            if let Some((api, span)) = throttle_time(&response) {
+                self.throttled_until = self.throttled_until.max(world.now() + span);
+                service.on_throttled(api);
+                if span >= SLOW {
+                    let trouble = if span >= LONG_WAIT { Trouble::Outage } else { Trouble::SlowResponse };
+                    service.on_trouble(*instance, trouble, world.now());
+                }
+            }
         }
         let last = EventId(world.events() - 1);
         let known = Known { nodes: &world.nodes, ledger: &world.checks.ledger };
@@ -463,6 +487,16 @@ impl<'a> Front<'a> {
             }
         }
     }
+}
+
+/// Returns the API and the throttle time of a response that has one.
+fn throttle_time(response: &Response) -> Option<(ApiKey, Micros)> {
+    let (api, span) = match response {
+        Response::Produce(produce) => (ApiKey::Produce, produce.throttle_time),
+        Response::Fetch(fetch) => (ApiKey::Fetch, fetch.throttle_time),
+        _ => return None,
+    };
+    (span > Micros::ZERO).then_some((api, span))
 }
 
 fn node_of(world: &World, broker: BrokerId) -> Result<NodeId, String> {

@@ -196,6 +196,7 @@ pub(super) fn replication(topic: Topic, world: &World) -> Option<Replication> {
     Some(Replication {
         partitions: partitions(topic, world).last()?.partition + 1,
         replicas: ClusterView(world).assigned(partition).iter().map(|broker| broker.0).collect(),
+        leaders: partitions(topic, world).map(|one| Some(ClusterView(world).leader(one)?.0)).collect(),
         min_insync_replicas: world.checks.history.get(partition)?.min_insync_replicas,
     })
 }

@@ -126,6 +126,7 @@ impl Cluster for Simulated<'_> {
             disturbed_messages: effects.messages + self.session.front.denials,
             delay_of_messages: effects.delay,
             lasting_errors_end: run.world().request_faults.lasting_errors_end(),
+            throttled_until: self.session.front.throttled_until(run.world()),
             has_waiting_fault: effects.waiting > 0,
             server_faults_end: run.world().system.faults_end,
         }

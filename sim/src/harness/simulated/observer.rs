@@ -7,12 +7,13 @@ use crate::harness::history::baseline::{Baseline, add_part};
 use crate::harness::history::conduct::{Conduct, TopicUse, Trouble};
 use crate::harness::history::controls::LastRound;
 use crate::harness::history::printed_errors::is_error;
+use crate::harness::history::sequences::Item;
 use crate::harness::history::{Log, Observations};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::PRINTS;
-use kafka::ids::Topic;
+use kafka::ids::{NodeId, Topic};
 use kafka::messages::offset_commit::OffsetCommitPartition;
-use kafka::messages::{Request, Response};
+use kafka::messages::{ApiKey, Request, Response};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Hit, Round};
@@ -103,8 +104,20 @@ impl ServiceObserver {
         }
     }
 
-    pub fn on_request(&mut self, instance: InstanceId, client_id: &Arc<str>, request: &Request) {
-        let conduct = &mut self.observed().conduct;
+    /// `ends` has the client id and the broker of the request's connection.
+    pub fn on_request(
+        &mut self,
+        instance: InstanceId,
+        ends: (&Arc<str>, NodeId),
+        request: &Request,
+        now: Time,
+    ) {
+        let (client_id, _) = ends;
+        let Observations { conduct, sequences, throughput, .. } = self.observed();
+        sequences.add(instance, Item::Request(request.api()), now);
+        if let Request::Produce(produce) = request {
+            throughput.add(ApiKey::Produce, ends, produce.wire_size(), now);
+        }
         if conduct.client_ids.len() < MOST_NAMES && !conduct.client_ids.contains(client_id) {
             conduct.client_ids.insert(Arc::clone(client_id));
         }
@@ -157,7 +170,16 @@ impl ServiceObserver {
         }
     }
 
-    pub fn on_response(&mut self, instance: InstanceId, response: &Response, now: Time) {
+    pub fn on_response(
+        &mut self,
+        instance: InstanceId,
+        ends: (&Arc<str>, NodeId),
+        response: &Response,
+        now: Time,
+    ) {
+        if let Response::Fetch(fetch) = response {
+            self.observed().throughput.add(ApiKey::Fetch, ends, fetch.wire_size(), now);
+        }
         let has_records = match response {
             Response::Fetch(fetch) => fetch.partitions.iter().any(|one| !one.records.is_empty()),
             Response::ShareFetch(fetch) => {
@@ -174,6 +196,11 @@ impl ServiceObserver {
 
     pub fn on_trouble(&mut self, instance: InstanceId, trouble: Trouble, now: Time) {
         self.observed().conduct.add_trouble(instance, trouble, now);
+        self.observed().sequences.add(instance, Item::Trouble(trouble), now);
+    }
+
+    pub fn on_throttled(&mut self, api: ApiKey) {
+        self.observed().throughput.throttled.insert(api);
     }
 
     /// Notes a report that the checkers have accepted.

@@ -8,7 +8,7 @@ use crate::harness::history::{
     ClusterHistory, Ending, Entry, InKafka, Lane, Log, Observations, Position, Positions, Removal,
     ServiceHistory, State,
 };
-use crate::harness::plan::{Role, ServicePlan, Strictness, WrittenFaults};
+use crate::harness::plan::{Quotas, Role, ServicePlan, Strictness, WrittenFaults};
 use bytes::Bytes;
 use kafka::era::Era;
 use kafka::ids::{Offset, Topic, TopicPartition};
@@ -79,6 +79,7 @@ impl Run {
             expectations: vec![format!("orders:{expected}").parse().unwrap()],
             record_id: RecordId::Key,
             with_quota: Vec::new(),
+            quotas: Quotas::None,
             catch_up: Micros(120_000_000),
             has_deadline: false,
             patience: Micros(120_000_000),
