@@ -122,13 +122,13 @@ impl Conductor {
         debug!(phase = Phase::Steps.name(), "a phase begins");
         Conductor {
             suspicion: (may_end_early && Suspicion::applies_to(&service)).then(Suspicion::default),
+            overdue: Overdue::new(&service),
             service,
             phase: Phase::Steps,
             next_inspection: Time::ZERO,
             watch: Watch::new(clock),
             state: Service::Working,
             probing: Probing::default(),
-            overdue: Overdue::new(),
             given_up: None,
         }
     }
