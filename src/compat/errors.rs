@@ -21,8 +21,10 @@ impl ErrorCode {
     #[doc(hidden)]
     pub fn closest(self) -> KafkaError {
         self.known().unwrap_or_else(|| match (self.is_retriable(), self.refreshes_metadata()) {
-            // Kafka itself makes this replacement for older versions of offset commits.
-            _ if self == ErrorCode::GROUP_ID_NOT_FOUND => KafkaError::IllegalGeneration,
+            // Kafka itself makes these replacements for older versions of offset commits.
+            _ if self == ErrorCode::GROUP_ID_NOT_FOUND || self == ErrorCode::STALE_MEMBER_EPOCH => {
+                KafkaError::IllegalGeneration
+            }
             (_, true) => KafkaError::UnknownTopicOrPartition,
             (true, false) => KafkaError::RequestTimedOut,
             (false, false) => KafkaError::InvalidRequest,
