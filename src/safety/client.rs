@@ -131,9 +131,6 @@ super::safety_checks! {
     FencedStaticMember,
     /// Every later `poll` of a static member throws after an asynchronous commit got FENCED_INSTANCE_ID (KIP-345).
     FencedAsyncCommit,
-    /// The group leader refuses a cooperative assignment that gives a member a partition that another still owns
-    /// (KIP-429).
-    CooperativeOverlap,
     /// A member rejoins instead of taking an assignment with a topic that it no longer subscribes to.
     AssignmentOfFormerSubscription,
     /// The group leader starts a rebalance if the partitions of a topic have changed since it computed the assignment.

@@ -86,7 +86,8 @@ pub struct SafetyCheck {
 impl SafetyCheck {
     /// Returns all safety checks, by area.
     pub fn all() -> impl Iterator<Item = SafetyCheck> {
-        let of_area = |area: Area| (0..area.declared().len() as u8).map(move |index| SafetyCheck { area, index });
+        let of_area =
+            |area: Area| (0..area.declared().len() as u8).map(move |index| SafetyCheck { area, index });
         Area::ALL.into_iter().flat_map(of_area)
     }
 

@@ -29,11 +29,14 @@ pub fn take_decided() -> Option<CheckSet> {
 }
 
 impl CheckSet {
-    /// Adds the checks of `other`.
-    pub fn add(&mut self, other: &CheckSet) {
+    /// Adds the checks of `other`. Returns whether the set lacked any of them.
+    #[inline]
+    pub fn add(&mut self, other: &CheckSet) -> bool {
+        let before = *self;
         for (own, other) in self.0.iter_mut().zip(other.0) {
             *own |= other;
         }
+        *self != before
     }
 
     /// Returns whether the set has a check.

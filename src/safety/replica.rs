@@ -24,8 +24,8 @@ super::safety_checks! {
     /// A broker refuses a fetch whose topic id differs from that of its log, because the topic was created again
     /// (KIP-516).
     FetchTopicId,
-    /// A broker refuses records whose topic id differs from that of its log, because the topic was created again
-    /// (KIP-516).
+    /// A broker refuses records whose topic id differs from that in its metadata or its log, because the topic was
+    /// created again (KIP-516).
     ProduceTopicId,
     /// A broker refuses a fetch below its log start offset, so that the reader learns that it has missed records.
     FetchBelowLogStart,

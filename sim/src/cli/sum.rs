@@ -62,7 +62,7 @@ pub fn sum(arguments: &SumArguments, out: &mut Out) -> Result<CommandOutcome, Pr
             ));
             out.text(&report::summary_with(&figures, summary, *millis));
             if arguments.coverage {
-                out.text(&report::coverage(&question.kinds(), &summary.coverage));
+                out.text(&report::coverage_with_checks(&question.kinds(), &summary.coverage));
             }
             if summary.failing > 0 {
                 out.line(&format!(

@@ -85,7 +85,7 @@ impl ReplicaManager {
         };
         let rose = learns && update_high_watermark(partition, leader_high_watermark, bound, env);
         let may_rise = |start: &Offset| {
-            !LogCheck::StartAboveHighWatermark.decides(*start > partition.high_watermark)
+            !LogCheck::StartAboveHighWatermark.decides(appended.is_ok() && *start > partition.high_watermark)
                 && !planted.learns_no_log_start()
         };
         if let (Ok(()), Some(start)) = (appended, leader_log_start.filter(may_rise)) {

@@ -47,8 +47,8 @@ impl ReplicaManager {
     /// Checks the topic id of a partition in a Produce request against the metadata cache and the log.
     #[inline]
     pub(super) fn check_produced_id(&self, tp: TopicPartition, id: Option<TopicId>) -> Result<(), ErrorCode> {
-        self.check_topic_id(tp, id)?;
-        match ReplicaCheck::ProduceTopicId.decides(self.check_log_id(tp, id).is_err()) {
+        let is_other_topic = self.check_topic_id(tp, id).is_err() || self.check_log_id(tp, id).is_err();
+        match ReplicaCheck::ProduceTopicId.decides(is_other_topic) {
             true => Err(ErrorCode::UNKNOWN_TOPIC_ID),
             false => Ok(()),
         }

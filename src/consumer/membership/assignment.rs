@@ -79,7 +79,6 @@ impl Membership {
         if self.protocol == RebalanceProtocol::Cooperative
             && is_checked
             && let Err(overlap) = validate_cooperative(&subscriptions, &assigned)
-            && ClientCheck::CooperativeOverlap.decides(true)
         {
             return Err(overlap);
         }

@@ -222,6 +222,7 @@ impl World {
                 has_described_machines: false,
                 load_details: Default::default(),
                 events: 0,
+                decided_checks: Default::default(),
                 node: NodeId::ZOOKEEPER,
                 cause: EventId::default(),
                 delivered_records: 0,

@@ -19,6 +19,7 @@ use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::messages::list_transactions::ListTransactionsRequest;
 use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input, Node};
+use kafka::safety;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -448,7 +449,9 @@ impl World {
     fn run(&mut self, node: NodeId, id: EventId, input: ProcessInput) {
         let index = usize::from(node.0);
         let (now, counts_logins) = (self.nodes.now, self.counts_failed_logins());
-        let Kernel { scheduler, machines, scratch, step_cost, probe, changes, .. } = &mut self.kernel;
+        let Kernel {
+            scheduler, machines, scratch, step_cost, probe, changes, decided_checks, signals, ..
+        } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
         let woken = matches!(input, ProcessInput::Other(Input::Wake));
@@ -476,7 +479,15 @@ impl World {
             if let Some(probe) = probe {
                 probe.steps(process, &input);
             }
+            // A checker that has loaded a log since the previous step has also passed safety checks.
+            safety::take_decided();
             process.step(input, &mut env);
+        }
+        if let Some(decided) = safety::take_decided() {
+            let is_new = decided_checks.add(&decided);
+            if let Some(signals) = signals {
+                signals.add_decided(id, node, decided, is_new);
+            }
         }
         self.checks.on_effects(node, &effects);
         let disk_cost = machine.disk.take_cost();

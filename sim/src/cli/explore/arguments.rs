@@ -50,7 +50,7 @@ pub struct ExploreArguments {
     #[command(flatten)]
     pub settings: Settings,
     /// Also print a coverage report: which events, faults, partition changes and rules occurred in the trials, and
-    /// which never did.
+    /// which never did. It also names the safety checks that never decided.
     #[arg(long)]
     pub coverage: bool,
     /// The directory for the scenario files of failing trials.

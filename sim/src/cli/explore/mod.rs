@@ -113,7 +113,7 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
         out.line("");
         out.text(&report::summary_with(&figures, &summary, millis));
         if arguments.coverage {
-            out.text(&report::coverage(&question.kinds(), &summary.coverage));
+            out.text(&report::coverage_with_checks(&question.kinds(), &summary.coverage));
         }
     } else {
         let mut all = report::summary_json(&question, &summary, millis);

@@ -3,6 +3,7 @@
 use super::found::replay_line;
 use kafka::collections::Collect;
 use kafka::rules::Rules;
+use kafka::safety::SafetyCheck;
 use serde_json::{Value, json};
 use simulator::observers::checkers::memory::transactions::Count;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
@@ -110,7 +111,17 @@ pub fn summary_with(figures: &SearchFigures, summary: &Summary, millis: u64) -> 
     if summary.failing == 0 {
         text += &figures.client_table();
     }
-    text
+    text + &safety_checks(&summary.coverage)
+}
+
+/// Formats how many safety checks have decided, which shows how much a search without a failure has not tried.
+fn safety_checks(coverage: &Coverage) -> String {
+    let decided = coverage.checks.len();
+    let all = SafetyCheck::all().count();
+    let others = if decided < all { "; --coverage names the others" } else { "" };
+    format!(
+        "\n{decided} of the {all} safety checks of Kafka's newest release decided in some trial{others}\n"
+    )
 }
 
 /// Formats the summary of a search. `noun` is the word in front of the number that identifies a trial.
@@ -307,6 +318,20 @@ pub fn coverage(enabled: &[FaultKind], coverage: &Coverage) -> String {
     text
 }
 
+/// Formats the coverage report with the safety checks that decided in no trial.
+pub fn coverage_with_checks(enabled: &[FaultKind], covered: &Coverage) -> String {
+    let mut text = coverage(enabled, covered);
+    let undecided = names_of(&covered.undecided());
+    if !undecided.is_empty() {
+        text += &paragraph("safety checks that never decided", &undecided);
+    }
+    text
+}
+
+fn names_of(checks: &[SafetyCheck]) -> Vec<String> {
+    checks.iter().map(SafetyCheck::to_string).collect()
+}
+
 /// Converts the summary of a search to JSON.
 pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Value {
     let kinds: Vec<Value> = summary
@@ -355,5 +380,9 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
         }).collect::<Vec<_>>(),
         "never_seen": summary.coverage.silent(),
         "never_drawn": summary.coverage.spared(&question.kinds()),
+        "safety_checks": summary.coverage.checks.iter().map(|(check, trials)| {
+            json!({ "check": check.to_string(), "trials": trials })
+        }).collect::<Vec<_>>(),
+        "never_decided": names_of(&summary.coverage.undecided()),
     })
 }

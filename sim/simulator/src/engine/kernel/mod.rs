@@ -44,6 +44,7 @@ use kafka::command::{Delivery, NodeCommand};
 use kafka::ids::{ConnectionId, NodeId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::node::Effect;
+use kafka::safety::CheckSet;
 use kafka::time::{Micros, Time};
 use machine::Machine;
 use probe::{Category, Probe};
@@ -82,6 +83,8 @@ pub struct Kernel {
     pub probe: Option<Arc<Probe>>,
     /// The protocol events that the guided search has not read yet. `None` in other runs.
     pub signals: Option<Box<signals::Signals>>,
+    /// The safety checks that have decided in the run.
+    pub decided_checks: CheckSet,
     pub scratch: Scratch,
 }
 

@@ -8,6 +8,7 @@ use crate::base::facts::{EventId, Fact, MessageEvent};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::note::{ClientNote, ControllerNote, Note};
+use kafka::safety::CheckSet;
 
 /// A request or a response, identified as a `hold` step identifies it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -29,6 +30,8 @@ pub enum Signal {
     Sent(Message),
     /// A `hold` step caught a message.
     Held(Message),
+    /// Safety checks decided in a step of a node.
+    Decided(NodeId, CheckSet),
 }
 
 /// The signals that have not been read yet.
@@ -65,6 +68,12 @@ impl Signals {
             MessageEvent::Held => self.push(event, Signal::Held(message), true),
             MessageEvent::Arrived | MessageEvent::Released | MessageEvent::Lost => {}
         }
+    }
+
+    /// Adds the safety checks that have decided in a step. Some decide in nearly every step, so they count as periodic
+    /// unless one of them `is_new` in the run.
+    pub fn add_decided(&mut self, event: EventId, node: NodeId, decided: CheckSet, is_new: bool) {
+        self.push(event, Signal::Decided(node, decided), is_new);
     }
 
     fn push(&mut self, event: EventId, signal: Signal, is_news: bool) {

@@ -1,7 +1,8 @@
-//! Coverage of trials: what occurred in the runs, and what never did. Four things are counted:
+//! Coverage of trials: what occurred in the runs, and what never did. These things are counted:
 //!
 //! - protocol events that nodes report (`Note`);
 //! - rules;
+//! - safety checks that have decided;
 //! - kinds of injected faults;
 //! - changes of a partition's leader or ISR state.
 
@@ -12,6 +13,7 @@ use kafka::collections::Collect;
 use kafka::ids::BrokerId;
 use kafka::note::Decided;
 use kafka::partition_map::PartitionMap;
+use kafka::safety::SafetyCheck;
 use kafka::zookeeper::znode::PartitionState;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -104,6 +106,8 @@ pub struct Coverage {
     pub faults: BTreeMap<FaultKind, u64>,
     /// For each partition state transition, the number of trials in which it occurred.
     pub moves: BTreeMap<Move, u64>,
+    /// For each safety check, the number of trials in which it decided.
+    pub checks: BTreeMap<SafetyCheck, u64>,
 }
 
 impl Coverage {
@@ -114,6 +118,7 @@ impl Coverage {
             decided: world.recorder.decided().iter().map(|decided| (*decided, 1)).collect_btree_map(),
             faults: faults.iter().map(|kind| (*kind, 1)).collect_btree_map(),
             moves: moves.seen.keys().map(|seen| (*seen, 1)).collect_btree_map(),
+            checks: world.kernel.decided_checks.iter().map(|check| (check, 1)).collect_btree_map(),
         }
     }
 
@@ -126,6 +131,12 @@ impl Coverage {
         add(&mut self.decided, &other.decided);
         add(&mut self.faults, &other.faults);
         add(&mut self.moves, &other.moves);
+        add(&mut self.checks, &other.checks);
+    }
+
+    /// Returns the safety checks that decided in none of the trials.
+    pub fn undecided(&self) -> Vec<SafetyCheck> {
+        SafetyCheck::all().filter(|check| !self.checks.contains_key(check)).collect()
     }
 
     /// Returns the kinds of protocol events (`Note`) that no node reported in any of the trials.

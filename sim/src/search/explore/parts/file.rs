@@ -10,6 +10,7 @@ use kafka::collections::Collect;
 use kafka::era::Era;
 use kafka::note::Decided;
 use kafka::rules::Rules;
+use kafka::safety::SafetyCheck;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use simulator::observers::checkers::PROPERTIES;
@@ -176,7 +177,7 @@ fields! {
     Kind { trials, first }
     Shortest { trials, steps, seed, file }
     Count { begun, committed, aborted, struck }
-    Coverage { notes, decided, faults, moves }
+    Coverage { notes, decided, faults, moves, checks }
     Decided { rule, value }
     Change { rule, from, to, source, since }
 }
@@ -219,6 +220,16 @@ impl Stored for FaultKind {
 
     fn load(value: &Value) -> Option<Self> {
         FaultKind::all().find(|kind| value == kind.name())
+    }
+}
+
+impl Stored for SafetyCheck {
+    fn store(&self) -> Value {
+        self.number().into()
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        SafetyCheck::all().find(|check| *value == check.number())
     }
 }
 

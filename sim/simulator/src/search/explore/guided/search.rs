@@ -243,7 +243,7 @@ impl<'a> GuidedSearch<'a> {
 }
 
 /// Returns how often a profile continues from each kind of state.
-fn areas(profile: Profile) -> [(Area, u32); 6] {
+fn areas(profile: Profile) -> [(Area, u32); 7] {
     let [replica, pair, control, client, held, message] = match profile {
         Profile::Groups | Profile::Transactions => [0, 0, 1, 12, 2, 5],
         Profile::Clients => [3, 2, 1, 6, 3, 5],
@@ -257,5 +257,6 @@ fn areas(profile: Profile) -> [(Area, u32); 6] {
         (Area::Client, client),
         (Area::HeldMessage, held),
         (Area::Message, message),
+        (Area::SafetyCheck, 10),
     ]
 }

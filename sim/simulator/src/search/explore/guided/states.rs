@@ -14,6 +14,7 @@ use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::note::value::{Naming, Value};
 use kafka::note::{ControllerNote, GroupNote, Note, ReplicaNote, TransactionNote};
+use kafka::safety::CheckSet;
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -34,6 +35,8 @@ pub enum Area {
     HeldMessage,
     /// A message that is about to be sent, and can be intercepted.
     Message,
+    /// A safety check that decides, with the event of that step.
+    SafetyCheck,
 }
 
 /// The moment at which a run first reached a state.
@@ -128,12 +131,14 @@ impl Observer {
                 Signal::Held(message) if self.held.iter().all(|held| held.message != *message) => {
                     self.held.push(Held { message: *message, age: 0, is_released: false });
                 }
-                Signal::Held(_) | Signal::Sent(_) => {}
+                Signal::Held(_) | Signal::Sent(_) | Signal::Decided(..) => {}
             }
         }
         for signal in signals {
-            if let Signal::Sent(message) = signal {
-                self.on_sent(world, *message, latest_event);
+            match signal {
+                Signal::Sent(message) => self.on_sent(world, *message, latest_event),
+                Signal::Decided(node, checks) => self.on_decided(world, *node, checks, latest_event),
+                Signal::Note(..) | Signal::Held(_) => {}
             }
         }
     }
@@ -142,6 +147,12 @@ impl Observer {
         if let Some(reached) = &mut self.reached {
             let moment = Moment { area, at: world.now(), node, message: None };
             reached.entry(combine(facts)).or_insert(moment);
+        }
+    }
+
+    fn on_decided(&mut self, world: &World, node: NodeId, checks: &CheckSet, event: u64) {
+        for check in checks.iter() {
+            self.reach(world, Area::SafetyCheck, node, &[8, check.number(), event]);
         }
     }
 
