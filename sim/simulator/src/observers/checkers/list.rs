@@ -112,6 +112,7 @@ properties! {
     operations_finish,
     members_join,
     writes_succeed,
+    complete_read,
 }
 
 /// Returns the class of the property with this name, if there is one.

@@ -252,6 +252,7 @@ pub struct Checks {
     end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
     definite_error: definite_error::DefiniteError,
     no_silent_gap: no_silent_gap::NoSilentGap,
+    complete_read: complete_read::CompleteRead,
     reset_for_cause: reset_for_cause::ResetForCause,
     bounded_poll_rate: bounded_poll_rate::BoundedPollRate,
     /// Internal: not covered by the compatibility promise.
@@ -296,6 +297,7 @@ impl Default for Checks {
             end_offset_monotone: Default::default(),
             definite_error: Default::default(),
             no_silent_gap: Default::default(),
+            complete_read: Default::default(),
             reset_for_cause: Default::default(),
             bounded_poll_rate: Default::default(),
             groups: Default::default(),
@@ -460,6 +462,7 @@ impl Checks {
         self.history.cleanups.tasks.clear();
         for (client, handed) in observed.handed {
             self.no_silent_gap.on_handed(*client, handed);
+            self.complete_read.on_handed(*client, handed);
             self.reset_for_cause.on_handed(*client, handed);
             self.at_least_once.on_handed(*client, handed);
             self.client_side.on_handed(*client, handed);
@@ -487,6 +490,7 @@ impl Checks {
             }
             if *process_event != LifeEvent::DiskDamaged {
                 self.no_silent_gap.on_process_event(*node);
+                self.complete_read.forget(*node);
                 self.reset_for_cause.on_process_event(*node);
                 self.consumption.on_process_event(*node);
             }
@@ -582,6 +586,7 @@ impl Checks {
                 end_offset_monotone,
                 definite_error,
                 no_silent_gap,
+                complete_read,
                 reset_for_cause,
                 groups,
                 one_member_per_instance,
@@ -604,6 +609,7 @@ impl Checks {
             client_side.on_delivery(*node, delivery, history);
             consistent_read::on_delivery(delivery, history, &mut context);
             no_silent_gap.on_delivery(*node, delivery, history, &mut context);
+            complete_read.on_delivery(*node, delivery, &context);
             reset_for_cause.on_delivery(*node, delivery, history, &mut context);
             end_offset_monotone.on_delivery(*node, delivery, history, &mut context);
             start_is_told::on_delivery(*node, delivery, end_offset_monotone, history, &mut context);
@@ -630,7 +636,7 @@ impl Checks {
     /// Checks the properties that can be decided only at the end of the run.
     pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &audit::Audit) {
         let mut findings = Vec::new();
-        let Checks { force, history, ledger, groups, consumed, clocks, shares, .. } = self;
+        let Checks { force, history, ledger, groups, consumed, clocks, shares, complete_read, .. } = self;
         let mut context = Context { at, event, nodes, ledger, force, findings: &mut findings };
         acked_durable::finish(audit, history, &mut context);
         definite_error::finish(audit, history, &mut context);
@@ -651,6 +657,7 @@ impl Checks {
         whole_transaction::finish(audit, consumed, history, clocks, &mut context);
         stable_offset_arrives::finish(history, &mut context);
         committed_read::finish(&audit.written, &mut context);
+        complete_read.finish(history, &mut context);
         exactly_one_result::finish(&audit.written, history, &mut context);
         audit.application.iter().for_each(|account| account.check(&mut context));
         self.record_violations(findings, at, event);

@@ -51,6 +51,9 @@ pub(in crate::observers::checkers) fn on_replica_changed(
     // From 4.0 on, an offset is deleted only when the high watermark passes its tombstone, but a load reads the whole
     // log.
     let may_have_read_tombstones = groups.had_uncommitted_writes(partition.partition);
+    // A coordinator that has written in the step of its load has let offsets expire, because it has served no request.
+    let has_written = taken_over.has_committed_its_load(partition.partition)
+        && taken_over.has_uncommitted_writes(partition.partition);
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
     {
         let group = taken_over.group(name);
@@ -59,7 +62,7 @@ pub(in crate::observers::checkers) fn on_replica_changed(
                 .and_then(|group| group.offsets.get(consumed_partition))
                 .map(|record| record.appended_at);
             if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset())
-                || known.is_none() && may_have_read_tombstones
+                || known.is_none() && (may_have_read_tombstones || has_written)
                 || stored.is_replaced_in(log)
                 || history.is_being_deleted(consumed_partition.topic, context.nodes)
             {

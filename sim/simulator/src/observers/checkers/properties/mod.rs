@@ -13,6 +13,7 @@ pub mod committed_read;
 pub mod compacted_replicas_agree;
 pub mod compaction_keeps_latest;
 pub(in crate::observers::checkers) mod completable_produce;
+pub(in crate::observers::checkers) mod complete_read;
 pub(in crate::observers::checkers) mod complete_target;
 pub mod consistent_read;
 pub(in crate::observers::checkers) mod consumer_progress;
