@@ -125,7 +125,7 @@ impl Convert for Question {
         let (profile, rules) = (self.any_profile().into_working(), self.overrides());
         let Question { era, properties, ground, phases, .. } = self;
         let (base, mixes_in_retention) = (ground.into_working(), phases != Phases::Fixed);
-        let edition = if mixes_in_retention { Edition::Second } else { Edition::First };
+        let edition = if mixes_in_retention { Edition::Third } else { Edition::First };
         trial::Question { era, rules, profile, properties, base, phases, mixes_in_retention, edition }
     }
 

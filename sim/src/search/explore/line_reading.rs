@@ -128,7 +128,9 @@ impl Asked {
             self.plan
                 .is_some_and(|wanted| plan::hash(&plan::generate(question, self.seed).0.scenario) == wanted)
         };
-        let others = [self.question.clone().simplified(), self.question.clone().of_edition(Edition::First)];
+        let of_edition = |edition| self.question.clone().of_edition(edition);
+        let others =
+            [self.question.clone().simplified(), of_edition(Edition::First), of_edition(Edition::Second)];
         others.into_iter().find(gives_hash).unwrap_or_else(|| self.question.clone())
     }
 

@@ -84,6 +84,12 @@ const SHARE: u16 = 0x1700;
 /// The stream of random values for the checks at the end of a plan.
 const FINAL_CHECKS: u16 = 0x1800;
 
+/// The stream of random values for episodes.
+const EPISODES: u16 = 0x1900;
+
+/// The stream of random values that choose the profile of a plan of `everything`.
+const PROFILES: u16 = 0x1a00;
+
 impl Draws {
     /// Creates the source of random values for a seed.
     pub fn new(seed: u64) -> Draws {
@@ -121,6 +127,17 @@ impl Draws {
     /// Returns the random values for the checks at the end of a plan.
     pub(super) fn of_final_checks(&self) -> Draw {
         self.stream(FINAL_CHECKS, 0)
+    }
+
+    /// Returns random values for the episode with this number. An episode may need several sets of them.
+    pub(super) fn of_episode(&self, number: u32, set: u32) -> Draw {
+        assert!(set < 256, "an episode makes fewer choices");
+        self.stream(EPISODES, number << 8 | set)
+    }
+
+    /// Returns the random values that choose the profile of a plan of `everything`.
+    pub(super) fn of_profile(&self) -> Draw {
+        self.stream(PROFILES, 0)
     }
 
     /// Returns random values for the guided search. `part` identifies what they are for, and each `ordinal` gives an

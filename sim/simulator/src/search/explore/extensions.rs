@@ -6,12 +6,13 @@
 use super::base_cluster::BaseCluster;
 use super::budget::Budget;
 use super::draw::Draws;
+use super::episodes::{self, Episodes};
 use super::profile::{FaultKind, Profile};
 use super::quorum::has_quorum;
 use super::settings::Shape;
 use super::workload::Planned;
 use super::{controllers, extras, final_checks, load, log, metadata, transactions, transforms};
-use crate::scenarios::cluster::Cluster;
+use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::step::Step;
 use kafka::era::{Era, Release};
 use kafka::time::Micros;
@@ -28,6 +29,8 @@ pub enum Edition {
     First,
     /// Adds further extras, and the checks and writes of [`super::final_checks`].
     Second,
+    /// Adds [`super::episodes`], and lets `everything` have plans of the other profiles.
+    Third,
 }
 
 /// A plan while it is being generated.
@@ -39,6 +42,7 @@ pub(super) struct Draft<'a> {
     /// See [`super::trial::Question::mixes_in_retention`].
     pub mixes_in_retention: bool,
     pub edition: Edition,
+    pub episodes: Option<Episodes>,
     pub cluster: Cluster,
     pub shape: Shape,
     /// The length of the period in which faults may start.
@@ -131,6 +135,7 @@ pub(super) const AFTER_FAULTS: &[Extension] = &[
         },
         add: extras::mix_in_rare_paths,
     },
+    Extension { applies: |plan| plan.episodes.is_some(), add: episodes::add },
     Extension { applies: |plan| plan.edition >= Edition::Second, add: final_checks::add },
     // This row comes last, because an extra may change the set of controllers.
     Extension { applies: |plan| plan.has_quorum(), add: controllers::add_recovery },
@@ -143,6 +148,30 @@ impl Draft<'_> {
             if applies(self) {
                 add(draws, self);
             }
+        }
+    }
+
+    pub fn client(&mut self, name: &str) -> &mut ClientSpec {
+        let mut clients = self.cluster.clients.0.iter_mut();
+        &mut clients
+            .find(|(known, _)| known == name)
+            .expect("the generated scenario has a client with this name")
+            .1
+    }
+
+    pub fn add_client(&mut self, name: &str, spec: ClientSpec) {
+        self.cluster
+            .clients
+            .add(name.to_owned(), spec)
+            .expect("no other part of a plan has a client with this name");
+    }
+
+    /// Lowers the producers' `max.block.ms`, because each `send()` to a deleted topic blocks for that long. The default
+    /// of one minute is longer than the trial.
+    pub fn shorten_waits_for_metadata(&mut self) {
+        for (name, _) in self.shape.producers.clone() {
+            let longest = if self.shape.transactional.contains(&name) { 1_000 } else { 150 };
+            self.client(&name).settings.replace("max.block.ms", longest);
         }
     }
 

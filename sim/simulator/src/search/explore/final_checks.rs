@@ -26,6 +26,9 @@ pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     if plan.era.release.is_in(&[(Release::new(3, 9, 0), Release::NEXT)]) {
         plan.liveness.push("expected-errors".to_owned());
     }
+    if plan.episodes.is_some() {
+        plan.liveness.push("complete-read".to_owned());
+    }
     let deletes_topic = |step: &Step| matches!(step, Step::DeleteTopic(_));
     let keeps_topics =
         !plan.planned.iter().any(|(_, step)| heal::any(std::slice::from_ref(step), deletes_topic));

@@ -22,6 +22,7 @@ mod consumer_protocol;
 mod controllers;
 pub mod coverage;
 pub mod draw;
+mod episodes;
 pub mod extensions;
 mod extras;
 pub mod faults;

@@ -14,6 +14,7 @@
 use super::budget::Budget;
 use super::bursts::Bursts;
 use super::draw::{Draws, Purpose};
+use super::episodes::Episodes;
 use super::extensions::{AFTER_FAULTS, BEFORE_FAULTS, BEFORE_WORKLOAD, Draft};
 use super::faults::{About, Faults, PATIENCE};
 use super::profile::{FaultKind, Profile};
@@ -43,7 +44,7 @@ pub struct GeneratedPlan {
 
 /// Generates the plan of a seed. Also returns the summary of its cluster.
 pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
-    let (era, profile, draws) = (&question.era, question.profile, Draws::new(seed));
+    let (era, profile, draws) = (&question.era, question.profile_of(seed), Draws::new(seed));
     let (own_base, own) = question.base.with_applications().unzip();
     let base = own_base.as_ref().unwrap_or(&question.base);
     let (cluster, mut shape) = base.build_cluster(&draws, era, profile);
@@ -56,6 +57,7 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
         base,
         mixes_in_retention: question.mixes_in_retention,
         edition: question.edition,
+        episodes: Episodes::of(question, seed),
         budget: Budget::of(&shape, beyond),
         cluster,
         shape,
@@ -72,7 +74,9 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     plan.extend(&draws, BEFORE_WORKLOAD);
     add_workload(&draws, &mut plan, own.as_ref());
     plan.extend(&draws, BEFORE_FAULTS);
-    add_faults(&draws, &mut plan);
+    if plan.episodes.is_none_or(|episodes| episodes.has_other_faults) {
+        add_faults(&draws, &mut plan);
+    }
     plan.extend(&draws, AFTER_FAULTS);
 
     let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, unchecked, .. } = plan;

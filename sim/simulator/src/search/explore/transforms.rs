@@ -21,7 +21,7 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
 /// The topic that the consume-transform-produce application reads from.
-const INPUT: &str = "in";
+pub(super) const INPUT: &str = "in";
 
 /// The names of the consumer and the producer in each of the two instances of the consume-transform-produce
 /// application.

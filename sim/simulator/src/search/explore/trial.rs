@@ -16,6 +16,8 @@ pub use crate::search::causes::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
 use super::base_cluster::BaseCluster;
 use super::coverage::{Coverage, Moves};
+use super::draw::Draws;
+use super::episodes::Episodes;
 use super::extensions::Edition;
 use super::figures::SearchFigures;
 use super::line::{self, Line};
@@ -44,6 +46,9 @@ pub(super) const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
 /// One in this many trials of a search runs to its end, to find violations that occur after the cluster has recovered.
 pub const WHOLE_TRIALS: u64 = 16;
+
+/// How many plans in ten of the profile `everything` are its own, where it has plans of other profiles too.
+const OWN_PLANS_IN_TEN: u64 = 6;
 
 /// The parameters of a search: what its plans are generated from, and which properties are checked.
 #[derive(Clone, Debug)]
@@ -165,7 +170,7 @@ impl Question {
             base: BaseCluster::default(),
             phases: Phases::Drawn,
             mixes_in_retention: true,
-            edition: Edition::Second,
+            edition: Edition::Third,
         }
     }
 
@@ -214,13 +219,47 @@ impl Question {
         Ok(Question { base, ..self })
     }
 
+    /// Returns the profiles of which a search with the profile `everything` also has plans. Without them, it would
+    /// never reach the safety checks of groups and transactions.
+    fn borrowed_profiles(&self) -> Vec<Profile> {
+        if self.profile != Profile::Everything || !Episodes::occur_in(self) {
+            return Vec::new();
+        }
+        let others = [
+            Profile::Groups,
+            Profile::Transactions,
+            Profile::Share,
+            Profile::Log,
+            Profile::Quorum,
+            Profile::Clients,
+        ];
+        others.into_iter().filter(|profile| profile.check(&self.era).is_ok()).collect()
+    }
+
+    /// Returns the profile of a seed's plan.
+    pub fn profile_of(&self, seed: u64) -> Profile {
+        let others = self.borrowed_profiles();
+        let draw = Draws::new(seed).of_profile();
+        if others.is_empty() || draw.in_ten(0, OWN_PLANS_IN_TEN) { self.profile } else { draw.of(1, &others) }
+    }
+
     /// Returns the fault kinds that scenarios generated with these parameters may contain.
     pub fn kinds(&self) -> Vec<FaultKind> {
+        let mut kinds = self.kinds_of(self.profile);
+        for kind in self.borrowed_profiles().into_iter().flat_map(|profile| self.kinds_of(profile)) {
+            if !kinds.contains(&kind) {
+                kinds.push(kind);
+            }
+        }
+        kinds
+    }
+
+    fn kinds_of(&self, profile: Profile) -> Vec<FaultKind> {
         let own = self.base.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
-        let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || self.profile == Profile::Quorum);
-        let of_controllers = self.profile.controller_kinds().into_iter().filter(|_| has_quorum);
-        let weighted = self.profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind);
-        weighted.chain(self.profile.exclusive_kinds()).collect()
+        let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || profile == Profile::Quorum);
+        let of_controllers = profile.controller_kinds().into_iter().filter(|_| has_quorum);
+        let weighted = profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind);
+        weighted.chain(profile.exclusive_kinds()).collect()
     }
 
     /// Generates the plan of a seed, and validates it.

@@ -21,7 +21,7 @@ use super::extensions::Draft;
 use super::heal::any as any_step;
 use super::settings::{broker, millis};
 use super::workload::produce;
-use crate::scenarios::cluster::{ClientSpec, TopicSpec};
+use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::condition::{Condition, LeaderIs};
 use crate::scenarios::step::{Produce, Step, When};
 use crate::scenarios::words::{Destination, Partition, Role, Setting, Span, Table};
@@ -171,21 +171,6 @@ impl Draft<'_> {
     fn records(&self, to: TopicPartition, prefix: &str) -> Produce {
         let values = Some((1..=3).map(|number| format!("{prefix}{number}")).collect());
         Produce { to: Destination(to), key: None, values, ..produce(&self.shape, 0, 0) }
-    }
-
-    fn client(&mut self, name: &str) -> &mut ClientSpec {
-        let mut clients = self.cluster.clients.0.iter_mut();
-        &mut clients
-            .find(|(known, _)| known == name)
-            .expect("the generated scenario has a client with this name")
-            .1
-    }
-
-    fn add_client(&mut self, name: &str, spec: ClientSpec) {
-        self.cluster
-            .clients
-            .add(name.to_owned(), spec)
-            .expect("no other part of a plan has a client with this name");
     }
 
     /// Adds a topic with one partition, which the workload does not write to.

@@ -22,12 +22,7 @@ pub(super) fn delete_and_recreate(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -
     let (of, _) = plan.partition(draw, 3);
     let topic = of.topic.to_string();
     let mut spec = plan.cluster.topics.get(&topic)?.clone();
-    // Lower the producers' `max.block.ms`, because each `send()` to the deleted topic blocks for that long. The default
-    // of one minute is longer than the trial.
-    for (name, _) in plan.shape.producers.clone() {
-        let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
-        plan.client(&name).settings.replace("max.block.ms", longest);
-    }
+    plan.shorten_waits_for_metadata();
     let mut steps = vec![Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None })];
     if !draw.one_in(4, 4) {
         if draw.one_in(5, 2) {

@@ -14,6 +14,7 @@ use crate::scenarios::step::{
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use crate::search::explore::budget::{Budget, collect_damaged};
 use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::episodes::Script;
 use crate::search::explore::faults::{About, FaultBuilder, PATIENCE};
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{broker, millis};
@@ -58,10 +59,15 @@ pub enum Action {
     Resubscribe,
     /// Nothing happens before the wait.
     Wait,
+    /// A client or a node acts on state that has been replaced meanwhile.
+    PastReturns,
 }
 
 /// The delay after which a fault ends, unless it stays open.
 const DURATIONS: [u64; 6] = [5, 100, 600, 2_000, 5_000, 12_000];
+
+/// The number of the first episode that the search adds. Those of a blind plan have lower numbers.
+const FIRST_EPISODE: u32 = 10;
 
 /// The steps of an action. `None` if the action is not possible in the current state.
 pub(super) type Steps = Option<Vec<Planned>>;
@@ -97,9 +103,16 @@ impl Run<'_> {
                 Action::SeekToEnd => Some(self.seek_to_end(draw, self.partition(choice))),
                 Action::Resubscribe => self.resubscribe(draw),
                 Action::Wait => Some(Vec::new()),
+                Action::PastReturns => self.past_returns(draws),
             };
             if let Some(steps) = steps {
-                self.start(self.adapted(steps), action != Action::SeekToEnd && choice.in_ten(4, 7));
+                let has_own_timing = matches!(action, Action::SeekToEnd | Action::PastReturns);
+                let length = steps.iter().map(|(after, _)| *after).max().unwrap_or_default();
+                self.start(self.adapted(steps), !has_own_timing && choice.in_ten(4, 7));
+                // Further actions at once would mostly keep the episode from reaching its end.
+                if action == Action::PastReturns {
+                    self.advance(self.now() + Micros(length.0 * choice.between(7, 5, 10) / 10), usize::MAX);
+                }
                 break;
             }
         }
@@ -143,6 +156,7 @@ impl Run<'_> {
             (Action::Wait, 4),
             (Action::SeekToEnd, only_if(root.is_generated && root.shape.second_consumer, 4)),
             (Action::Resubscribe, only_if(!root.shape.members.is_empty(), 6)),
+            (Action::PastReturns, only_if(root.cast().is_some(), 12)),
         ];
         // Swarm testing: a run has mostly the same few kinds of action, which are chosen with its root. Some trials
         // choose anew.
@@ -155,7 +169,7 @@ impl Run<'_> {
                 // replicated.
                 (Some(Action::MoveLeader | Action::HoldReplication), Action::Write) => 12,
                 (Some(Action::Write), Action::MoveLeader) => 8,
-                (_, Action::Write | Action::Transact | Action::End) => 4,
+                (_, Action::Write | Action::Transact | Action::End | Action::PastReturns) => 4,
                 _ => swarm.of(1 + place, &[0, 2, 4, 12]),
             };
         }
@@ -430,6 +444,19 @@ impl Run<'_> {
             false => Step::Hold(messages),
         };
         vec![at_once(begin), (duration(draw), Step::Release(name))]
+    }
+
+    fn past_returns(&mut self, draws: &Draws) -> Steps {
+        let root = self.root;
+        let mut cast = root.cast()?;
+        cast.follow(self.world());
+        let mut budget = self.budget();
+        let mut script =
+            Script::new(&cast, root.profile, draws, FIRST_EPISODE + self.new_number(), &mut budget);
+        script.let_the_past_return();
+        let mut steps = Vec::new();
+        script.append_to(&mut steps, Micros::ZERO);
+        Some(steps)
     }
 
     fn delete_records(&mut self, draw: Draw, partition: usize) -> Steps {

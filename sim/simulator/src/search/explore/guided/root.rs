@@ -9,6 +9,7 @@ use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Jump, Setting};
 use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::episodes::{Cast, Episodes};
 use crate::search::explore::extensions::Edition;
 use crate::search::explore::extras::disks::CORRUPTED_TOPIC;
 use crate::search::explore::plan::{self, GeneratedPlan};
@@ -31,6 +32,7 @@ const RESET: &str = "auto.offset.reset";
 pub struct Root {
     pub seed: u64,
     pub edition: Edition,
+    pub profile: Profile,
     /// The scenario that the run starts from. Its steps are not executed.
     pub validated: ValidScenario,
     pub shape: Shape,
@@ -64,7 +66,8 @@ pub struct Root {
 impl Root {
     /// Generates the root of a seed.
     pub fn of(question: &Question, seed: u64) -> Root {
-        let Question { ref era, ref base, profile, .. } = *question;
+        let Question { era, base, .. } = question;
+        let profile = question.profile_of(seed);
         let (generated, mut shape) = plan::generate(question, seed);
         let GeneratedPlan { mut scenario, kinds: mut script_faults, heals_at } = generated;
         let draws = Draws::new(seed);
@@ -80,7 +83,7 @@ impl Root {
             script_faults.clear();
             if base.is_generated() {
                 let (draw, cluster) = (Part::Root.draw(&draws, 1), &mut scenario.cluster);
-                vary(draw, question, cluster, &mut shape, may_exceed_guarantee);
+                vary(draw, era, profile, cluster, &mut shape, may_exceed_guarantee);
                 if draw.one_in(13, 3) {
                     warm_up = age_group(cluster, &shape);
                 }
@@ -99,6 +102,7 @@ impl Root {
         Root {
             seed,
             edition: question.edition,
+            profile,
             focus: draw.up_to(2, shape.partitions.len() as u64 - 1) as usize,
             shape,
             warm_up,
@@ -125,20 +129,33 @@ impl Root {
 
     /// Returns whether the root of a seed runs the workload and the faults of its blind plan.
     pub fn keeps_script(question: &Question, seed: u64) -> bool {
+        let profile = question.profile_of(seed);
         // Blind plans find the bugs of transactions sooner than the search's own actions do.
-        let share = if question.profile == Profile::Transactions { 7 } else { 3 };
-        Root::needs_script(question) || Part::Root.draw(&Draws::new(seed), 0).in_ten(0, share)
+        let share = match Episodes::of(question, seed) {
+            Some(episodes) if episodes.time_passes => 10,
+            Some(_) => 7,
+            None if profile == Profile::Transactions => 7,
+            None => 3,
+        };
+        Root::needs_script(question)
+            || profile.needs_own_workload()
+            || Part::Root.draw(&Draws::new(seed), 0).in_ten(0, share)
     }
 
     /// Returns the number of brokers, replicas and clients of a seed's cluster. The cost of a run grows with it.
     pub fn size(question: &Question, seed: u64) -> usize {
-        let (cluster, shape) = settings::cluster(&Draws::new(seed), &question.era, question.profile);
+        let (cluster, shape) = settings::cluster(&Draws::new(seed), &question.era, question.profile_of(seed));
         let replicas: usize = shape.partitions.iter().map(|(_, replicas)| replicas.len()).sum();
         shape.brokers as usize + replicas + cluster.clients.0.len()
     }
 
     pub fn era(&self) -> &Era {
         &self.validated.eras[0]
+    }
+
+    /// Returns the nodes for episodes, if the cluster has them.
+    pub(super) fn cast(&self) -> Option<Cast<'_>> {
+        Cast::of(&self.validated.scenario().cluster, &self.shape).filter(|_| self.is_generated)
     }
 
     /// Returns whether the profile allows a kind of fault.
@@ -167,7 +184,8 @@ pub(super) fn timed(steps: &[Step]) -> (Vec<Planned>, Micros) {
 /// Enables a random subset of the settings that blind plans rarely or never have.
 fn vary(
     draw: Draw,
-    question: &Question,
+    era: &Era,
+    profile: Profile,
     cluster: &mut Cluster,
     shape: &mut Shape,
     may_exceed_guarantee: bool,
@@ -176,10 +194,10 @@ fn vary(
         // With little jitter, a failure depends less on the seed, so its cause is easier to establish.
         cluster.network = Network::default();
     }
-    if question.profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
+    if profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
         cluster.settings.replace("log.flush.offset.checkpoint.interval.ms", 1_000);
     }
-    if quorum::has_quorum(cluster, &question.era) && draw.in_ten(11, 8) {
+    if quorum::has_quorum(cluster, era) && draw.in_ten(11, 8) {
         // By default an idle controller appends two records per second, which every node fetches and applies.
         cluster.settings.replace("metadata.max.idle.interval.ms", 0);
     }
@@ -187,7 +205,7 @@ fn vary(
         cluster.settings.replace("unclean.leader.election.enable", true);
     }
     for (name, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| !log::is_internal(name)) {
-        if draw.one_in(4, if question.profile.has_power_failures() { 2 } else { 5 }) {
+        if draw.one_in(4, if profile.has_power_failures() { 2 } else { 5 }) {
             spec.settings.replace("segment.ms", 100);
         }
         if may_exceed_guarantee && draw.one_in(5, 2) {
@@ -198,7 +216,7 @@ fn vary(
             shape.min_isr = 1;
         }
     }
-    vary_clients(draw, &question.era, cluster, shape);
+    vary_clients(draw, era, cluster, shape);
 }
 
 /// Prepares a consumer group that has run for longer than its offsets are retained, and has the default

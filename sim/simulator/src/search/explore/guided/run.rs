@@ -146,8 +146,13 @@ impl<'a> Run<'a> {
 
     /// Returns a name that no step or record of the run has yet.
     pub fn new_name(&mut self) -> String {
+        format!("g{}", self.new_number())
+    }
+
+    /// Returns a number that no earlier call in the run has returned.
+    pub fn new_number(&mut self) -> u32 {
         self.names += 1;
-        format!("g{}", self.names)
+        self.names
     }
 
     /// Starts an action. If `stays_open` is true, its delayed steps wait for [`Run::end`].
