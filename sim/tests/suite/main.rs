@@ -97,6 +97,7 @@ mod request_checks;
 mod reused_offsets;
 mod rules_decide;
 mod rust_tests;
+mod safety_checks;
 mod second_account;
 mod serve;
 mod session_files;
