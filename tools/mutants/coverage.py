@@ -3,6 +3,7 @@
 
 import argparse
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -11,7 +12,21 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from mutants import PROGRAM, processor_seconds
-from sites import AREAS, OTHER_FILES
+
+# The folders of each area.
+AREAS = {
+    "replication": ["src/broker/replica", "src/broker/follower"],
+    "log": ["src/log"],
+    "quorum": ["src/raft", "src/quorum"],
+    "group": ["src/group", "src/coordinator"],
+    "transaction": ["src/transaction"],
+    "share": ["src/share", "src/broker/share"],
+}
+
+# Tests, invariants, text for stories, and code that only real clients and `trial disk` use.
+OTHER_FILES = re.compile(
+    r"tests|invariants|timer_notes|describe|admin|security|inspect|client_records|compression|conversion|message_set"
+)
 
 # The release, the profile and the processor seconds of each search. Older releases have code of their own.
 SEARCHES = [
@@ -105,7 +120,7 @@ def report(counts: Counts, directory: Path, work: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("directory", type=Path, help="a copy of the repository, as `mutants.py plant` makes it")
+    parser.add_argument("directory", type=Path, help="a copy of the repository, as `mutants.py copy` makes it")
     parser.add_argument("--jobs", type=int, default=1, help="the number of searches at a time")
     arguments = parser.parse_args()
     directory = arguments.directory.resolve()

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Plants random mutations in a copy of Trial, and measures how many the guided search exposes. See README.md."""
+"""Switches safety checks off in a copy of Trial, and measures how many the guided search exposes. See README.md."""
 
 import argparse
 import contextlib
 import csv
+import hashlib
 import json
 import os
 import re
@@ -17,44 +18,45 @@ from dataclasses import asdict, dataclass, fields
 from pathlib import Path
 from threading import Thread
 
-from sites import AREAS, Site, overlap, rewritten, shuffled, sites_of
-
 ROOT = Path(__file__).resolve().parents[2]
-LIST = "mutants.json"
 PROGRAM = "target/release/trial"
+RELEASE = "4.4"
 
-# The profiles that fit each area, and the releases to search. The earlier ones are preferred.
-PROFILES = {
-    "replication": ["everything", "log", "load"],
-    "log": ["log", "durability", "transactions", "share"],
-    "quorum": ["quorum", "everything"],
-    "group": ["groups", "transactions", "share"],
-    "transaction": ["transactions"],
-    "share": ["share"],
+# The changes of the copy: for each file, a text that it has once, and the replacement.
+CHANGES = {
+    "src/lib.rs": ("mod common;\n", "mod common;\n#[doc(hidden)]\npub mod mutant;\n"),
+    "src/safety/probe.rs": (
+        "    DECIDED.set(Some(decided));\n    true\n",
+        "    DECIDED.set(Some(decided).filter(|_| !*crate::mutant::IS_PLAIN));\n"
+        "    *crate::mutant::OFF != Some(check)\n",
+    ),
+    "sim/simulator/src/search/explore/trial.rs": (
+        "edition: Edition::Third,",
+        "edition: if *kafka::mutant::IS_PLAIN { Edition::Second } else { Edition::Third },",
+    ),
 }
-RELEASES = ["4.4", "3.9"]
-SURVEY_SECONDS = 4
-# The first search that reaches a mutation this often is chosen, or else the one that reaches it most often.
-OFTEN = 16
-REACHED = re.compile(r"^mutation (\d+) reached (\d+)$", re.MULTILINE)
 
-
-@dataclass(frozen=True)
-class Mutant:
-    number: int
-    area: str
-    place: str
-    kind: str
-    code: str
+# The profiles that fit each area. The first is for a check that decides in no short search.
+PROFILES = {
+    "log": ["log", "durability", "transactions"],
+    "replica": ["elections", "durability", "transactions", "log"],
+    "raft": ["quorum"],
+    "controller": ["quorum", "elections", "log"],
+    "group": ["groups", "transactions"],
+    "share": ["share"],
+    "transaction": ["transactions", "groups", "share"],
+    "client": ["clients", "transactions", "groups"],
+}
+SURVEY_TRIALS = 200
 
 
 @dataclass(frozen=True)
 class Result:
-    """`reached` is the number of times that the mutated code differed, rounded down to a power of two."""
+    """`decides_in` is the number of trials of the profile's survey in which the check decided."""
 
-    release: str
+    check: str
     profile: str
-    reached: int
+    decides_in: int
     exposed_by: str
     seconds: float
 
@@ -66,31 +68,24 @@ def write_if_changed(path: Path, content: bytes) -> None:
         path.write_bytes(content)
 
 
-def plant(directory: Path, sets: list[tuple[int, int]]) -> None:
-    """Copies the repository, and plants each set of mutations in equal numbers in all areas."""
-    chosen: dict[int, Site] = {}
-    mutants = []
-    for place, area in enumerate(AREAS):
-        sites = sites_of(ROOT, area)
-        for seed, count in sets:
-            free = (site for site in shuffled(sites, seed) if not any(overlap(site, it) for it in chosen.values()))
-            for index, site in zip(range(place, count, len(AREAS)), free, strict=False):
-                number = seed * 1000 + index
-                chosen[number] = site
-                mutants.append(Mutant(number, area, f"{site.file}:{site.line}", site.kind, site.code))
+def copy(directory: Path) -> None:
+    """Copies the repository, and adds the switches."""
     listed = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
     for file in subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines():
-        if (ROOT / file).is_file():
-            own = {number: site for number, site in chosen.items() if site.file == file}
-            module = b"mod mutant;\n" if file == "src/lib.rs" else b""
-            write_if_changed(directory / file, rewritten((ROOT / file).read_bytes(), own) + module)
+        if not (ROOT / file).is_file():
+            continue
+        content = (ROOT / file).read_bytes()
+        if file in CHANGES:
+            old, new = (text.encode() for text in CHANGES[file])
+            if content.count(old) != 1:
+                raise SystemExit(f"error: {file} does not have {old!r} once; update CHANGES in {__file__}")
+            content = content.replace(old, new)
+        write_if_changed(directory / file, content)
     # An earlier copy may have source files that have since been moved.
-    for copy in [*directory.glob("src/**/*.rs"), *directory.glob("sim/**/src/**/*.rs")]:
-        if copy != directory / "src/mutant.rs" and not (ROOT / copy.relative_to(directory)).exists():
-            copy.unlink()
+    for source in [*directory.glob("src/**/*.rs"), *directory.glob("sim/**/src/**/*.rs")]:
+        if source != directory / "src/mutant.rs" and not (ROOT / source.relative_to(directory)).exists():
+            source.unlink()
     write_if_changed(directory / "src/mutant.rs", Path(__file__).with_name("switch.rs").read_bytes())
-    mutants.sort(key=lambda mutant: mutant.number)
-    (directory / LIST).write_text(json.dumps([asdict(mutant) for mutant in mutants], indent=1))
 
 
 def processor_seconds(pid: int) -> float:
@@ -99,14 +94,19 @@ def processor_seconds(pid: int) -> float:
     return sum(map(int, times)) / os.sysconf("SC_CLK_TCK")
 
 
+def search_command(program: Path, profile: str, found: str) -> list[str]:
+    command = [str(program), "explore", "--guided", "--era", RELEASE, "--profile", profile, "--jobs", "1"]
+    return [*command, "--format", "json", "--found", found]
+
+
 class Search:
     """A guided search on one core, which is stopped after `seconds` of processor time."""
 
-    def __init__(self, program: Path, where: tuple[str, str], mutation: int, seconds: int, *options: str) -> None:
-        self.found, self.errors = tempfile.TemporaryDirectory(), tempfile.TemporaryFile("w+")
-        command = [str(program), "explore", "--guided", "--era", where[0], "--profile", where[1], "--jobs", "1"]
-        command += ["--for", "1h", "--format", "json", "--found", self.found.name, *options]
-        environment = os.environ | {"TRIAL_MUTANT": str(mutation), "RUST_BACKTRACE": "0"}
+    def __init__(self, program: Path, profile: str, switches: dict[str, str], seconds: int) -> None:
+        self.found = tempfile.TemporaryDirectory()
+        self.errors = tempfile.TemporaryFile("w+")
+        command = [*search_command(program, profile, self.found.name), "--for", "1h"]
+        environment = os.environ | switches | {"RUST_BACKTRACE": "0"}
         self.process = subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=self.errors, text=True)
         self.seconds = 0.0
         self.watcher = Thread(target=self.watch, args=(seconds,))
@@ -133,25 +133,17 @@ class Search:
             return self.errors.read()
 
 
-def survey(program: Path, search: tuple[str, str]) -> dict[int, int]:
-    """Returns how often a short search reaches each mutation, with all of them off."""
-    running = Search(program, search, 0, SURVEY_SECONDS, "--property", "bounds")
-    list(running.lines())
-    return {int(number): int(times) for number, times in REACHED.findall(running.close())}
-
-
-def searches_of(area: str) -> list[tuple[str, str]]:
-    pairs = [(release, profile) for release in RELEASES for profile in PROFILES[area]]
-    return [pair for pair in pairs if pair != ("3.9", "share")]
-
-
-def fitting_search(mutant: Mutant, reached: dict[tuple[str, str], dict[int, int]]) -> tuple[str, str]:
-    times = {search: reached[search].get(mutant.number, 0) for search in searches_of(mutant.area)}
-    return next(search for search, own in times.items() if own >= min(OFTEN, max(times.values())))
+def survey(program: Path, profile: str) -> dict[str, int]:
+    """Returns for every safety check in how many trials of a short search it decides."""
+    with tempfile.TemporaryDirectory() as found:
+        command = [*search_command(program, profile, found), "--trials", str(SURVEY_TRIALS), "--property", "bounds"]
+        summary = json.loads(subprocess.run(command, capture_output=True, text=True).stdout.splitlines()[-1])
+    decided = {entry["check"]: entry["trials"] for entry in summary["safety_checks"]}
+    return decided | dict.fromkeys(summary["never_decided"], 0)
 
 
 def new_failure(program: Path, line: str) -> str:
-    """Returns the properties of a reported failure that has no known cause and needs the mutation."""
+    """Returns the properties of a reported failure that has no known cause, and disappears when the check is on."""
     failure = json.loads(line)
     if "line" not in failure:
         return ""
@@ -163,72 +155,74 @@ def new_failure(program: Path, line: str) -> str:
     return ", ".join(name for name in properties if f"\n{name} was violated" not in story)
 
 
-def expose(program: Path, mutant: Mutant, search: tuple[str, str], seconds: int) -> Result:
-    """Searches with one mutation on, until a panic, a new failure, or the end of the time."""
-    running = Search(program, search, mutant.number, seconds)
-    exposed_by, took = "", float(seconds)
+def expose(program: Path, profile: str, switches: dict[str, str], seconds: int) -> tuple[str, float]:
+    """Searches until a panic, a new failure, or the end of the time. Returns what was found, and after what time."""
+    running = Search(program, profile, switches, seconds)
     for line in running.lines():
         took = running.seconds
         if exposed_by := new_failure(program, line):
-            break
-    messages = running.close()
-    if not exposed_by:
-        panic = re.search(r"panicked at (\S+?):\d+:\d+", messages)
-        exposed_by, took = f"panic in {panic[1]}" if panic else "", running.seconds
-    reached = max((int(times) for _, times in REACHED.findall(messages)), default=0)
-    return Result(*search, reached, exposed_by, round(took, 1))
+            running.close()
+            return exposed_by, took
+    panic = re.search(r"panicked at (\S+?):\d+:\d+", running.close())
+    return f"panic in {panic[1]}" if panic else "", running.seconds
 
 
-def measure(directory: Path, selected: list[int], seconds: int, jobs: int) -> None:
-    """Prints a row for each selected mutation. A number below 1000 selects a whole set."""
-    program = directory / PROGRAM
-    # A build for coverage.py would otherwise leave a file of counters in the working directory.
-    os.environ["LLVM_PROFILE_FILE"] = os.devnull
-    mutants = [Mutant(**mutant) for mutant in json.loads((directory / LIST).read_text())]
-    mutants = [it for it in mutants if not selected or it.number in selected or it.number // 1000 in selected]
-    searches = sorted({search for mutant in mutants for search in searches_of(mutant.area)})
-    columns = [field.name for field in (*fields(Mutant), *fields(Result))]
-    table = csv.DictWriter(sys.stdout, columns, delimiter="\t", lineterminator="\n")
-    table.writeheader()
-    exposed = 0
-    with ThreadPoolExecutor(jobs) as pool:
-        reached = dict(zip(searches, pool.map(lambda search: survey(program, search), searches), strict=True))
-        results = pool.map(lambda it: expose(program, it, fitting_search(it, reached), seconds), mutants)
-        for mutant, result in zip(mutants, results, strict=True):
-            table.writerow(asdict(mutant) | asdict(result))
+def drawn(checks: list[str], seed: int, count: int) -> list[str]:
+    """Returns a random sample that changes little when checks are added."""
+    return sorted(sorted(checks, key=lambda check: hashlib.sha256(f"{seed} {check}".encode()).digest())[:count])
+
+
+def measure(program: Path, arguments: argparse.Namespace) -> None:
+    """Prints a row for each selected check."""
+    profiles = sorted({profile for own in PROFILES.values() for profile in own})
+    table = csv.DictWriter(sys.stdout, [it.name for it in fields(Result)], delimiter="\t", lineterminator="\n")
+    with ThreadPoolExecutor(arguments.jobs) as pool:
+        surveys = dict(zip(profiles, pool.map(lambda profile: survey(program, profile), profiles), strict=True))
+        known = list(surveys[profiles[0]])
+        for name in set(arguments.checks) - set(known):
+            raise SystemExit(f"error: there is no safety check `{name}`; docs/reference/safety-checks.md lists them")
+        checks = arguments.checks or drawn(known, arguments.seed, arguments.count)
+
+        def result_of(check: str) -> Result:
+            profile = max(PROFILES[check.split("/")[0]], key=lambda profile: surveys[profile][check])
+            switches = {"TRIAL_MUTANT": check} | ({"TRIAL_PLAIN_PLANS": "1"} if arguments.plain else {})
+            exposed_by, took = expose(program, profile, switches, arguments.seconds)
+            return Result(check, profile, surveys[profile][check], exposed_by, round(took, 1))
+
+        table.writeheader()
+        exposed = 0
+        for result in pool.map(result_of, checks):
+            table.writerow(asdict(result))
             sys.stdout.flush()
             exposed += bool(result.exposed_by)
-    print(f"{exposed} of {len(mutants)} mutations were exposed", file=sys.stderr)
-
-
-def mutation_set(text: str) -> tuple[int, int]:
-    match = re.fullmatch(r"([1-9]):([1-9]\d{0,2})", text)
-    if not match:
-        raise argparse.ArgumentTypeError(f"`{text}` is not SEED:COUNT, with a seed of 1 to 9 and a count below 1000")
-    return int(match[1]), int(match[2])
+    print(f"{exposed} of {len(checks)} missing checks were exposed", file=sys.stderr)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     commands = parser.add_subparsers(dest="command", required=True)
-    planting = commands.add_parser("plant", help="copy the repository to DIRECTORY, and plant mutations there")
-    planting.add_argument("directory", type=Path)
-    planting.add_argument("sets", type=mutation_set, nargs="+", metavar="SEED:COUNT")
-    measuring = commands.add_parser("measure", help="search for each mutation with the release build in DIRECTORY")
+    copying = commands.add_parser("copy", help="copy the repository to DIRECTORY, and add the switches there")
+    copying.add_argument("directory", type=Path)
+    measuring = commands.add_parser("measure", help="search without each check, with the release build in DIRECTORY")
     measuring.add_argument("directory", type=Path)
-    measuring.add_argument("selected", type=int, nargs="*", help="seeds of sets, or numbers of mutations")
+    measuring.add_argument("checks", nargs="*", help="the names of the checks; by default they are drawn at random")
+    measuring.add_argument("--seed", type=int, default=1, help="the seed with which the checks are drawn")
+    measuring.add_argument("--count", type=int, default=60, help="the number of checks that are drawn")
+    measuring.add_argument("--plain", action="store_true", help="search without episodes and the probes' feedback")
     measuring.add_argument("--seconds", type=int, default=20, help="the processor time of each search")
     measuring.add_argument("--jobs", type=int, default=1, help="the number of searches at a time")
     arguments = parser.parse_args()
     directory = arguments.directory.resolve()
     if directory.is_relative_to(ROOT):
         parser.error(f"{directory} is inside the repository; name a directory outside it")
-    if arguments.command == "plant":
-        plant(directory, arguments.sets)
+    if arguments.command == "copy":
+        copy(directory)
     elif not (directory / PROGRAM).exists():
         parser.error(f"{directory / PROGRAM} does not exist; run `cargo build --release` in {directory}")
     else:
-        measure(directory, arguments.selected, arguments.seconds, arguments.jobs)
+        # A build for coverage.py would otherwise leave a file of counters in the working directory.
+        os.environ["LLVM_PROFILE_FILE"] = os.devnull
+        measure(directory / PROGRAM, arguments)
 
 
 if __name__ == "__main__":
