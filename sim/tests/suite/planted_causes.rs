@@ -5,7 +5,6 @@
 
 use crate::hints;
 use simulator::search::causes::case::Case;
-use simulator::search::causes::fixing_changes::Cause;
 use trial::internal::{Planted, PlantedTrial, found_by, mutations};
 
 const TRIALS: u64 = 400;
@@ -14,16 +13,14 @@ const TRIALS: u64 = 400;
 const TIMINGS: u64 = 24;
 
 /// The bugs that are tried in every run of the tests. Their failures resemble a known flaw.
-const SAMPLE: [&str; 4] = ["admits-anybody", "unclean-although-off", "appended-twice", "unflushed-counts"];
-
-/// Bugs that lead a run to a real flaw, with all its preconditions, which no other timing of the same plan reaches. The
-/// runs are model-labelled.
-const LEADS_TO: [(&str, &str); 5] = [
-    ("cut-at-high-watermark", "page-cache"),
-    ("high-watermark-falls", "unheard-answer"),
-    ("unclean-although-off", "unheard-answer"),
-    ("retry-goes-last", "new-epoch"),
-    ("silent-broker-stays", "forgotten-vote"),
+const SAMPLE: [&str; 7] = [
+    "admits-anybody",
+    "unclean-although-off",
+    "appended-twice",
+    "unflushed-counts",
+    "cut-at-high-watermark",
+    "high-watermark-falls",
+    "silent-broker-stays",
 ];
 
 /// Returns whether the plan of a trial also has one of these failures without the bug, if only its timing differs. The
@@ -47,9 +44,7 @@ fn wrongly_blamed(planted: &Planted, failures: usize) -> Vec<String> {
         let (line, fresh) = found_by(release, name, number).expect("the trial fails");
         let outcome = trial.mutated.attributed_trial(trial.seed);
         let attribution = outcome.failure.and_then(|it| it.attribution).expect("the trial fails");
-        let is_real =
-            LEADS_TO.iter().any(|(bug, flaw)| *bug == name && attribution.causes() == [&Cause::Known(flaw)]);
-        if attribution.is_only_known() && !is_real && !fails_without_bug(&trial, &fresh) {
+        if attribution.is_only_known() && !fails_without_bug(&trial, &fresh) {
             blamed.push(format!("{line}  # {attribution}"));
         }
     }

@@ -5,6 +5,7 @@ mod causes_evidence;
 mod causes_known;
 mod causes_scenario_causes_defaults;
 mod causes_scope;
+mod causes_triggers;
 mod explore_base_cluster;
 mod explore_draw;
 mod explore_figures;

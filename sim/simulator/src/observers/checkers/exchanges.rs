@@ -6,6 +6,8 @@
 //! The contracts come from the KIPs and the protocol guide, and share no code with the request handlers. Only requests
 //! of simulated clients and brokers are checked, because a contract assumes a well-formed request.
 
+pub mod tap;
+
 use super::owed_responses::OwedResponse;
 use super::properties::{
     expected_errors, isr_change_conditions, member_fencing, produce_conditions, read_conditions,
@@ -19,6 +21,8 @@ use kafka::group::metadata::CommittedRecord;
 use kafka::ids::{NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::node::ReplyTo;
+use std::sync::{OnceLock, mpsc};
+use tap::{Content, Message};
 
 /// The number of unanswered requests whose demands are kept. Beyond it, the oldest request is not checked.
 const MOST_WAITING: usize = 16;
@@ -188,6 +192,7 @@ pub(super) struct Exchanges {
     /// The demands that apply to the latest request only if it is answered in that event.
     immediate: Vec<Demand>,
     waiting: Vec<Waiting>,
+    tap: OnceLock<mpsc::Sender<Message>>,
 }
 
 impl Checks {
@@ -210,8 +215,11 @@ impl Checks {
         if !self.on || !is_simulated() {
             return;
         }
+        self.pass_to_tap(|| {
+            Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
+        });
         self.owed_responses.extend(OwedResponse::of(exchange, request.0, nodes));
-        let Exchanges { latest, immediate, waiting } = &mut self.exchanges;
+        let Exchanges { latest, immediate, waiting, .. } = &mut self.exchanges;
         let server = nodes.slot(exchange.server);
         *latest = Some((exchange.reply_to, event));
         immediate.clear();
@@ -242,6 +250,9 @@ impl Checks {
         if !self.on {
             return;
         }
+        self.pass_to_tap(|| {
+            Message::new(event, exchange, Content::Response(Box::new(response.clone())), nodes)
+        });
         let mut findings = Vec::new();
         let Checks { exchanges, ledger, force, .. } = self;
         let mut context = Context { at: nodes.now, event, nodes, ledger, force, findings: &mut findings };
@@ -290,7 +301,7 @@ fn judge(demand: &Demand, exchange: Exchange, response: &Response, context: &mut
 }
 
 /// Returns the start of a sentence that says what a server has answered.
-pub(super) fn describe(
+pub(crate) fn describe(
     exchange: Exchange,
     response: &Response,
     entry: Option<TopicPartition>,

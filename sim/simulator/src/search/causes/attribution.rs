@@ -16,8 +16,10 @@ use super::failure::strongest_first;
 use super::fixing_changes::{Cause, FixingChanges};
 use super::scope::Scope;
 use super::search::{CauseSearch, Judge};
+use super::triggers::WrongTriggers;
 use crate::observers::checkers::Violation;
 use kafka::collections::SharedSort;
+use kafka::time::Time;
 use std::fmt;
 
 /// The maximum number of searches for a cause in one failing test run. Each search analyses one of the run's failures.
@@ -135,12 +137,21 @@ fn consequences(
 ) -> (Vec<&'static str>, Vec<&'static str>) {
     let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();
     let violations = run.map(|run| run.result.violations).unwrap_or_default();
-    gone.into_iter().partition(|name| can_follow(name, strongest, fix, &violations))
+    let failed_at =
+        |name: &&str| violations.iter().find(|it| it.property == *name).map_or(Time::NEVER, |it| it.at);
+    let wrong = WrongTriggers::new(case, gone.iter().map(failed_at).max().unwrap_or(Time::ZERO), BUDGET);
+    gone.into_iter().partition(|name| can_follow(name, strongest, fix, &violations, &wrong))
 }
 
 /// Returns whether the failure `name` can be a consequence of the failure `first`, which `fix` prevents. `violations`
-/// are those of the failing run.
-pub(super) fn can_follow(name: &str, first: &str, fix: &FixingChanges, violations: &[Violation]) -> bool {
+/// and `wrong` are those of the failing run.
+pub(super) fn can_follow(
+    name: &str,
+    first: &str,
+    fix: &FixingChanges,
+    violations: &[Violation],
+    wrong: &WrongTriggers<'_>,
+) -> bool {
     let partitions = |name: &str| -> Vec<_> {
         violations.iter().filter(|own| own.property == name).map(|own| own.partition).collect()
     };
@@ -153,5 +164,7 @@ pub(super) fn can_follow(name: &str, first: &str, fix: &FixingChanges, violation
     // of the metadata quorum, which can affect any partition.
     let is_affected = Scope::of(first) == Scope::Quorum
         || partitions(name).iter().any(|partition| affected.contains(partition));
-    depends_on_fix && is_affected
+    // A bug of Trial may act only in the state that a known flaw has left.
+    let is_of_trial = || wrong.before(name, violations.iter().find(|own| own.property == name)).is_some();
+    depends_on_fix && is_affected && (fix.known.is_empty() || !is_of_trial())
 }

@@ -16,10 +16,12 @@ use super::scenario_causes::fallback::Fallback;
 use super::scenario_causes::{Remedy, ScenarioCause, by_design};
 use super::search::CauseSearch;
 use super::slice::{Part, SliceEvent, is_routine, of_entry};
+use super::triggers::WrongTriggers;
 use crate::observers::trace::Zoom;
 use crate::scenarios::run::RunResult;
 use kafka::collections::{Collect, SortedSet};
 use kafka::era::Release;
+use kafka::time::Time;
 use std::sync::Arc;
 
 /// The search in Kafka stops after this percentage of the time. The causes in the scenario need only a few reruns, and
@@ -117,12 +119,13 @@ impl Finding {
     }
 
     /// Returns whether the change that prevents this failure also prevents `other`, and `other` can follow from it.
-    fn covers(&self, other: &Failure, result: &RunResult) -> bool {
+    fn covers(&self, other: &Failure, result: &RunResult, wrong: &WrongTriggers<'_>) -> bool {
         match &self.fix {
             Some(Fix { changes, remaining, .. }) => {
                 let is_loss = matches!(other, Failure::Loses(_));
                 remaining.as_ref().is_some_and(|remaining| !remaining.contains(other))
-                    && (is_loss || can_follow(other.name(), self.failure.name(), changes, &result.violations))
+                    && (is_loss
+                        || can_follow(other.name(), self.failure.name(), changes, &result.violations, wrong))
             }
             None => self.best_remedy().is_some_and(|remedy| !remedy.remaining.contains(other)),
         }
@@ -136,8 +139,9 @@ impl Finding {
 /// Finds the causes of `failures`, which the run has, in that order.
 pub fn findings(run: &FailingRun<'_>, failures: &[Failure], reruns: Reruns<'_>) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
+    let wrong = WrongTriggers::new(run.case, Time::NEVER, reruns.budget);
     for failure in failures {
-        let covering = findings.iter().position(|earlier| earlier.covers(failure, run.result()));
+        let covering = findings.iter().position(|earlier| earlier.covers(failure, run.result(), &wrong));
         let mut finding = Finding::unexplained(failure.clone(), failure.last_copy(run.result()));
         let is_loss = matches!(failure, Failure::Loses(_));
         if is_loss || covering.is_none() {

@@ -7,7 +7,8 @@
 //! 3. [`search`]: identifies the cause of a failure by finding a fix ([`fixing_changes`]) that makes the run pass. A
 //!    fix applies behaviours of later releases ([`change`]), or prevents known Kafka bugs ([`known`]). The fix must be
 //!    relevant to the violated property (`scope`), and must also work with different timing (`confirm`). A known bug is
-//!    accepted as the cause only if the run shows evidence of it (`evidence`).
+//!    accepted as the cause only if the run shows evidence of it (`evidence`), and the events that can start it were
+//!    right ([`triggers`]).
 //! 4. [`attribution`]: searches for the cause of every failure of a randomly generated test case. [`only_known`] checks
 //!    whether all of those causes are known Kafka bugs.
 //! 5. [`scenario_causes`]: finds the causes that are no flaw of Kafka, such as a setting or a default. [`finding`]
@@ -41,5 +42,6 @@ pub mod scope;
 pub mod search;
 pub mod slice;
 pub mod step_words;
+pub mod triggers;
 
 pub use confirm::Support;

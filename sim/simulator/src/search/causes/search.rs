@@ -25,6 +25,7 @@ use super::fixing_changes::FixingChanges;
 use super::known::{KNOWN, Known};
 use super::limit::Limit;
 use super::scope::Scope;
+use super::triggers::WrongTriggers;
 use crate::observers::checkers::{PROPERTIES, Violation};
 use crate::scenarios::run::{Budget, Fork, Going, Gone, Onlooker, RunResult};
 use crate::simulation::World;
@@ -97,6 +98,8 @@ pub struct CauseSearch<'a> {
     limit: Limit<'a>,
     /// The evidence that the failing run has for each known flaw that has been looked for.
     evidence: RefCell<SortedMap<&'static str, Option<Option<String>>>>,
+    /// The events before the failure that can start a known flaw, and that had no reason.
+    wrong_triggers: WrongTriggers<'a>,
     /// Whether a cause that the failing run itself shows is accepted without reruns under other timing.
     pub(super) trusts_recognition: bool,
     /// Whether a rerun that passes may end as soon as its cluster has recovered.
@@ -155,6 +158,7 @@ impl<'a> CauseSearch<'a> {
         let gone =
             base.go(Going { budget, ..Going::default() }, &mut onlooker, ends_early.then_some(&passes));
         let violation = gone.and_then(|gone| gone.result.violations.iter().find(is_it).cloned());
+        let until = violation.as_ref().map_or(Time::NEVER, |violation| violation.at);
         CauseSearch {
             base,
             left,
@@ -170,6 +174,7 @@ impl<'a> CauseSearch<'a> {
             events_left: Cell::new(u64::MAX),
             limit: Limit::NONE,
             evidence: RefCell::default(),
+            wrong_triggers: WrongTriggers::new(base, until, budget),
             trusts_recognition: false,
             ends_early,
         }
@@ -288,13 +293,15 @@ impl<'a> CauseSearch<'a> {
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed)))
     }
 
-    /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]).
+    /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]). A run
+    /// with a wrong trigger is evidence of none.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         if self.limit.is_reached() {
             return None;
         }
         let find = || known.evidence_in(self.base, self.violation.as_ref(), self.budget);
-        self.evidence.borrow_mut().entry(known.name).or_insert_with(find).clone()
+        let evidence = self.evidence.borrow_mut().entry(known.name).or_insert_with(find).clone()?;
+        self.wrong_triggers.before(self.left[0], self.violation.as_ref()).is_none().then_some(evidence)
     }
 
     /// Reruns the test case under different timing to confirm that a candidate fix prevents the failure. Returns the
