@@ -1,5 +1,6 @@
 //! Decides when each episode of random faults of one cluster begins, and notes which faults have taken effect.
 
+use super::candidate::Use;
 use super::circumstances::{Circumstances, Usage};
 use super::generator::{Generator, Turn};
 use super::steps::allowing_no_effect;
@@ -20,6 +21,10 @@ const SERIES: u32 = 1 << 16;
 
 /// How long the faults wait for a service to show its first progress. Some show none until the end.
 const FIRST_PROGRESS: Micros = Micros(10_000_000);
+
+/// How long the service must work after a pair of faults, before the next fault may hide a hang. It may first finish
+/// the records that it had fetched before the setback, so its first progress proves nothing.
+const WORK_AFTER_PAIR: Micros = Micros(4_000_000);
 
 /// The time in which random faults may begin, and the state of the service.
 #[derive(Copy, Clone)]
@@ -49,6 +54,8 @@ pub(crate) struct Injector<'a> {
     usage: Usage,
     /// `None` before the first pause, and during an episode.
     pause: Option<Pause>,
+    /// If the last episode was a pair of faults, since when the service works, or [`Time::NEVER`] while it does not.
+    works_since: Option<Time>,
     is_over: bool,
 }
 
@@ -71,6 +78,7 @@ impl<'a> Injector<'a> {
             possible: BTreeSet::new(),
             usage: Usage::default(),
             pause: None,
+            works_since: None,
             is_over: false,
         }
     }
@@ -138,6 +146,13 @@ impl<'a> Injector<'a> {
             return None;
         }
         self.pause = Some(Pause { ends: now + Micros(self.generator.pause_before(number).0 / 3), ..pause });
+        if let Some(since) = &mut self.works_since {
+            *since = if opportunity.service == Service::Stalled { Time::NEVER } else { now.min(*since) };
+            if *since > now || now.since(*since) < WORK_AFTER_PAIR {
+                return None;
+            }
+            self.works_since = None;
+        }
         match opportunity.service {
             Service::Stalled => return None,
             Service::WithoutProgress if now < opportunity.since + FIRST_PROGRESS => return None,
@@ -165,6 +180,9 @@ impl<'a> Injector<'a> {
             let place = StepPlace { list, index: all.len() };
             all.extend_from_slice(&fault.steps);
             self.injected.push((fault, place));
+            if matches!(candidate.usage, Use::Accompanies(_)) {
+                self.works_since = Some(Time::NEVER);
+            }
             self.is_over |= candidate.usage.is_last();
         }
         self.next = number.wrapping_add(1);
