@@ -266,6 +266,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "producer-id-needs-controller",
             "timestamp-in-the-future",
             "duplicate-in-a-new-epoch",
+            "retry-after-expiry",
             "first-batch-overtaken",
             "idle-producer-in-outage",
             "split-batch-overtaken",

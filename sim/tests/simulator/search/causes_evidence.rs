@@ -79,6 +79,8 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),
         ("log/retry-after-retention", "4.4", Evidence::RetriedBatchDeleted, true),
         ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
+        ("producer/retry-after-expiry", "4.4", Evidence::RetriedBatchExpired, true),
+        ("log/retry-after-retention", "4.4", Evidence::RetriedBatchExpired, false),
     ];
     for (name, release, evidence, is_there) in cases {
         let case = builtin(name, release);

@@ -24,6 +24,7 @@ pub mod deciding_event;
 mod deleted_producer_state;
 pub mod evidence;
 pub mod executor;
+mod expired_producer;
 pub mod explain;
 pub mod failing_run;
 pub mod failure;

@@ -15,7 +15,7 @@ pub mod transactions;
 
 use super::case::Case;
 use super::scope::Scope;
-use super::{deleted_producer_state, missed_epoch_start};
+use super::{deleted_producer_state, expired_producer, missed_epoch_start};
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::properties::KEPT_POSITION;
 use crate::observers::checkers::share::leaders::NO_STORED_START;
@@ -65,6 +65,8 @@ pub enum Evidence {
     EpochStartMissed,
     /// A batch was deleted before the producer's retry of that batch reached the leader.
     RetriedBatchDeleted,
+    /// A batch was older than `producer.id.expiration.ms` when its retry was committed.
+    RetriedBatchExpired,
     /// A leader lacked records that another replica had deleted.
     OffsetsReused,
     /// A broker restarted with a batch that it had truncated.
@@ -98,7 +100,9 @@ impl Evidence {
                 property == "stable-offset-arrives"
             }
             Evidence::TombstoneMissed => property == "compacted-replicas-agree",
-            Evidence::RetriedBatchDeleted => property == "exactly-once-append",
+            Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired => {
+                property == "exactly-once-append"
+            }
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
             Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
@@ -136,6 +140,7 @@ impl Evidence {
                 run.first(|world| missed_epoch_start::evidence(world, partition, &mut starts))
             }
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
+            Evidence::RetriedBatchExpired => expired_producer::evidence(case, &run.end()?, violation?),
             Evidence::OffsetsReused => logs::offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),

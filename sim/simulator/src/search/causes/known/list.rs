@@ -5,6 +5,7 @@ use crate::scenarios::step::Step;
 use crate::search::causes::change::rules_of;
 use crate::search::causes::deleted_producer_state::without_deletion;
 use crate::search::causes::evidence::Evidence;
+use crate::search::causes::expired_producer::without_expiry;
 use crate::search::causes::missed_epoch_start::without_cleaner;
 use crate::search::causes::missed_tombstone::with_tombstones_kept;
 use crate::search::causes::prevention::{
@@ -205,7 +206,13 @@ pub const KNOWN: &[Known] = &[
              The flaw was not reproduced on real brokers.",
         end: End::Never,
         subject: Subject::Electing,
-        violates: &["committed-metadata", "one-quorum-leader"],
+        violates: &[
+            "committed-metadata",
+            "one-quorum-leader",
+            "metadata-arrives",
+            "isr-refills",
+            "leader-arrives",
+        ],
         evidence: Evidence::MetadataDirectoryLost,
         without: metadata_written_back,
     },
@@ -399,6 +406,17 @@ pub const KNOWN: &[Known] = &[
         violates: &["exactly-once-append"],
         evidence: Evidence::RetriedBatchDeleted,
         without: without_deletion,
+    },
+    Known {
+        name: "expired-producer",
+        source: "KIP-854",
+        about: "A leader forgets a producer whose last batch is older than producer.id.expiration.ms, even if \
+             that producer is still retrying the batch. The leader then appends the retry a second time.",
+        end: End::Never,
+        subject: Subject::Producing,
+        violates: &["exactly-once-append"],
+        evidence: Evidence::RetriedBatchExpired,
+        without: without_expiry,
     },
     Known {
         name: "reused-offsets",
