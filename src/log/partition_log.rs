@@ -172,7 +172,7 @@ pub(super) struct Lifecycle {
     pub interrupted: Option<Box<super::recovery::InterruptedCompaction>>,
     /// The size of the segments that were recovered when the log was opened.
     pub recovered_bytes: u64,
-    /// The base offset of the first segment that was recovered or active when the log was opened. The broker did not
+    /// The base offset from which all segments were recovered or active when the log was opened. The broker did not
     /// need the indexes of earlier segments. `None` if the log was created by this process.
     pub first_loaded: Option<Offset>,
 }

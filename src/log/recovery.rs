@@ -183,7 +183,10 @@ impl PartitionLog {
         let (mut log, report) = opening.finish(partition, rules, known, now, disk)?;
         log.topic_id = topic_id;
         log.lifecycle.recovered_bytes = recovered_bytes;
-        log.lifecycle.first_loaded = report.from.or(Some(log.active.base));
+        // An earlier segment may have been recovered alone, for the lack of an index.
+        let first_unflushed = bases.get(held).copied().filter(|_| !known.clean).unwrap_or(log.active.base);
+        let first_recovered = report.from.unwrap_or(log.active.base);
+        log.lifecycle.first_loaded = Some(first_recovered.max(first_unflushed.min(log.active.base)));
         log.lifecycle.interrupted = interrupted.map(Box::new);
         log.producers = ProducerStates::with_snapshots(snapshots);
         if has_producers {
