@@ -1,8 +1,8 @@
-//! The faults that a seed repeats in addition to its own.
+//! The faults that a seed repeats, before some of its own or in their place.
 //!
 //! A search with `--budget` learns which faults lead to new behaviour. It writes two of those into the digits of a
-//! later seed, so that each run still depends on nothing but its seed. The seed 9_1234_5678_000042 is the seed 42, with
-//! the favourites whose codes are 1234 and 5678.
+//! later seed, so that each run still depends on nothing but its seed. The seed 9_1234_5678_000042 has the theme and
+//! the share of seed 42, and the favourites whose codes are 1234 and 5678.
 
 use crate::harness::history::coverage::Cell;
 

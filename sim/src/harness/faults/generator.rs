@@ -3,7 +3,8 @@
 //! The faults come in episodes: one fault, and up to three that are armed just before it. A fed service gets those of
 //! its seed's theme. Two episodes in three take the next cell of the seed's share that the run has not had, and the
 //! third draws a cell by its weight, because a fault shows a bug only at some moments. In some seeds, the third
-//! combines two themes or throttles the clients instead. Other runs always draw. A seed's favourites come in addition.
+//! combines two themes or throttles the clients instead. Other runs always draw. A seed's favourites precede or replace
+//! some of its faults.
 
 use super::candidate::{Candidate, Recovery, Setback, Use};
 use super::chaos::Chaos;

@@ -195,21 +195,29 @@ impl<'a> Injector<'a> {
         let at_end = self.generator.candidates(self.next, &self.circumstances(cluster));
         let mut coverage = Coverage { possible: &self.possible | &self.tried(), ..Coverage::default() };
         coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
-        for (fault, place) in &self.injected {
-            if let (throttles::KIND, Some(Target::Api(api))) = (fault.cell.kind, fault.cell.target())
-                && !cluster.observations().throughput.throttled.contains(&api)
-            {
-                continue;
-            }
+        let has_hit = |(fault, place): &(Fault, StepPlace)| {
+            !is_idle_quota(fault, cluster) && cluster.has_taken_effect(*place)
+        };
+        for injected in self.injected.iter().filter(|(fault, _)| !is_idle_quota(fault, cluster)) {
+            let (fault, place) = injected;
             for (index, step) in (place.index..).zip(&fault.steps) {
                 if cluster.has_taken_effect(StepPlace { index, ..*place }) {
                     coverage.verbs.insert(step.verb());
                 }
             }
-            if cluster.has_taken_effect(*place) {
+            let mut others =
+                self.injected.iter().filter(|(it, _)| it.episode == fault.episode && it != fault);
+            if has_hit(injected) && (fault.cell.with.is_none() || others.any(has_hit)) {
                 *coverage.hit.entry(fault.cell).or_default() += 1;
             }
         }
         (self.injected.into_iter().map(|(fault, _)| fault).collect(), coverage)
     }
+}
+
+/// Returns whether a fault is a quota that has throttled no response.
+fn is_idle_quota(fault: &Fault, cluster: &dyn Cluster) -> bool {
+    let throttled = &cluster.observations().throughput.throttled;
+    fault.cell.kind == throttles::KIND
+        && matches!(fault.cell.target(), Some(Target::Api(api)) if !throttled.contains(&api))
 }

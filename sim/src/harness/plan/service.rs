@@ -4,6 +4,7 @@ use super::strictness::Strictness;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 use simulator::base::markers::feed_of;
+use simulator::base::nodes::is_feeder;
 use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
@@ -14,7 +15,7 @@ use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
 use simulator::scenarios::verbs::id_place::TextPlace;
 use simulator::scenarios::verbs::outline::Outline;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How the user's command is run.
@@ -40,7 +41,7 @@ pub(crate) enum WrittenFaults {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Quotas {
     None,
-    /// The last step about quotas removes some, so throttling is a fault.
+    /// Later steps remove every quota, so throttling is a fault.
     Temporary,
     /// The service must work within its quotas.
     Lasting,
@@ -51,10 +52,24 @@ impl Quotas {
         let cluster = &scenario.cluster;
         let tables = cluster.brokers.0.0.iter().map(|(_, own)| own).chain([&cluster.settings]);
         let has_setting = tables.flat_map(|table| &table.0).any(|(name, _)| name.starts_with("quota."));
-        match scenario.steps.iter().rfind(|step| matches!(step.bare(), Step::SetQuota(_))) {
-            Some(last) if removes_quota(last) => Quotas::Temporary,
-            None if !has_setting => Quotas::None,
-            _ => Quotas::Lasting,
+        // Whether each quota that a step has changed is set after the last step.
+        let mut are_set = BTreeMap::new();
+        for step in &scenario.steps {
+            let Step::SetQuota(set) = step.bare() else { continue };
+            // A random quota spares the feed by giving it one of its own, which stays.
+            if set.client_id.as_deref().is_some_and(is_feeder) {
+                continue;
+            }
+            for (name, limit) in &set.settings.0 {
+                are_set.insert((&set.client_id, name), limit.is_some());
+            }
+        }
+        if has_setting || are_set.values().any(|is_set| *is_set) {
+            Quotas::Lasting
+        } else if are_set.is_empty() {
+            Quotas::None
+        } else {
+            Quotas::Temporary
         }
     }
 }
