@@ -74,7 +74,8 @@ fn decided_in(file: &Path) -> Result<CheckSet, String> {
     let valid = validate(parsed, Some(&era), &[]).map_err(|problem| problem.to_string())?;
     let era = valid.eras.iter().find(|own| own.release == era.release).unwrap_or(&era);
     let result = run(&valid, era, 0, false).map_err(|aborted| aborted.problem.to_string())?;
-    if result.unmet.is_some() {
+    // A story may be written for other releases, and then stop early in the newest.
+    if result.unmet.is_some() && file.starts_with(pages::root().join(CASES)) {
         return Err("it does not reach its end".to_owned());
     }
     Ok(result.world.kernel.decided_checks)

@@ -365,6 +365,12 @@ impl Profile {
             ))
             .help("use release 4.1 or later, for example `--era 4.4`"));
         }
+        if self == Profile::Share && !era.rules.group_coordinator.is_new() {
+            return Err(Problem::new(
+                "the profile `share` needs the group coordinator of Kafka 4.0 and later",
+            )
+            .help("remove the `--rule` that selects the former one"));
+        }
         if self != Profile::Quorum || era.has_quorum() {
             return Ok(());
         }

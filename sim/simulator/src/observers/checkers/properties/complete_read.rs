@@ -32,7 +32,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "",
     excused: "the property does not apply to: records below the log start offset; tombstones of a compacted topic, and \
-         its records whose key has a later committed record; a partition that has lost records, or whose topic was deleted",
+         its records whose key has a later committed record; a partition that has lost records or had an unclean \
+         election, or whose topic was deleted",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
@@ -131,6 +132,7 @@ impl Reading {
 /// Returns whether each committed offset of a partition has only ever had one record.
 fn has_stable_offsets(log: &CommittedLog) -> bool {
     log.lost.is_empty()
+        && log.unclean.is_none()
         && log.declared().is_none()
         && !log.is_made_anew
         && log.deletion == Deletion::NotOrdered

@@ -99,11 +99,9 @@ impl Script<'_> {
         self.restart_broker(&follower);
     }
 
-    /// Cuts the power of a replica while it writes to a slow disk, so that several segments may be incomplete. Kills
+    /// Cuts the power of a broker while it writes to a slow disk, so that several segments may be incomplete. Kills
     /// it instead if the run may not damage that machine.
-    pub(super) fn tear_writes(&mut self) {
-        let replicas = self.replicas(self.focus).clone();
-        let id = self.choose(&replicas);
+    pub(super) fn tear_writes(&mut self, id: i32) {
         let broker = broker_role(id);
         let has_weak_coordinators =
             self.partitions.iter().any(|(of, replicas)| is_internal(of.topic.name()) && replicas.len() < 3);

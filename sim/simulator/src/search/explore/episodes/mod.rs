@@ -46,6 +46,7 @@ impl Episodes {
         question.edition >= Edition::Third
             && question.base.is_generated()
             && question.profile != Profile::Load
+            && question.era.rules.group_coordinator.is_new()
             && question.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
     }
 

@@ -61,7 +61,8 @@ enum Delay {
     Cut,
 }
 
-/// The requests that change state, and those on whose responses a client bases its position, by subject.
+/// The requests that change state, and those on whose responses a client bases its position, by subject. Of an
+/// operator's requests, only those that the changes of an episode send are among them.
 fn requests(subject: Subject) -> &'static [(ApiKey, Sender)] {
     use ApiKey::*;
     match subject {
@@ -101,6 +102,7 @@ fn requests(subject: Subject) -> &'static [(ApiKey, Sender)] {
             (Produce, Sender::Transactor),
             (Produce, Sender::Transactor),
             (AddPartitionsToTxn, Sender::Leader),
+            (AddPartitionsToTxn, Sender::Transactor),
             (AddOffsetsToTxn, Sender::Transactor),
             (TxnOffsetCommit, Sender::Transactor),
             (EndTxn, Sender::Transactor),
@@ -382,7 +384,11 @@ impl Script<'_> {
         match self.choose(&[0, 0, 0, 0, 0, 1, 1, 2, 2, 3, 4, 5]) {
             0 => self.replace_leader(self.focus, past),
             1 => self.restart_follower(),
-            2 => self.tear_writes(),
+            2 => {
+                let replicas = self.replicas(self.focus).clone();
+                let id = self.choose(&replicas);
+                self.tear_writes(id);
+            }
             3 => self.recreate_topic(),
             4 if past.sender == Sender::Reader => self.seek_reader(),
             4 => self.delete_records(),

@@ -157,11 +157,11 @@ impl Script<'_> {
 
     /// Restarts the brokers and moves the leaders, so that each loads its state from what is stored.
     fn forget_memory(&mut self) {
-        for broker in self.cast.brokers() {
+        for (id, broker) in (0..).zip(self.cast.brokers()) {
             match self.choose(&[0, 0, 1, 1, 2]) {
                 0 => self.restart_broker(&broker),
                 1 => self.shut_down(&broker),
-                _ => self.tear_writes(),
+                _ => self.tear_writes(id),
             }
         }
         self.wait(2 * ROUND);

@@ -251,6 +251,7 @@ fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
     const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
     const INSTANCE: &str = "group.instance.id";
     let has_idempotence = default_of(ConfigKind::Producer, era, IDEMPOTENCE).is_some();
+    let has_episodes = Cast::of(cluster, shape).is_some();
     for (name, spec) in &mut cluster.clients.0 {
         let settings = &mut spec.settings;
         if name == FIRST_CONSUMER {
@@ -258,7 +259,9 @@ fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
                 settings.replace(RESET, "earliest");
             }
         } else if shape.members.iter().any(|(member, _)| member == name) {
-            if draw.one_in(6, 3) && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
+            // Another consumer may have the same id, in order to replace this one.
+            let is_shared = has_episodes && settings.get(INSTANCE).is_some();
+            if draw.one_in(6, 3) && !is_shared && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
                 settings.replace(INSTANCE, &*name);
             }
         } else if shape.producers.iter().any(|(producer, _)| producer == name) {
