@@ -217,7 +217,8 @@ impl<'a> Injector<'a> {
 
 /// Returns whether a fault is a quota that has throttled no response.
 fn is_idle_quota(fault: &Fault, cluster: &dyn Cluster) -> bool {
-    let throttled = &cluster.observations().throughput.throttled;
-    fault.cell.kind == throttles::KIND
-        && matches!(fault.cell.target(), Some(Target::Api(api)) if !throttled.contains(&api))
+    let (throttles::KIND, Some(Target::Api(api))) = (fault.cell.kind, fault.cell.target()) else {
+        return false;
+    };
+    !cluster.observations().throughput.throttled.contains(&api)
 }
