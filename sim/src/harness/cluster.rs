@@ -95,8 +95,10 @@ pub(crate) trait Cluster: Stepped {
     /// Returns whether the service has reported some records as processed, and has not reported others.
     fn has_unreported_records(&self) -> bool;
 
-    /// Returns whether a client could now read, write and commit in every partition, and no coordinator waits for a
-    /// process that has ended.
+    /// Returns whether a client could now read, write and commit in every partition.
+    fn is_available(&self) -> bool;
+
+    /// Returns whether the cluster is available, and no coordinator waits for a process that has ended.
     fn can_serve(&self) -> bool;
 
     /// Returns how a topic is replicated, if it exists.

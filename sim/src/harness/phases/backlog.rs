@@ -192,6 +192,12 @@ impl Backlog {
         }
     }
 
+    /// Notes that a coordinator waits for a process that has ended. That can last for a minute, and need not block any
+    /// partition. So a service whose partitions keep advancing meanwhile is not stalled.
+    pub fn on_wait_for_ended_process(&mut self, now: Time) {
+        self.hindered_at = self.hindered_at.max(now - SHORTEST_STALL);
+    }
+
     /// Returns whether a partition has not advanced since the last fault, or is waiting for much longer than it did the
     /// last time. A service that writes or commits at intervals is not stalled by those intervals.
     pub fn is_stalled(&self) -> bool {
@@ -205,5 +211,23 @@ impl Backlog {
         // The search goes backwards, because it returns the last of several equal values.
         let (partition, own) = self.partitions.iter().rev().max_by_key(|(_, own)| own.waited)?;
         Some(Stall { partition: *partition, offset: *own.waiting.first()?, waited: own.waited })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wait_for_an_ended_process_stalls_only_a_service_that_stops_advancing() {
+        let at = |second: u64| Time(second * 1_000_000);
+        let partition = TopicPartition { topic: Topic::new("orders"), partition: 0 };
+        let mut backlog = Backlog { hindered_at: at(10), ..Backlog::default() };
+        backlog.partitions.entry(partition).or_default().waiting.insert(Offset(100));
+        for (advanced, now, is_stalled) in [(10, 11, true), (12, 13, false), (14, 17, true)] {
+            backlog.advance(partition, Offset(advanced as i64), at(advanced));
+            backlog.on_wait_for_ended_process(at(now));
+            assert_eq!(backlog.is_stalled(), is_stalled, "at {now} s");
+        }
     }
 }

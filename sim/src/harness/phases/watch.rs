@@ -104,9 +104,14 @@ impl Watch {
         let is_disturbed = self.note_disturbed_messages(activity, now);
         let was_waiting = self.backlog.is_waiting();
         self.backlog.update(service, cluster.observations(), &cluster.positions(service), now);
-        let can_work = has_all_parts && cluster.can_serve() && !is_throttled(service, activity, now);
+        let is_ready = has_all_parts && !is_throttled(service, activity, now);
+        let can_work = is_ready && cluster.can_serve();
         if !can_work || is_disturbed {
-            self.backlog.hindered_at = now;
+            if is_ready && !is_disturbed && cluster.is_available() {
+                self.backlog.on_wait_for_ended_process(now);
+            } else {
+                self.backlog.hindered_at = now;
+            }
             self.storm.on_hindered();
         }
         let is_hindered = !can_work || now < self.disturbed_until.max(activity.lasting_errors_end);

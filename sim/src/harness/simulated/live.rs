@@ -170,9 +170,12 @@ impl Cluster for Simulated<'_> {
             .is_some_and(|account| !account.lost.is_empty() || account.with(FailOn::Pending).next().is_some())
     }
 
+    fn is_available(&self) -> bool {
+        inspect::is_available(self.session.world())
+    }
+
     fn can_serve(&self) -> bool {
-        let world = self.session.world();
-        !world.awaits_ended_process() && inspect::is_available(world)
+        !self.session.world().awaits_ended_process() && self.is_available()
     }
 
     fn replication(&self, topic: Topic) -> Option<Replication> {
