@@ -121,7 +121,12 @@ mod tests {
         ];
         let possible = hit.iter().map(|(cell, _)| *cell).chain(untried).collect();
         assert_eq!(
-            summary(&Coverage { possible, hit: hit.into(), verbs: ["kill_instance", "cut", "hold"].into() }),
+            summary(&Coverage {
+                possible,
+                hit: hit.into(),
+                verbs: ["kill_instance", "cut", "hold"].into(),
+                ..Coverage::default()
+            }),
             [
                 "4 random faults took effect, in 2 of the 5 possible combinations of kind and moment",
                 "  2 kill_instance: after OffsetCommit",

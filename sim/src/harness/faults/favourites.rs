@@ -19,7 +19,7 @@ const FIRST: u64 = 9 * CODES * CODES * PLAIN_SEEDS;
 pub(super) struct Favourites([u64; 2]);
 
 /// Returns the FNV-1a hash of a cell's name, reduced to a code.
-fn code(cell: &Cell) -> u64 {
+pub(super) fn code(cell: &Cell) -> u64 {
     let add = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     u64::from(cell.to_string().bytes().fold(0x811c_9dc5, add)) % CODES
 }

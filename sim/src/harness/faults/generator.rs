@@ -10,7 +10,7 @@ use super::candidate::{Candidate, Recovery, Setback, Use};
 use super::chaos::Chaos;
 use super::circumstances::Circumstances;
 use super::combinations::{self, Combinations};
-use super::favourites::Favourites;
+use super::favourites::{self, Favourites};
 use super::machines::Machines;
 use super::operators::Operators;
 use super::profile::Profile;
@@ -77,6 +77,13 @@ pub(super) struct Turn<'a> {
     pub time_left: Micros,
     /// Whether no fault may restart a process or give its partitions to another.
     pub spares_processes: bool,
+}
+
+impl Turn<'_> {
+    /// Returns whether a seed with favourites injects one in this episode. It does in every second.
+    fn has_favourite(&self) -> bool {
+        self.number % 2 == 1
+    }
 }
 
 /// The faults of an episode, in the order of their steps.
@@ -245,19 +252,12 @@ impl Generator {
     /// Chooses an episode among `all` candidates. Returns `None` if none of them fits the turn.
     pub(super) fn episode(&self, all: &[Candidate], turn: &Turn<'_>) -> Option<Episode> {
         let draw = self.draw(turn.number);
-        let mut all: Vec<&Candidate> = all.iter().collect();
-        all.retain(|one| !is_throttle(one) || !turn.tried.contains(&one.cell));
-        if turn.spares_processes {
-            all.retain(|one| {
-                matches!(one.usage, Use::Alone | Use::Causes(_)) && !one.steps.iter().any(may_end_stall)
-            });
-        } else if let Some(last) = self.last_episode(&all, turn) {
+        if !turn.spares_processes
+            && let Some(last) = self.last_episode(&Vec::from_iter(all), turn)
+        {
             return Some(last);
         }
-        all.retain(|one| !one.usage.is_last());
-        if self.is_patient() && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
-            all.retain(|one| duration(&one.steps) + ROOM_FOR_LAST <= turn.time_left);
-        }
+        let all = self.fitting(all, turn);
         let pool = self.pool(&all, turn);
         let is_drawn = self.fed.is_none() || turn.number % 3 == 2;
         let untried = untried(&pool, self.share, CELLS_OF_SEED, turn);
@@ -269,6 +269,21 @@ impl Generator {
             }
             _ => own,
         })
+    }
+
+    /// Returns the candidates that may begin in a turn, without those that must come last.
+    fn fitting<'a>(&self, all: &'a [Candidate], turn: &Turn<'_>) -> Vec<&'a Candidate> {
+        let mut all = Vec::from_iter(all.iter().filter(|one| !one.usage.is_last()));
+        all.retain(|one| !is_throttle(one) || !turn.tried.contains(&one.cell));
+        if turn.spares_processes {
+            all.retain(|one| {
+                matches!(one.usage, Use::Alone | Use::Causes(_)) && !one.steps.iter().any(may_end_stall)
+            });
+        }
+        if self.is_patient() && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
+            all.retain(|one| duration(&one.steps) + ROOM_FOR_LAST <= turn.time_left);
+        }
+        all
     }
 
     /// Returns the throttle or the change that takes the place of a fault drawn from `pool`, if the seed has one.
@@ -295,10 +310,32 @@ impl Generator {
         first.or_else(|| weighed(self.draw_to_combine(turn.number), 4, &changes))
     }
 
-    /// Returns the faults for a favourite of the seed. Every second episode has one, if it is possible.
+    /// Returns the faults for a favourite of the seed, if the turn has one and it is possible.
     fn favourite(&self, all: &[&Candidate], turn: &Turn<'_>) -> Option<Episode> {
-        let favourites = self.favourites.filter(|_| turn.number % 2 == 1)?;
+        let favourites = self.favourites.filter(|_| turn.has_favourite())?;
         let first = all.iter().find(|one| favourites.has(turn.number / 2, &one.cell))?;
+        self.around_favourite(first, all, turn)
+    }
+
+    /// Returns the cells among `all` candidates that a seed of this theme would inject in a turn as its favourite.
+    pub(super) fn possible_favourites(&self, all: &[Candidate], turn: &Turn<'_>) -> Vec<Cell> {
+        let mut cells = Vec::new();
+        if !turn.has_favourite() {
+            return cells;
+        }
+        let all = self.fitting(all, turn);
+        let mut codes = BTreeSet::new();
+        for one in &all {
+            // A code stands for the first candidate that has it.
+            if codes.insert(favourites::code(&one.cell)) && self.around_favourite(one, &all, turn).is_some() {
+                cells.push(one.cell);
+            }
+        }
+        cells
+    }
+
+    /// Returns a favourite with the faults from `all` that it needs, or `None` if the seed cannot have them.
+    fn around_favourite(&self, first: &Candidate, all: &[&Candidate], turn: &Turn<'_>) -> Option<Episode> {
         let episode = self.around(first, all, &[], turn)?;
         // The wait for a real session timeout would take the rest of the feed.
         let hits_process = episode.iter().flat_map(|one| &one.steps).any(Step::is_of_service);

@@ -6,13 +6,13 @@
 
 use super::favourites::Favourites;
 use super::theme::{ROUND, Share, Theme};
-use crate::harness::history::coverage::{Cell, Length};
+use crate::harness::history::coverage::{Cell, Coverage};
 use crate::harness::history::sequences::Sequence;
 use crate::harness::history::{Fault, RunHistory};
 use kafka::time::Time;
 use simulator::search::explore::draw::{Draws, Purpose};
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The weight of a fault that brings one rare sequence at each use.
 const UNIT: u64 = 16;
@@ -25,6 +25,8 @@ pub(crate) struct Guide {
     /// All sequences so far, each with the faults that it has followed for as long as it is rare.
     sequences: BTreeMap<Sequence, Vec<Key>>,
     yields: BTreeMap<Key, Yield>,
+    /// The favourites that the seeds of each theme can inject. The themes differ in their settings and timeouts.
+    possible: BTreeSet<Key>,
 }
 
 #[derive(Default)]
@@ -37,8 +39,7 @@ impl Guide {
     pub fn learn(&mut self, seed: u64, history: &RunHistory) {
         for cluster in &history.clusters {
             let Some(service) = &cluster.service else { continue };
-            let has_hit = |cell: &Cell| cluster.coverage.hit.contains_key(cell);
-            self.add(seed, &cluster.faults, &has_hit, &service.observed.sequences.first_seen);
+            self.add(seed, &cluster.faults, &cluster.coverage, &service.observed.sequences.first_seen);
         }
     }
 
@@ -47,12 +48,12 @@ impl Guide {
         &mut self,
         seed: u64,
         faults: &[Fault],
-        has_hit: &dyn Fn(&Cell) -> bool,
+        coverage: &Coverage,
         sequences: &BTreeMap<Sequence, Time>,
     ) {
         let theme = Share::of(seed).theme;
-        // A fault that outlasts the feed cannot come at any time of another run.
-        let counts = |fault: &&Fault| has_hit(&fault.cell) && fault.cell.length != Length::BeyondTimeouts;
+        self.possible.extend(coverage.possible_favourites.iter().map(|cell| (theme, *cell)));
+        let counts = |fault: &&Fault| coverage.hit.contains_key(&fault.cell);
         for fault in faults.iter().filter(counts) {
             self.yields.entry((theme, fault.cell)).or_default().uses += 1;
         }
@@ -76,20 +77,22 @@ impl Guide {
 
     /// Returns the seed that runs in place of `plain`. The default seeds stay as they are.
     ///
-    /// The first favourite is of the seed's own theme, whose cluster has the settings for it. The second is of any.
+    /// The first favourite has brought its sequences in the seed's own theme, and the second in any.
     pub fn seed_for(&self, plain: u64) -> u64 {
         let draw = Draws::new(plain).about(Purpose::Focus, 0);
-        let choose = |place, theme: Option<Theme>| {
+        let own = Share::of(plain).theme;
+        let choose = |place, wanted: Option<Theme>| {
             let mut weights = Vec::new();
-            for ((own, cell), Yield { uses, rare_sequences }) in &self.yields {
-                if *rare_sequences > 0 && theme.is_none_or(|theme| theme == *own) {
+            for ((theme, cell), Yield { uses, rare_sequences }) in &self.yields {
+                let is_wanted = wanted.is_none_or(|wanted| wanted == *theme);
+                if *rare_sequences > 0 && is_wanted && self.possible.contains(&(own, *cell)) {
                     weights.push((*cell, (rare_sequences * UNIT).div_ceil(*uses) as u32));
                 }
             }
             (!weights.is_empty()).then(|| draw.weighed(place, &weights))
         };
         let Some(second) = choose(1, None).filter(|_| plain >= ROUND) else { return plain };
-        Favourites::join(plain, [choose(0, Some(Share::of(plain).theme)).unwrap_or(second), second])
+        Favourites::join(plain, [choose(0, Some(own)).unwrap_or(second), second])
     }
 }
 
@@ -111,7 +114,33 @@ mod tests {
             steps: Vec::new(),
         };
         let sequences = requests.iter().map(|(api, at)| ([Some(Item::Request(*api)); 3], Time(*at)));
-        guide.add(0, &[("kill", 10), ("evict", 20)].map(fault), &|_| true, &sequences.collect());
+        guide.add(
+            0,
+            &[("kill", 10), ("evict", 20)].map(fault),
+            &coverage(&["kill", "evict"]),
+            &sequences.collect(),
+        );
+    }
+
+    /// Returns the coverage of a run in which some kinds of faults took effect, and could have been favourites.
+    fn coverage(kinds: &[&'static str]) -> Coverage {
+        let mut coverage = Coverage::default();
+        for cell in kinds.iter().copied().map(Cell::at_any_time) {
+            coverage.hit.insert(cell, 1);
+            coverage.possible_favourites.insert(cell);
+        }
+        coverage
+    }
+
+    #[test]
+    fn a_seed_gets_only_favourites_that_its_theme_can_inject() {
+        let mut guide = Guide::default();
+        add(&mut guide, &[(SyncGroup, 15), (JoinGroup, 25)]);
+        assert_eq!(guide.seed_for(13), 13);
+        guide.add(3, &[], &coverage(&["kill"]), &BTreeMap::new());
+        for plain in (13..200).step_by(10) {
+            assert_eq!(guide.seed_for(plain), Favourites::join(plain, [Cell::at_any_time("kill"); 2]));
+        }
     }
 
     #[test]

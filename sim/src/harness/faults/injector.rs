@@ -51,6 +51,7 @@ pub(crate) struct Injector<'a> {
     /// The faults that have begun, each with its first step in the posted lists.
     injected: Vec<(Fault, StepPlace)>,
     possible: BTreeSet<Cell>,
+    possible_favourites: BTreeSet<Cell>,
     usage: Usage,
     /// `None` before the first pause, and during an episode.
     pause: Option<Pause>,
@@ -76,6 +77,7 @@ impl<'a> Injector<'a> {
             next: first,
             injected: Vec::new(),
             possible: BTreeSet::new(),
+            possible_favourites: BTreeSet::new(),
             usage: Usage::default(),
             pause: None,
             works_since: None,
@@ -166,6 +168,7 @@ impl<'a> Injector<'a> {
             time_left: opportunity.until.since(now),
             spares_processes: opportunity.service != Service::Working,
         };
+        self.possible_favourites.extend(self.generator.possible_favourites(&candidates, &turn));
         let mut all = Vec::new();
         for (position, candidate) in self.generator.episode(&candidates, &turn)?.into_iter().enumerate() {
             let fault = Fault {
@@ -193,7 +196,11 @@ impl<'a> Injector<'a> {
     /// Returns the faults that have begun, and what they have covered.
     pub fn finish(self, cluster: &dyn Cluster) -> (Vec<Fault>, Coverage) {
         let at_end = self.generator.candidates(self.next, &self.circumstances(cluster));
-        let mut coverage = Coverage { possible: &self.possible | &self.tried(), ..Coverage::default() };
+        let mut coverage = Coverage {
+            possible: &self.possible | &self.tried(),
+            possible_favourites: self.possible_favourites,
+            ..Coverage::default()
+        };
         coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
         let has_hit = |(fault, place): &(Fault, StepPlace)| {
             !is_idle_quota(fault, cluster) && cluster.has_taken_effect(*place)

@@ -241,3 +241,34 @@ fn add_faults(all: &mut Vec<Step>, faults: &[Fault], feed: Feed) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::steps::{node, seconds, wait};
+    use super::*;
+    use crate::harness::history::coverage::Cell;
+    use kafka::time::Time;
+
+    #[test]
+    fn a_saved_pair_has_one_pause_which_each_of_its_faults_keeps_when_alone() {
+        let fault = |position, step: &Step| Fault {
+            at: Time::ZERO,
+            episode: 2,
+            position,
+            pause: seconds(3),
+            cell: Cell::at_any_time(step.verb()),
+            steps: vec![step.clone()],
+        };
+        let saved = |faults: &[Fault]| {
+            let mut all = Vec::new();
+            add_faults(&mut all, faults, Feed::Short);
+            all
+        };
+        let change = Step::KillInstance(InstanceStep::default());
+        let setback = Step::Kill(node("broker-0"));
+        let pair = [fault(0, &change), fault(1, &setback)];
+        assert_eq!(saved(&pair), [wait(seconds(3)), change.clone(), setback.clone()]);
+        assert_eq!(saved(&pair[..1]), [wait(seconds(3)), change]);
+        assert_eq!(saved(&pair[1..]), [wait(seconds(3)), setback]);
+    }
+}

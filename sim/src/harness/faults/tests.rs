@@ -449,3 +449,21 @@ fn any_favourite_gives_valid_episodes_with_at_most_one_fault_of_the_cluster() {
         assert!(setup_with(&episode).validate().is_ok(), "{episode:?}");
     }
 }
+
+#[test]
+fn a_favourite_is_possible_only_if_the_seed_injects_it() {
+    let usage = usage(COPY, 13);
+    let circumstances = circumstances(&usage);
+    let turn = Turn { number: 1, tried: &BTreeSet::new(), time_left: seconds(25), spares_processes: false };
+    for (plain, has_kills) in [(10, true), (13, false)] {
+        let earlier = generator(plain, &[], &[]);
+        let all = earlier.candidates(1, &circumstances);
+        let possible = earlier.possible_favourites(&all, &turn);
+        assert_eq!(possible.iter().any(|cell| cell.kind == "kill_instance"), has_kills);
+        assert!(possible.iter().all(|cell| cell.with != Some("coordinator_down")));
+        for cell in possible.into_iter().step_by(5) {
+            let guided = generator(Favourites::join(plain, [cell; 2]), &[], &[]);
+            assert!(guided.episode(&all, &turn).unwrap().iter().any(|one| one.cell == cell), "{cell}");
+        }
+    }
+}

@@ -58,11 +58,14 @@ pub(crate) struct Coverage {
     pub hit: BTreeMap<Cell, u64>,
     /// The verbs of all steps that have taken effect, also as a part of another kind of fault.
     pub verbs: BTreeSet<&'static str>,
+    /// The cells that could have been injected as a favourite of the seed.
+    pub possible_favourites: BTreeSet<Cell>,
 }
 
 impl Coverage {
     pub fn add(&mut self, other: &Coverage) {
         self.possible.extend(&other.possible);
+        self.possible_favourites.extend(&other.possible_favourites);
         self.verbs.extend(&other.verbs);
         for (cell, count) in &other.hit {
             *self.hit.entry(*cell).or_default() += count;
