@@ -381,7 +381,10 @@ impl Metadata {
     }
 
     /// Returns the id of a topic, if the last Metadata response included the id.
-    pub(crate) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.topic_ids.get(&topic).copied()
     }
 

@@ -229,6 +229,14 @@ impl Consumer {
         self.share.as_deref()
     }
 
+    /// Returns the consumer's view of the cluster.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn metadata(&self) -> &crate::client::Metadata {
+        &self.client.metadata
+    }
+
     /// Returns the consumer's settings.
     pub fn config(&self) -> &ConsumerConfig {
         &self.config

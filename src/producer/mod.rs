@@ -219,6 +219,22 @@ impl Producer {
         all
     }
 
+    /// Returns the producer's settings.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn config(&self) -> &ProducerConfig {
+        &self.config
+    }
+
+    /// Returns the producer's view of the cluster.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn metadata(&self) -> &crate::client::Metadata {
+        &self.client.metadata
+    }
+
     /// Returns a partition's batches that have been sent but are not complete, each with its number of attempts.
     pub fn unfinished(&self, partition: TopicPartition) -> impl Iterator<Item = (&ProducerBatch, u32)> {
         let sent = self.in_flight.iter().flat_map(InFlightProduce::batches).map(|batch| (batch, 1));

@@ -114,6 +114,14 @@ impl TransactionCoordinator {
         }
     }
 
+    /// Returns `transactional.id.expiration.ms`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn id_expiration(&self) -> crate::time::Micros {
+        self.config.transactions.id_expiration
+    }
+
     /// Returns the transaction state topic, `__transaction_state`.
     pub fn topic(&self) -> Topic {
         self.topic

@@ -22,7 +22,11 @@ pub struct ShareSubscription {
 pub struct ShareMember {
     pub subscription: Arc<ShareSubscription>,
     pub epoch: i32,
-    pub(super) previous_epoch: i32,
+    /// The epoch that the member had before its current one.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub previous_epoch: i32,
     pub assigned: Arc<Partitions>,
 }
 

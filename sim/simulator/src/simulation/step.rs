@@ -13,6 +13,7 @@ use crate::engine::kernel::{Kernel, Pending};
 use crate::engine::load::{Delays, Inbound, Step};
 use crate::engine::net::{Arrival, Loss, ends};
 use crate::observers::checkers::exchanges::Exchange;
+use crate::observers::checkers::protocols::FinishedStep;
 use crate::simulation::World;
 use crate::simulation::application_log::What;
 use kafka::ids::{ConnectionId, NodeId};
@@ -459,6 +460,9 @@ impl World {
         machine.disk.set_now(now);
         machine.disk.set_wall_clock(wall);
         let mut effects = std::mem::take(&mut scratch.effects);
+        if self.checks.follows_protocols() {
+            self.checks.before_step(node, slot, &input, now);
+        }
         let process = Arc::make_mut(&mut slot.process);
         {
             let _span = tracing_log::is_on().then(|| tracing_log::enter(&slot.name, slot.life, &input));
@@ -490,6 +494,20 @@ impl World {
             }
         }
         self.checks.on_effects(node, &effects);
+        if self.checks.follows_protocols() {
+            self.checks.after_step(&FinishedStep {
+                node,
+                name: &slot.name,
+                era: &slot.era,
+                process,
+                event: id,
+                now,
+                wall,
+                effects: &effects,
+                changed: &scratch.marked,
+                disk: &machine.disk,
+            });
+        }
         let disk_cost = machine.disk.take_cost();
         // A simulated process always takes at least one microsecond of virtual time to handle an input, such as a
         // request.

@@ -1,6 +1,10 @@
 //! The list of all properties.
 
 use super::properties::*;
+use super::protocols::{
+    client_leader_epochs, consumer_positions, coordinator_responses, member_protocol, offset_retention,
+    producer_sequences, producer_transactions, rebalance_protocol, share_sessions, transaction_log,
+};
 use super::share::properties::*;
 use super::{PropertyClass, PropertyInfo};
 
@@ -113,6 +117,16 @@ properties! {
     members_join,
     writes_succeed,
     complete_read,
+    producer_sequences,
+    producer_transactions,
+    client_leader_epochs,
+    consumer_positions,
+    member_protocol,
+    coordinator_responses,
+    transaction_log,
+    offset_retention,
+    rebalance_protocol,
+    share_sessions,
 }
 
 /// Returns the class of the property with this name, if there is one.

@@ -6,6 +6,7 @@ use super::extensions::Draft;
 use super::heal;
 use super::settings::set;
 use super::workload::produce;
+use crate::observers::checkers::protocols;
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::words::{Destination, Many};
@@ -28,6 +29,7 @@ pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
     }
     if plan.episodes.is_some() {
         plan.liveness.push("complete-read".to_owned());
+        plan.liveness.extend(protocols::ALL.map(|info| info.name.to_owned()));
     }
     let deletes_topic = |step: &Step| matches!(step, Step::DeleteTopic(_));
     let keeps_topics =

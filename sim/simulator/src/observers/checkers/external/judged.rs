@@ -20,7 +20,9 @@ pub enum Judgement {
 /// The properties whose checkers read the state of a simulated client, or what it tells its application.
 const INSIDE_CLIENTS: &[&str] = &[
     "bounded-poll-rate",
+    "client-leader-epochs",
     "committed-offset-owner",
+    "consumer-positions",
     "consumer-progress",
     "consumers-arrive",
     "definite-error",
@@ -28,8 +30,11 @@ const INSIDE_CLIENTS: &[&str] = &[
     "fetch-progress",
     "group-converges",
     "lost-heartbeat",
+    "member-protocol",
     "no-silent-gap",
     "one-member-per-instance",
+    "producer-sequences",
+    "producer-transactions",
     "reset-for-cause",
     "sends-are-answered",
     "single-owner",

@@ -20,7 +20,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "",
     excused: "this property does not apply to an offset commit whose record or commit marker was lost from \
-         __consumer_offsets",
+         __consumer_offsets. A coordinator may refuse to load a log that its disk has damaged",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::CoordinatorState;
@@ -36,7 +36,9 @@ pub(in crate::observers::checkers) fn on_replica_changed(
 ) {
     let inconsistency =
         context.nodes.broker(node).and_then(|broker| broker.groups().inconsistency(partition.partition));
-    if let Some(reason) = inconsistency {
+    // A coordinator does not verify checksums, so it rightly refuses a record that a damaged disk has altered.
+    let is_intact = || history.get(partition).is_none_or(|log| !log.damaged.contains(&node));
+    if let Some(reason) = inconsistency.filter(|_| is_intact()) {
         let line = format!(
             "{} cannot load {partition}, and serves none of its groups: {reason}.",
             context.nodes.name(node)
