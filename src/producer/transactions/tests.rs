@@ -3,18 +3,19 @@
 use crate::client::testing::{Sent, broker, orders};
 use crate::command::{ClientError, Command, Delivery, TransactionCall, TransactionCommand};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::{ErrorCode, KafkaError};
 use crate::ids::{NodeId, Offset, ProducerIdAndEpoch};
 use crate::log::batch::RecordSet;
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use crate::messages::add_partitions_to_txn::AddPartitionsToTxnResponse;
 use crate::messages::end_txn::EndTxnResponse;
+use crate::messages::error_codes::ErrorCodes;
 use crate::messages::find_coordinator::FindCoordinatorResponse;
 use crate::messages::init_producer_id::InitProducerIdResponse;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::{ConsumerGroupMetadata, TxnOffsetCommitResponse};
-use crate::messages::{ApiKey, Request};
+use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Input};
 use crate::producer::tests::{
     ProducerBench, acked, failed, producer, producer_among, respond, send, send_records,
@@ -332,6 +333,28 @@ fn offsets_alone_make_a_transaction() {
     assert_eq!(
         call_results(&mut bench)[1..],
         [(TransactionCall::SendOffsets, refused), (TransactionCall::Abort, Ok(()))]
+    );
+}
+
+#[test]
+fn a_producer_can_abort_after_its_consumer_had_a_stale_member_epoch() {
+    let mut bench = producer("4.4", &[ID]);
+    initialize(&mut bench);
+    call(&mut bench, TransactionCommand::Begin);
+    call(&mut bench, offsets());
+    let sent = bench.take(ApiKey::AddOffsetsToTxn);
+    bench.answer(&sent, AddOffsetsToTxnResponse { error: None });
+    find(&mut bench, 1);
+    let mut codes = ErrorCodes::NONE;
+    let partitions = vec![(orders(0), Some(codes.store(orders(0), ErrorCode::STALE_MEMBER_EPOCH)))];
+    let sent = bench.take(ApiKey::TxnOffsetCommit);
+    bench.answer(&sent, Response::with_codes(TxnOffsetCommitResponse { partitions }, codes));
+    call(&mut bench, TransactionCommand::Abort);
+    assert!(!end(&mut bench, Ok(None)));
+    let results = call_results(&mut bench);
+    assert!(
+        matches!(results[1..], [(TransactionCall::SendOffsets, Err(_)), (TransactionCall::Abort, Ok(()))]),
+        "{results:?}"
     );
 }
 
