@@ -13,6 +13,7 @@ use crate::observers::checkers::memory::history::History;
 use kafka::broker::Broker;
 use kafka::collections::SortedSet;
 use kafka::coordinator::is_internal;
+use kafka::error::ErrorCode;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::node::{Effect, Input, ReplyTo};
@@ -51,6 +52,8 @@ pub(super) struct Waiting {
     pub arrivals: Vec<Arrival>,
     /// The property by which the request must fail, and a clause that follows "although".
     objection: Option<(&'static PropertyInfo, &'static str)>,
+    /// An error that `rebalance-protocol` forbids for the request, with the same kind of clause.
+    misleading_error: Option<(ErrorCode, &'static str)>,
     /// For an offset commit, the offset of the first record since its arrival that has one of its offsets.
     pub stored_at: Option<Offset>,
 }
@@ -97,7 +100,9 @@ impl BrokerSeen {
             None => rebalance_protocol::objection(request, broker.groups())
                 .map(|it| (&rebalance_protocol::INFO, it)),
         };
+        let mut misleading_error = None;
         if broker.handles_requests_at_once() {
+            misleading_error = rebalance_protocol::misleading_error(request, broker.groups());
             self.kept = Kept::of(request, broker.groups(), now);
         } else {
             arrivals.clear();
@@ -108,6 +113,7 @@ impl BrokerSeen {
             request: request.clone(),
             arrivals,
             objection,
+            misleading_error,
             stored_at: None,
         });
     }
@@ -151,6 +157,9 @@ impl BrokerSeen {
                 Effect::Send { call, request: Request::WriteTxnMarkers(request), .. } => {
                     self.markers.on_request(*call, request, &self.logs, broker, report);
                 }
+                Effect::Send { request, .. } => {
+                    rebalance_protocol::check_share_initialization(request, initialized, &step, report)
+                }
                 Effect::Reply { to, response } => {
                     let Some(index) = self.waiting.iter().position(|it| it.reply_to == *to) else { continue };
                     let waiting = self.waiting.remove(index);
@@ -167,6 +176,9 @@ impl BrokerSeen {
                 _ => {}
             }
         }
+        if let Some(waiting) = self.waiting.last_mut() {
+            waiting.check_delay(report);
+        }
         for partition in internal() {
             if let (Some(log), Some(view)) = (self.logs.0.get_mut(&partition), broker.replica(partition)) {
                 match &mut log.contents {
@@ -182,15 +194,29 @@ impl BrokerSeen {
 }
 
 impl Waiting {
-    fn check_objection(&self, response: &Response, report: &mut Report<'_>) {
-        if let Some((property, objection)) = self.objection
-            && response.first_error(None).is_none()
+    /// Checks that a SyncGroup request which must fail does not wait, because its member cannot rejoin until then.
+    fn check_delay(&mut self, report: &mut Report<'_>) {
+        if matches!(self.request, Request::SyncGroup(_))
+            && let Some((property, objection)) = self.objection.take()
         {
-            let deed = format!("answers {:?} without an error, although {objection}", self.request.api());
-            match self.arrivals.first() {
-                Some(arrival) => report.add(property, arrival.partition, &deed),
-                None => report.add_general(property, &deed),
+            report.add_general(property, &format!("lets a SyncGroup request wait, although {objection}"));
+        }
+    }
+
+    fn check_objection(&self, response: &Response, report: &mut Report<'_>) {
+        let api = self.request.api();
+        let (property, deed) = match (response.first_error(None), self.objection, self.misleading_error) {
+            (None, Some((property, objection)), _) => {
+                (property, format!("answers {api:?} without an error, although {objection}"))
             }
+            (Some(error), _, Some((misleading, objection))) if error == misleading => {
+                (&rebalance_protocol::INFO, format!("answers {api:?} with {error:?}, although {objection}"))
+            }
+            _ => return,
+        };
+        match self.arrivals.first() {
+            Some(arrival) => report.add(property, arrival.partition, &deed),
+            None => report.add_general(property, &deed),
         }
     }
 }

@@ -200,7 +200,10 @@ impl Positions {
         match answer {
             Answer::Validation { epoch, end } => {
                 let valid_in = &mut self.partitions.entry(partition).or_default().valid_in;
-                let is_moved_back = |effect: &Effect| matches!(effect, Effect::Deliver(Delivery::PositionReset { partition: of, .. }) if *of == partition);
+                let is_moved_back = |effect: &Effect| {
+                    matches!(effect, Effect::Deliver(Delivery::PositionReset { partition: of, .. })
+                        if *of == partition)
+                };
                 if !valid_in.is_empty() && (before <= Some(end) || step.effects.iter().any(is_moved_back)) {
                     valid_in.push(epoch);
                 }

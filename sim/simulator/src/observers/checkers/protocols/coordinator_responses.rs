@@ -13,6 +13,7 @@ use kafka::broker::Broker;
 use kafka::collections::SortedMap;
 use kafka::coordinator::partition_for;
 use kafka::era::Release;
+use kafka::error::ErrorCode;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
@@ -101,6 +102,8 @@ pub(super) struct Arrival {
     classic_state: Option<GroupState>,
 }
 
+const NOT_LEADER: &str = "it did not lead that partition when the request arrived";
+const NOT_LOADED: &str = "it had not loaded that partition when the request arrived";
 const UNKNOWN_PARTITION: &str = "a partition of the request is not in its metadata";
 const UNCOMMITTED: &str = "the records that were in the log when the request arrived are not committed";
 
@@ -108,10 +111,9 @@ impl Arrival {
     fn new(partition: TopicPartition, needs_coordinator: bool, broker: &Broker) -> Arrival {
         let led = led(broker, partition).map(|view| (view.leader_epoch, view.log.end_offset()));
         let objection = if led.is_none() {
-            Some("it did not lead that partition when the request arrived")
+            Some(NOT_LEADER)
         } else {
-            (needs_coordinator && !broker.coordinates(partition))
-                .then_some("it had not loaded that partition")
+            (needs_coordinator && !broker.coordinates(partition)).then_some(NOT_LOADED)
         };
         Arrival { partition, led, objection, classic_state: None }
     }
@@ -199,17 +201,30 @@ fn share_arrival(
     Some(arrival.or_objection(objection))
 }
 
-/// Returns whether the part of a response that belongs to the arrival with this index is a success.
-fn is_success(response: &Response, index: usize) -> bool {
+/// Returns the error in the part of a response that belongs to the arrival with this index.
+fn error_at(response: &Response, index: usize) -> Option<ErrorCode> {
     match (response.parts().0, share_state::results(response)) {
-        (_, Some(results)) => results.get(index).is_some_and(Result::is_ok),
-        (Response::WriteTxnMarkers(it), _) => it
-            .markers
-            .iter()
-            .flat_map(|(_, results)| results)
-            .nth(index)
-            .is_some_and(|(_, error)| error.is_none()),
-        _ => response.first_error(None).is_none(),
+        (_, Some(results)) => results.get(index)?.as_ref().err().copied(),
+        (Response::WriteTxnMarkers(it), _) => {
+            let (_, error) = it.markers.iter().flat_map(|(_, results)| results).nth(index)?;
+            error.map(ErrorCode::from)
+        }
+        _ => response.first_error(None),
+    }
+}
+
+/// Returns whether an error makes a statement about a coordinator's state, which the sender takes as final.
+fn is_about_state(error: ErrorCode, request: &Request) -> bool {
+    match error {
+        ErrorCode::UNKNOWN_MEMBER_ID
+        | ErrorCode::MEMBER_ID_REQUIRED
+        | ErrorCode::ILLEGAL_GENERATION
+        | ErrorCode::GROUP_ID_NOT_FOUND
+        | ErrorCode::INVALID_PRODUCER_ID_MAPPING
+        | ErrorCode::PRODUCER_FENCED => true,
+        // A share coordinator gives this error for a share-partition that is not initialized.
+        ErrorCode::INVALID_REQUEST => share_state::calls(request).is_some(),
+        _ => false,
     }
 }
 
@@ -220,10 +235,18 @@ pub(super) fn check(
     step: &BrokerStep<'_>,
     report: &mut Report<'_>,
 ) {
-    for (index, arrival) in
-        waiting.arrivals.iter().enumerate().filter(|(index, _)| is_success(response, *index))
-    {
+    for (index, arrival) in waiting.arrivals.iter().enumerate() {
+        let api = waiting.request.api();
         let partition = arrival.partition;
+        if let Some(error) = error_at(response, index) {
+            if let Some(objection @ (NOT_LEADER | NOT_LOADED)) = arrival.objection
+                && is_about_state(error, &waiting.request)
+            {
+                let deed = format!("answers {api:?} for {partition} with {error:?}, although {objection}");
+                report.add(&INFO, partition, &deed);
+            }
+            continue;
+        }
         let objection = arrival.objection.or_else(|| {
             let (epoch, end_at_arrival) = arrival.led?;
             let view = led(step.broker, partition).filter(|view| view.leader_epoch == epoch)?;
@@ -247,7 +270,6 @@ pub(super) fn check(
             }
         });
         if let Some(objection) = objection {
-            let api = waiting.request.api();
             report.add(
                 &INFO,
                 partition,

@@ -8,6 +8,7 @@ use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::{Membership, RebalanceEvent};
 use kafka::consumer::protocol::{read_assignment, read_subscription};
+use kafka::consumer::subscription_state::FetchState;
 use kafka::era::Era;
 use kafka::era::Release;
 use kafka::error::KafkaError;
@@ -16,7 +17,7 @@ use kafka::messages::consumer_group_heartbeat::JOIN;
 use kafka::messages::join_group::JoinedMember;
 use kafka::messages::sync_group::SyncGroupRequest;
 use kafka::messages::{Request, Response};
-use kafka::node::Effect;
+use kafka::node::{Channel, Effect};
 use kafka::time::Time;
 use std::sync::Arc;
 
@@ -25,9 +26,9 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "member-protocol",
     claim: "a group member returns records only of partitions that it owns, and takes only partitions that it \
          subscribes to. It gives up its generation when it is fenced or leaves, and joins without partitions \
-         then, or if it is eager. A classic member commits only with a generation. With enable.auto.commit, a \
-         member commits what it has returned before it revokes a partition. The cooperative sticky assignor \
-         moves no partition that a member still owns",
+         then, or if it is eager. A member commits no position that awaits validation, and a classic one \
+         commits only with a generation. With enable.auto.commit, a member commits what it has returned before \
+         it revokes a partition. The cooperative sticky assignor moves no partition that a member still owns",
     broken: "a group member does not follow the rebalance protocol",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -47,6 +48,9 @@ pub(super) struct MemberSeen {
     owned: SortedSet<TopicPartition>,
     /// The positions that the member has not tried to commit, each with the time of its `poll`.
     uncommitted: SortedMap<TopicPartition, (Offset, Time)>,
+    /// The partitions that have awaited validation since before the latest request to the coordinator. A commit may
+    /// wait for a connection, but not beyond such a request.
+    unvalidated: Vec<TopicPartition>,
     /// Whether a commit has failed or the coordinator was unknown since the latest assignment.
     has_commit_trouble: bool,
     /// Whether the input of this step can make a position invalid.
@@ -95,11 +99,20 @@ impl MemberSeen {
                 self.on_delivery(delivery, step.now, consumer, member, report);
             }
         }
+        let unvalidated = || {
+            let waiting =
+                consumer.assigned().iter().filter(|it| matches!(it.state, FetchState::AwaitValidation(_)));
+            waiting.map(|it| it.partition)
+        };
+        self.unvalidated.retain(|partition| unvalidated().any(|it| it == *partition));
         // The listener's calls are reported at the end of a step, after the requests that have followed them.
         for effect in step.effects {
             if let Effect::Send { request, .. } = effect {
                 self.on_request(request, step.era, membership, report);
             }
+        }
+        if step.effects.iter().any(|it| matches!(it, Effect::Send { channel: Channel::Coordinator, .. })) {
+            self.unvalidated = unvalidated().collect();
         }
         self.has_commit_trouble |= membership.coordinator().is_none();
         self.may_invalidate = false;
@@ -173,6 +186,12 @@ impl MemberSeen {
         let mut joins_anew = false;
         match request {
             Request::OffsetCommit(commit) => {
+                for partition in commit.partitions.iter().map(|it| it.partition) {
+                    if self.unvalidated.contains(&partition) {
+                        let deed = format!("commits a position in {partition} that awaits validation");
+                        report.add(&INFO, partition, &deed);
+                    }
+                }
                 if commit.generation < 0 && membership.member_state().is_none() {
                     report.add_general(&INFO, "commits offsets of its group without a generation");
                 }

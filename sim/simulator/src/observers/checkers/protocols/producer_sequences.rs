@@ -113,7 +113,10 @@ impl Sequences {
         let may_bump =
             request.transactional_id.is_some() || self.partitions.values().any(|it| it.may_renumber);
         for (partition, records) in &request.partitions {
-            let has_partition = |call: &Call| matches!(&call.request, Request::Produce(it) if it.partitions.iter().any(|(of, _)| of == partition));
+            let has_partition = |call: &Call| {
+                matches!(&call.request, Request::Produce(it)
+                    if it.partitions.iter().any(|(of, _)| of == partition))
+            };
             if producer.config().max_in_flight == 1 && in_flight.iter().any(has_partition) {
                 let deed =
                     format!("has two batches for {partition} in flight, although it may have only one");

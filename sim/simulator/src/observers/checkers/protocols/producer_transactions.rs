@@ -17,8 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "producer-transactions",
     claim: "a transactional producer writes only to partitions that are added to its transaction, and sends EndTxn \
          only when all its batches are complete. After a failed send, it sends no new batch, does not commit, \
-         and goes on in a new epoch. After a commit or abort has timed out, only its repetition succeeds. A \
-         fenced producer does nothing more",
+         and goes on in a new epoch. It begins no transaction before the previous one has ended. A fenced \
+         producer does nothing more",
     broken: "a producer does not follow the transaction protocol",
     also_called: "",
     kind: PropertyKind::Mechanism,

@@ -5,11 +5,13 @@ use super::brokers::BrokerStep;
 use crate::observers::checkers::{PropertyClass, PropertyIndex, PropertyInfo, PropertyKind};
 use kafka::collections::SortedSet;
 use kafka::era::Release;
+use kafka::error::ErrorCode;
 use kafka::group::consumer::MemberState;
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::TopicPartition;
 use kafka::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, JOIN};
+use kafka::messages::share_state::{self, StateCall};
 use kafka::messages::{Request, Response};
 use kafka::node::Effect;
 use kafka::share::{SharePartitionKey, TopicIdPartition};
@@ -22,8 +24,9 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     claim: "a rebalance of a classic group waits for each member until a timeout, and the group accepts no \
          SyncGroup request before it ends and no commit before the assignment. A consumer group keeps a \
          partition for its owner until the owner has revoked it, and tells classic members when to rejoin. A \
-         share group assigns only initialized partitions. No group serves a member of another type or protocol, \
-         or with an outdated epoch",
+         share group assigns only initialized partitions, and from 4.4 on starts an added one at offset 0. No \
+         group serves a member of another type or protocol, or with an outdated epoch. A replaced static member \
+         is told that it is fenced, and a removed member that it is unknown",
     broken: "a group coordinator does not follow the rebalance protocol",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -93,6 +96,39 @@ pub(super) fn objection(request: &Request, groups: &GroupCoordinator) -> Option<
     }
 }
 
+/// Returns an error that would make the sender of a request rejoin in the wrong way, and why it does not apply.
+pub(super) fn misleading_error(
+    request: &Request,
+    groups: &GroupCoordinator,
+) -> Option<(ErrorCode, &'static str)> {
+    let (name, member, instance) = match request {
+        Request::Heartbeat(it) => (&it.group, &it.member, &it.instance),
+        Request::SyncGroup(it) => (&it.group, &it.member, &it.instance),
+        Request::OffsetCommit(it) if classic(groups, &it.group).is_some() => {
+            (&it.group, &it.member, &it.instance)
+        }
+        Request::ConsumerGroupHeartbeat(it) if it.epoch > JOIN => (&it.group, &it.member, &it.instance),
+        _ => return None,
+    };
+    let (is_known, has_instance) = match groups.consumer_group(name) {
+        Some(group) => (
+            group.members.contains_key(member),
+            group.members.values().any(|it| it.subscription.instance == *instance),
+        ),
+        None => {
+            let group = classic(groups, name).filter(|group| !group.members.is_empty())?;
+            (group.has(member), group.members.iter().any(|it| it.instance == *instance))
+        }
+    };
+    if is_known {
+        None
+    } else if instance.is_some() && has_instance {
+        Some((ErrorCode::UNKNOWN_MEMBER_ID, "another member has taken the sender's group.instance.id"))
+    } else {
+        Some((ErrorCode::ILLEGAL_GENERATION, "the sender is not a member"))
+    }
+}
+
 /// What a group must still have after it has handled a request.
 #[derive(Clone)]
 pub(super) enum Kept {
@@ -141,7 +177,10 @@ impl Kept {
         let groups = step.broker.groups();
         let Some(deed) = self.breach(groups) else { return };
         // A failed append also reverts the earlier changes in its batch.
-        let is_error = |effect: &Effect| matches!(effect, Effect::Reply { response, .. } if response.first_error(None).is_some());
+        let is_error = |effect: &Effect| {
+            matches!(effect, Effect::Reply { response, .. }
+                if response.first_error(None).is_some())
+        };
         if !step.finished.effects.iter().any(is_error) {
             let (Kept::Members { group, .. }
             | Kept::Generation { group, .. }
@@ -204,6 +243,26 @@ pub(super) fn check_share_assignment(
             let deed = format!(
                 "assigns a partition in share group {group} that no share coordinator has initialized"
             );
+            report.add_general(&INFO, &deed);
+        }
+    }
+}
+
+/// Checks that a share group skips no record of a partition that is added to a topic which it reads (KAFKA-20742).
+pub(super) fn check_share_initialization(
+    request: &Request,
+    initialized: &SortedSet<SharePartitionKey>,
+    step: &BrokerStep<'_>,
+    report: &mut Report<'_>,
+) {
+    for (key, call) in share_state::calls(request).into_iter().flatten() {
+        if matches!(call, StateCall::Initialize { start: None, is_reset: false, .. })
+            && step.finished.era.release.is_in(&[(Release::new(4, 4, 0), Release::NEXT)])
+            && !initialized.contains(key)
+            && let Some(group) = step.broker.groups().share_group(&key.group)
+            && group.members.values().any(|it| it.assigned.iter().any(|(topic, _)| *topic == key.partition.0))
+        {
+            let deed = format!("does not start share group {} at offset 0 of an added partition", key.group);
             report.add_general(&INFO, &deed);
         }
     }

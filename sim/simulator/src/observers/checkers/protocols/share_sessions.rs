@@ -22,7 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "share-sessions",
     claim: "only the leader of a partition has its share-partitions. It serves a request only with the next epoch \
          of its share session. A member keeps an acquired record until it acknowledges it, its lock expires or \
-         its own session ends. A record is finished when its acceptance is confirmed",
+         its own session ends. A record is finished when its acceptance is confirmed. From 4.2 on, the last of \
+         three or more delivery attempts is made for one record alone",
     broken: "a broker serves a stale share session, or takes a record from its holder",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -195,7 +196,17 @@ impl ShareSessions {
         let PartitionChange::Records { batch, cause, member: Some(member) } = change else { return };
         let Sessions { opened, ended, .. } = *self.sessions(&key.group, member);
         let now = step.finished.now;
-        let duration = step.broker.share_group_config(&key.group).lock_duration;
+        let config = step.broker.share_group_config(&key.group);
+        let duration = config.lock_duration;
+        if *cause == StateCause::Fetched
+            && batch.count == config.delivery_limit
+            && batch.count > 2
+            && batch.offsets.end - batch.offsets.start > 1
+            && step.finished.era.release.is_in(&[(Release::new(4, 2, 0), Release::NEXT)])
+        {
+            let deed = format!("makes the last delivery attempt for several records of {partition} at once");
+            report.add(&INFO, partition, &deed);
+        }
         let locks = self.locks.entry(key.clone()).or_default();
         for (offsets, lock) in locks.within(batch.offsets.clone()) {
             let objection = match (cause, lock) {

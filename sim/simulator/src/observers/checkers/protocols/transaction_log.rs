@@ -189,7 +189,8 @@ fn objection_to_epoch(
         return lacks_id.then_some("the epochs are used up and it assigns no new producer id");
     }
     let is_requested = append.waiting.iter().any(|waiting| {
-        matches!(&waiting.request, Request::EndTxn(it) if *it.transactional_id == *id && it.committed == (next.state == PrepareCommit))
+        matches!(&waiting.request, Request::EndTxn(it)
+            if *it.transactional_id == *id && it.committed == (next.state == PrepareCommit))
     });
     if next.state == PrepareCommit && !is_requested {
         return Some("the producer has not asked to commit");
