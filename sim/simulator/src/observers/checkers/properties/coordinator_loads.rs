@@ -6,6 +6,7 @@
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::GroupsSeen;
 use crate::observers::checkers::memory::history::History;
+use kafka::broker::replica::view::ReplicaView;
 use kafka::era::Release;
 use kafka::group::consumer::ConsumerGroup;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -49,13 +50,15 @@ pub(in crate::observers::checkers) fn on_replica_changed(
     let (Some(committed_log), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else {
         return;
     };
-    let Some(log) = broker.replica(partition).map(|view| view.log) else { return };
+    let Some(ReplicaView { log, leader_epoch, .. }) = broker.replica(partition) else { return };
     // From 4.0 on, an offset is deleted only when the high watermark passes its tombstone, but a load reads the whole
     // log.
     let may_have_read_tombstones = groups.had_uncommitted_writes(partition.partition);
     // A coordinator that has written in the step of its load has let offsets expire, because it has served no request.
-    let has_written = taken_over.has_committed_its_load(partition.partition)
-        && taken_over.has_uncommitted_writes(partition.partition);
+    // If it is alone in the ISR, that write is already committed.
+    let has_appended = log.batches().last().is_some_and(|batch| batch.epoch == leader_epoch);
+    let has_written = taken_over.has_uncommitted_writes(partition.partition)
+        || has_appended && context.nodes.slot(node).era.rules.group_coordinator.is_new();
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
     {
         let group = taken_over.group(name);
