@@ -1,0 +1,63 @@
+//! Correct runs that resemble a violation, and in which no property may report one.
+
+use crate::files::parse;
+use kafka::era::Era;
+use simulator::scenarios::source::Source;
+use simulator::search::causes::case::Case;
+
+const EXPIRY_AT_LOAD: &str = r#"{ "title": "A slow coordinator lets an offset expire in the step in which it loads it",
+  "cluster": { "brokers": 3,
+    "settings": { "offsets.retention.minutes": 1, "offsets.retention.check.interval.ms": 10,
+      "group.initial.rebalance.delay.ms": 0 },
+    "topics": { "in": { "assignment": [[0]] }, "__consumer_offsets": { "assignment": REPLICAS } },
+    "clients": { "consumer-1": { "group.id": "g", "subscribe": "in" },
+      "consumer-2": { "group.id": "h", "subscribe": "in" } } },
+  "steps": [
+    { "run_for": "1s" }, { "close": "consumer-1" }, { "run_for": "1s" },
+    { "step_clock": { "node": "broker-1", "by": "2m" } }, { "slow_cpu": { "node": "broker-1", "factor": 1000 } },
+    { "shutdown": "broker-0" }, { "run_for": "2s" }],
+  "verdicts": { "4.4": "holds" } }"#;
+
+const DEPOSED_LEADER: &str = r#"{ "title": "A deposed leader acknowledges the offset of an aborted record",
+  "cluster": { "brokers": 2, "controllers": 1,
+    "topics": { "t": { "assignment": [[0, 1]] }, "__transaction_state": { "assignment": [[1]] } },
+    "clients": { "producer-1": {}, "producer-2": { "transactional.id": "a" },
+      "consumer-1": { "isolation.level": "read_committed" } } },
+  "in_force": ["complete-read"],
+  "steps": [
+    { "produce": { "by": "producer-1", "to": "t-0", "value": "first" } }, { "run_for": "1s" },
+    { "shutdown": "broker-1" }, { "run_for": "5s" },
+    { "cut": { "from": "broker-0", "to": ["controller", "broker-1", "producer-2", "consumer-1"] } },
+    { "restart": "broker-1" }, { "run_for": "15s" }, { "elect_unclean": "t-0" }, { "run_for": "1s" },
+    { "init": "producer-2" }, { "begin": "producer-2" },
+    { "produce": { "by": "producer-2", "to": "t-0", "value": "aborted" } }, { "run_until": { "acked": "aborted" } },
+    { "abort": "producer-2" },
+    { "produce": { "by": "producer-1", "to": "t-0", "value": "late" } }, { "run_until": { "acked": "late" } },
+    { "consume": { "by": "consumer-1", "from": "t-0", "start": "earliest" } }, { "run_until": { "read": "first" } },
+    { "run_for": "1s" }],
+  "verdicts": { "4.4": "holds" } }"#;
+
+fn assert_no_violation(scenario: &str) {
+    let parsed = parse(Source::of("case.json", scenario)).unwrap();
+    let result = Case::of(&parsed.scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
+    assert!(result.unmet.is_none(), "the run does not reach its end");
+    assert!(result.violations.is_empty(), "{:?}", result.violations);
+}
+
+#[test]
+fn an_offset_may_expire_in_the_step_that_loads_it() {
+    // With two replicas, the new coordinator is alone in the ISR, and commits the tombstone in that step too.
+    for replicas in ["[[1, 0], [0, 1]]", "[[1, 0, 2], [0, 1, 2]]"] {
+        assert_no_violation(&EXPIRY_AT_LOAD.replace("REPLICAS", replicas));
+    }
+}
+
+#[test]
+fn a_coordinator_may_refuse_to_load_a_damaged_log() {
+    assert_no_violation(include_str!("../../suite/safety_cases/group-second-owner-in-log.json"));
+}
+
+#[test]
+fn a_consumer_need_not_receive_the_record_of_a_deposed_leader() {
+    assert_no_violation(DEPOSED_LEADER);
+}
