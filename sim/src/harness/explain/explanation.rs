@@ -89,6 +89,10 @@ impl Explanation {
         };
         if failure.kind == Kind::Behind {
             explanation.add_last_fatal_error(cluster);
+            let mut entries = service.observed.logs.values().flat_map(|log| &log.entries);
+            if let Some(input) = entries.find(|entry| Some(entry.position) == finding.input) {
+                explanation.add_faults_before(input.at, &traffic, cluster);
+            }
             // The record may have come long after the fault that has stalled the service, but never before it.
             explanation.focus = stalled_since;
         }
@@ -212,6 +216,18 @@ impl Explanation {
             .events
             .dedup_by(|one, other| route.is_some() && (one.at, &one.text) == (other.at, &other.text));
         explanation
+    }
+
+    /// Lists the last faults of the cluster before the first record without an output was `written`. They can stall a
+    /// service without disturbing a request for that record, as a quota or a new partition does.
+    fn add_faults_before(&mut self, written: Time, traffic: &Traffic, cluster: &ClusterHistory) {
+        for fault in faults_near(written, traffic) {
+            let event = Event::of_fault(fault);
+            let is_listed = self.events.iter().any(|listed| is_same_event(listed, &event));
+            if cluster.is_fault_of_cluster(fault) && !is_listed {
+                self.events.push(event);
+            }
+        }
     }
 
     /// Lists the last injected error that clients do not retry. It can stop a service that then sends no request.

@@ -1,6 +1,7 @@
 //! What one run of `trial test` has shown, in words.
 
 use super::explanation::Explanation;
+use super::wording::seconds;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::service::ServiceVerdict;
@@ -215,6 +216,13 @@ fn output(failure: &ServiceFailure, history: &RunHistory) -> Vec<String> {
             _ => printed.instance.to_string(),
         };
         lines.extend(quoted(&name, &printed.last_lines));
+        // A stall lasts for minutes, and an error from long before it would look like its cause.
+        if failure.kind == Kind::Behind
+            && !printed.last_lines.is_empty()
+            && let Some(at) = printed.at
+        {
+            lines.push(format!("{name} has printed no line since {}", seconds(at)));
+        }
     }
     lines
 }

@@ -71,6 +71,8 @@ impl RunHistory {
 pub(crate) struct Printed {
     pub instance: InstanceId,
     pub last_lines: Vec<String>,
+    /// When the last complete line was printed.
+    pub at: Option<Time>,
 }
 
 /// A line that Trial adds to the saved log of an instance.

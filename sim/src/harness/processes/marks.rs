@@ -18,6 +18,11 @@ impl Growth {
         }
     }
 
+    /// Returns when the log has got its last complete line.
+    pub fn last_line_at(&self) -> Option<Time> {
+        self.0.last().filter(|(_, lines)| *lines > 0).map(|(at, _)| *at)
+    }
+
     fn lines_at(&self, at: Time) -> u64 {
         self.0[..self.0.partition_point(|(noted, _)| *noted <= at)].last().map_or(0, |(_, lines)| *lines)
     }
@@ -70,6 +75,8 @@ mod tests {
         let mut growth = Growth::default();
         growth.note(Time(10), 1);
         growth.note(Time(20), 3);
+        growth.note(Time(30), 3);
+        assert_eq!(growth.last_line_at(), Some(Time(20)));
         let marks = [(5, "start"), (15, "fault"), (20, "kill")]
             .map(|(at, text)| Mark { at: Time(at), text: text.into() });
         let mut copy = Vec::new();

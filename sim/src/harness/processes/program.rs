@@ -163,7 +163,9 @@ impl Program {
     /// Returns the end of each instance's output.
     pub fn printed(&self) -> Vec<Printed> {
         let of_instance = |log: LogFile| {
-            Some(Printed { instance: log.instance?, last_lines: last_lines(&self.path_of(&log), 0) })
+            let instance = log.instance?;
+            let at = self.counters.borrow().get(&instance).and_then(|counter| counter.growth.last_line_at());
+            Some(Printed { instance, last_lines: last_lines(&self.path_of(&log), 0), at })
         };
         self.logs().into_iter().filter_map(of_instance).collect()
     }

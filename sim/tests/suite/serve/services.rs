@@ -194,6 +194,7 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
         &|folder| {
             let ran = tested(folder, ("gets-stuck", "at-least-once"), "", &[]);
             ran.has(1, &["the service stays behind", "has not reached invoices", "the output of instance 1"]);
+            ran.has(1, &["instance 1 has printed no line since"]);
         },
         &|folder| {
             let faults = r#", {"pause_instance": {"for": "500ms", "before": "Produce"}}, {"run_for": "1s"}, {"stop_instance": {}}"#;
