@@ -6,7 +6,9 @@
 use crate::{hints, size};
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
+use kafka::messages::ApiKey;
 use serde_json::Value;
+use simulator::search::explore::late_apis;
 use std::collections::BTreeSet;
 use trial::explore::line;
 use trial::explore::profile::AnyProfile;
@@ -135,6 +137,45 @@ fn plans_use_every_verb_and_every_client_option() {
         unused, excused,
         "generate it in sim/simulator/src/search/explore/extras/, or give the reason in NOT_DRAWN"
     );
+}
+
+/// Returns why no episode makes a request of this API arrive late.
+fn why_never_late(api: ApiKey) -> Option<&'static str> {
+    let name = api.name();
+    let only_reads = name.contains("Describe") || name.starts_with("List") && name != "ListOffsets";
+    Some(match name {
+        _ if only_reads => "it changes no state",
+        "FindCoordinator" | "ReadShareGroupStateSummary" => "it changes no state",
+        "ApiVersions" | "SaslHandshake" | "SaslAuthenticate" => "it concerns only its own connection",
+        "LeaderAndIsr" | "StopReplica" | "UpdateMetadata" | "ControlledShutdown" | "ZooKeeper" => {
+            "episodes need KRaft"
+        }
+        "CreateAcls" | "DeleteAcls" | "AlterUserScramCredentials" => NO_USERS,
+        "AlterConfigs"
+        | "DeleteGroups"
+        | "OffsetDelete"
+        | "AlterShareGroupOffsets"
+        | "DeleteShareGroupOffsets"
+        | "UnregisterController" => "only real clients send it",
+        "DeleteShareGroupState" => "only the requests of real clients cause it",
+        _ if name.ends_with("DelegationToken") || name.starts_with("Streams") => {
+            "its feature is switched off"
+        }
+        _ => return None,
+    })
+}
+
+#[test]
+fn each_api_arrives_late_in_episodes_or_has_a_reason() {
+    let late = late_apis();
+    for api in ApiKey::ALL {
+        match why_never_late(*api) {
+            Some(reason) => assert!(!late.contains(api), "{} is late, although {reason}", api.name()),
+            None => {
+                assert!(late.contains(api), "add {} to episodes/requests.rs, or give a reason", api.name())
+            }
+        }
+    }
 }
 
 #[test]

@@ -102,9 +102,14 @@ impl FaultBuilder<'_> {
     }
 }
 
+/// Returns whether [`heal`] has steps for the clients of this cluster.
+pub(super) fn are_healed(shape: &Shape) -> bool {
+    shape.has_keys || !shape.members.is_empty() || !shape.transactional.is_empty()
+}
+
 /// Returns the steps that restart the producers and heal the links between clients and brokers.
 pub fn heal(shape: &Shape) -> Vec<Step> {
-    if !shape.has_keys && shape.members.is_empty() && shape.transactional.is_empty() {
+    if !are_healed(shape) {
         return Vec::new();
     }
     let brokers = Many(shape.broker_names().into_iter().map(Role::Node).collect::<Vec<_>>());

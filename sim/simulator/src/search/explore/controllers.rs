@@ -97,7 +97,7 @@ struct ControllerFaultBuilder<'a> {
 }
 
 /// Returns the node selector (`Role`) that matches all controllers, for use as one end of a network link.
-fn all() -> Role {
+pub(super) fn all() -> Role {
     Role::Node("zookeeper".to_owned())
 }
 

@@ -92,7 +92,8 @@ pub(super) const BEFORE_FAULTS: &[Extension] = &[Extension {
 
 /// The extensions of a plan that has its general workload and faults. Each sees the changes of the rows above it.
 pub(super) const AFTER_FAULTS: &[Extension] = &[
-    Extension { applies: |plan| plan.has_quorum(), add: controllers::add },
+    Extension { applies: |plan| plan.episodes.is_some(), add: episodes::choose_controllers },
+    Extension { applies: |plan| plan.has_quorum() && plan.has_general_faults(), add: controllers::add },
     Extension { applies: |plan| plan.has_quorum() && plan.base.cluster.is_none(), add: metadata::mix_in },
     Extension { applies: |plan| plan.profile == Profile::Log, add: log::add },
     Extension { applies: |plan| plan.profile == Profile::Load, add: load::add },
@@ -173,6 +174,11 @@ impl Draft<'_> {
             let longest = if self.shape.transactional.contains(&name) { 1_000 } else { 150 };
             self.client(&name).settings.replace("max.block.ms", longest);
         }
+    }
+
+    /// Returns whether the plan has independent faults of brokers, controllers and clients.
+    pub fn has_general_faults(&self) -> bool {
+        self.episodes.is_none_or(|episodes| episodes.has_other_faults)
     }
 
     /// Returns whether the cluster has KRaft controllers.

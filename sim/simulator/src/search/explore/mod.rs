@@ -50,4 +50,5 @@ mod transforms;
 pub mod trial;
 pub mod workload;
 
+pub use episodes::late_apis;
 pub use extensions::Edition;

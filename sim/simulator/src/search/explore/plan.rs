@@ -74,7 +74,7 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     plan.extend(&draws, BEFORE_WORKLOAD);
     add_workload(&draws, &mut plan, own.as_ref());
     plan.extend(&draws, BEFORE_FAULTS);
-    if plan.episodes.is_none_or(|episodes| episodes.has_other_faults) {
+    if plan.has_general_faults() {
         add_faults(&draws, &mut plan);
     }
     plan.extend(&draws, AFTER_FAULTS);

@@ -7,7 +7,7 @@ use super::draw::{Draw, Draws, Purpose};
 use super::profile::Profile;
 use super::{clients, groups, load, log, quorum, transactions};
 use crate::scenarios::cluster::{Brokers, ClientSpec, Cluster, Disks, JournalWord, Network, TopicSpec};
-use crate::scenarios::words::{Many, Partition, Setting, Span, Table};
+use crate::scenarios::words::{Many, Partition, Role, Setting, Span, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
@@ -63,6 +63,24 @@ pub const CONSUMER: &str = "consumer-2";
 /// Returns the node name of the broker with this id, such as `broker-0`.
 pub fn broker(id: u32) -> String {
     format!("broker-{id}")
+}
+
+pub(super) fn broker_role(id: i32) -> Role {
+    Role::Node(broker(id as u32))
+}
+
+/// Gives an internal topic three replicas if there are enough brokers, so that its coordinators can move, and survive
+/// a power failure.
+pub(super) fn replicate_fully(spec: &mut TopicSpec, brokers: u32) {
+    let wanted = brokers.min(3) as usize;
+    for replicas in spec.assignment.iter_mut().flatten() {
+        let others: Vec<i32> = (0..brokers as i32).filter(|id| !replicas.contains(id)).collect();
+        replicas.extend(&others[..wanted.saturating_sub(replicas.len())]);
+    }
+    spec.settings.replace("unclean.leader.election.enable", false);
+    if wanted == 3 {
+        spec.settings.replace("min.insync.replicas", 2);
+    }
 }
 
 pub(super) fn millis(number: u64) -> Micros {

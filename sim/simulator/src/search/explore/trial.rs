@@ -48,7 +48,7 @@ pub(super) const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 pub const WHOLE_TRIALS: u64 = 16;
 
 /// How many plans in ten of the profile `everything` are its own, where it has plans of other profiles too.
-const OWN_PLANS_IN_TEN: u64 = 6;
+const OWN_PLANS_IN_TEN: u64 = 3;
 
 /// The parameters of a search: what its plans are generated from, and which properties are checked.
 #[derive(Clone, Debug)]
@@ -220,33 +220,37 @@ impl Question {
     }
 
     /// Returns the profiles of which a search with the profile `everything` also has plans. Without them, it would
-    /// never reach the safety checks of groups and transactions.
-    fn borrowed_profiles(&self) -> Vec<Profile> {
+    /// never reach the safety checks of groups and transactions. Each has its weight.
+    fn borrowed_profiles(&self) -> Vec<(Profile, u32)> {
         if self.profile != Profile::Everything || !Episodes::occur_in(self) {
             return Vec::new();
         }
         let others = [
-            Profile::Groups,
-            Profile::Transactions,
-            Profile::Share,
-            Profile::Log,
-            Profile::Quorum,
-            Profile::Clients,
+            (Profile::Groups, 3),
+            (Profile::Transactions, 4),
+            (Profile::Share, 3),
+            (Profile::Log, 2),
+            (Profile::Quorum, 3),
+            (Profile::Clients, 1),
         ];
-        others.into_iter().filter(|profile| profile.check(&self.era).is_ok()).collect()
+        others.into_iter().filter(|(profile, _)| profile.check(&self.era).is_ok()).collect()
     }
 
     /// Returns the profile of a seed's plan.
     pub fn profile_of(&self, seed: u64) -> Profile {
         let others = self.borrowed_profiles();
         let draw = Draws::new(seed).of_profile();
-        if others.is_empty() || draw.in_ten(0, OWN_PLANS_IN_TEN) { self.profile } else { draw.of(1, &others) }
+        if others.is_empty() || draw.in_ten(0, OWN_PLANS_IN_TEN) {
+            self.profile
+        } else {
+            draw.weighed(1, &others)
+        }
     }
 
     /// Returns the fault kinds that scenarios generated with these parameters may contain.
     pub fn kinds(&self) -> Vec<FaultKind> {
         let mut kinds = self.kinds_of(self.profile);
-        for kind in self.borrowed_profiles().into_iter().flat_map(|profile| self.kinds_of(profile)) {
+        for kind in self.borrowed_profiles().into_iter().flat_map(|(profile, _)| self.kinds_of(profile)) {
             if !kinds.contains(&kind) {
                 kinds.push(kind);
             }

@@ -1,27 +1,41 @@
 //! Episodes: sequences of steps that make Kafka's safety checks decide, which independent faults rarely do.
 //!
 //! In an episode of [`past`], a client or a node acts on state that was replaced long before. In one of [`time`],
-//! everything expires and is cleaned, and new consumers then read what is left. Both combine the [`work`] of
-//! applications with [`changes`] of the cluster. A [`script`] collects their steps, for the nodes of a [`cast`].
+//! everything expires and is cleaned, and new consumers then read what is left. Both are made of these parts:
+//!
+//! - The [`requests`] that can be late, and the [`work`] of the applications.
+//! - The [`changes`] that replace state, in [`replicas`], [`disks`], the [`quorum`], [`members`] and by [`operators`].
+//! - The [`obstacles`] that keep work from finishing for a while.
+//!
+//! A [`script`] collects the steps, for the nodes of a [`cast`]. [`setup`] gives a plan those nodes and their settings.
 
 mod cast;
 mod changes;
+mod disks;
+mod members;
+mod obstacles;
+mod operators;
 mod past;
+mod quorum;
+mod replicas;
+mod requests;
 mod script;
+mod setup;
 mod time;
 mod work;
 
 pub(super) use cast::Cast;
+pub use requests::late_apis;
 pub(super) use script::Script;
 
 use super::draw::Draws;
 use super::extensions::{Draft, Edition};
 use super::extras::disks::CORRUPTED_TOPIC;
-use super::heal;
+
 use super::profile::Profile;
 use super::settings::millis;
 use super::trial::Question;
-use crate::scenarios::step::Step;
+use crate::scenarios::cluster::Controllers;
 use kafka::era::Release;
 use kafka::time::Micros;
 
@@ -50,14 +64,27 @@ impl Episodes {
             && question.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
     }
 
-    /// Chooses the episodes of a seed's plan. Half of the plans have none.
+    /// Chooses the episodes of a seed's plan. Three plans in ten have none.
     pub fn of(question: &Question, seed: u64) -> Option<Episodes> {
         if !Episodes::occur_in(question) {
             return None;
         }
         let draw = Draws::new(seed).of_episode(OF_PLAN, 0);
-        let episodes = Episodes { has_other_faults: draw.one_in(1, 3), time_passes: draw.one_in(2, 4) };
-        draw.one_in(0, 2).then_some(episodes)
+        let episodes = Episodes { has_other_faults: draw.one_in(1, 4), time_passes: draw.one_in(2, 5) };
+        draw.in_ten(0, 7).then_some(episodes)
+    }
+}
+
+/// Gives most plans one controller that appends nothing while it is idle, because most events of an idle cluster
+/// replicate the metadata log.
+pub(super) fn choose_controllers(draws: &Draws, plan: &mut Draft<'_>) {
+    let draw = draws.of_episode(OF_PLAN, 4);
+    let is_about_quorum = plan.profile == Profile::Quorum;
+    if !is_about_quorum && draw.in_ten(0, 9) {
+        plan.cluster.controllers = Some(Controllers::numbered(1));
+    }
+    if draw.in_ten(1, if is_about_quorum { 5 } else { 9 }) {
+        plan.cluster.settings.replace("metadata.max.idle.interval.ms", 0);
     }
 }
 
@@ -69,34 +96,30 @@ pub(super) fn add(draws: &Draws, plan: &mut Draft<'_>) {
         return;
     }
     let draw = draws.of_episode(OF_PLAN, 1);
-    cast::prepare(draws.of_episode(OF_PLAN, 2), plan);
+    setup::add_clients(draws.of_episode(OF_PLAN, 2), plan);
+    setup::vary_servers(draws.of_episode(OF_PLAN, 5), plan);
     if episodes.time_passes {
         time::prepare(draws.of_episode(OF_PLAN, 3), plan);
     }
-    let mut cast = Cast::of(&plan.cluster, &plan.shape).expect("the plan has the clients of episodes");
-    let has_own_assignor = plan.cluster.clients.0.iter().any(|(_, spec)| spec.assignor.is_some());
-    // Those applications cannot go on without their topics.
-    cast.may_delete_topics = !cast.has_transform && !has_own_assignor && !episodes.time_passes;
+    let permissions = setup::permissions(draws.of_episode(OF_PLAN, 6), plan, episodes);
+    let cast = Cast { permissions, ..Cast::of(&plan.cluster, &plan.shape) };
 
     let mut at = if cast.has_members() { FIRST_ASSIGNMENT } else { millis(500) };
     if episodes.has_other_faults {
         at = at.max(draw.of(0, &plan.moments));
     }
-    let count = if episodes.time_passes { draw.up_to(1, 1) } else { draw.between(1, 1, 3) } as u32;
-    for number in 1..=count {
-        let mut script = Script::new(&cast, plan.profile, draws, number, &mut plan.budget);
+    let first_step = plan.planned.len();
+    let mut script = Script::new(&cast, plan.profile, draws, OF_PLAN + 1, &mut plan.budget);
+    let count = if episodes.time_passes { draw.up_to(1, 1) } else { draw.between(1, 2, 4) };
+    for _ in 0..count {
         script.let_the_past_return();
         at = script.append_to(&mut plan.planned, at);
     }
     if episodes.time_passes {
         at = plan.planned.iter().map(|(at, _)| *at).fold(at.max(plan.ends_at), Micros::max);
-        let mut script = Script::new(&cast, plan.profile, draws, count + 1, &mut plan.budget);
         script.let_time_pass();
         at = script.append_to(&mut plan.planned, at);
     }
     plan.ends_at = plan.ends_at.max(at);
-    let deletes_topic = |step: &Step| matches!(step, Step::DeleteTopic(_));
-    if plan.planned.iter().any(|(_, step)| heal::any(std::slice::from_ref(step), deletes_topic)) {
-        plan.shorten_waits_for_metadata();
-    }
+    setup::allow_recovery(plan, first_step);
 }

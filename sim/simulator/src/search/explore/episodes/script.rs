@@ -1,19 +1,23 @@
-//! Collects the steps of one episode in the order of their times, and makes its random choices.
+//! Collects the steps of episodes in the order of their times, and makes their random choices.
 
 use super::cast::{Cast, Replicas};
 use crate::scenarios::condition::{Condition, ControllerIs};
-use crate::scenarios::step::{Between, Step, When};
+use crate::scenarios::step::{Between, Messages, Step, When};
 use crate::scenarios::words::{Many, Role, Span};
 use crate::search::explore::budget::Budget;
 use crate::search::explore::draw::{Draw, Draws, WORDS};
 use crate::search::explore::faults::PATIENCE;
 use crate::search::explore::profile::Profile;
-use crate::search::explore::settings::{broker, millis};
+use crate::search::explore::settings::millis;
 use crate::search::explore::workload::Planned;
 use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// An episode that is being generated.
+/// The milliseconds for which an operation that ends a fault waits for an active controller.
+const LONGEST_OUTAGE: u64 = 60_000;
+
+/// The episode that is being generated, and what the earlier episodes of its plan have changed.
 pub(in crate::search::explore) struct Script<'a> {
     pub(super) cast: &'a Cast<'a>,
     pub(super) profile: Profile,
@@ -26,6 +30,12 @@ pub(in crate::search::explore) struct Script<'a> {
     pub(super) transactor: Option<(&'static str, bool)>,
     /// Whether another process has replaced a static member.
     pub(super) has_successor: bool,
+    /// The consumers that have joined a group for this episode.
+    pub(super) guests: Vec<&'static str>,
+    /// The number of times that a topic has got more partitions.
+    pub(super) added_partitions: i32,
+    /// The steps that end the episode's lasting changes, after the late request has arrived.
+    pub(super) repairs: Vec<Step>,
     draws: &'a Draws,
     /// The number of the episode, which no other in its run has.
     number: u32,
@@ -54,6 +64,9 @@ impl<'a> Script<'a> {
             focus: draw.of(0, &cast.shape.partitions).0,
             transactor: None,
             has_successor: false,
+            guests: Vec::new(),
+            added_partitions: 0,
+            repairs: Vec::new(),
             draws,
             number,
             draw,
@@ -64,10 +77,17 @@ impl<'a> Script<'a> {
         }
     }
 
-    /// Appends the steps as if the episode began at `start`. Returns the time at which it ends.
-    pub fn append_to(self, planned: &mut Vec<Planned>, start: Micros) -> Micros {
-        planned.extend(self.steps.into_iter().map(|(after, step)| (start + after, step)));
-        start + self.now + PATIENCE
+    /// Appends the steps as if the episode began at `start`, and begins the next. Returns the time at which it ends.
+    pub fn append_to(&mut self, planned: &mut Vec<Planned>, start: Micros) -> Micros {
+        planned.extend(self.steps.drain(..).map(|(after, step)| (start + after, step)));
+        let end = start + self.now + PATIENCE;
+        self.now = Micros::ZERO;
+        self.number += 1;
+        self.choices = 0;
+        self.names = 0;
+        self.transactor = None;
+        self.focus = self.choose(&self.cast.shape.partitions).0;
+        end
     }
 
     /// Returns the place of an unused random value in `self.draw`.
@@ -128,11 +148,19 @@ impl<'a> Script<'a> {
 
     /// Adds a request of an operator, for whose response the later steps do not wait.
     pub(super) fn operate(&mut self, step: Step) {
-        let has_controller = Condition::Controller(ControllerIs { is: None, epoch: None });
-        self.add(Step::When(When {
-            within: Some(Span(PATIENCE)),
-            ..When::at_once(has_controller, vec![step])
-        }));
+        self.add(when(has_controller(), PATIENCE.millis(), vec![step]));
+    }
+
+    /// Holds messages. Returns the step that releases them.
+    pub(super) fn hold(&mut self, messages: Messages) -> Step {
+        self.intercept(messages, Step::Hold)
+    }
+
+    /// Adds the step that `verb` makes of a filter. Returns the step that ends it.
+    pub(super) fn intercept(&mut self, messages: Messages, verb: impl FnOnce(Messages) -> Step) -> Step {
+        let name = self.new_name();
+        self.add(verb(Messages { name: Some(name.clone()), ..messages }));
+        Step::Release(name)
     }
 
     /// Adds a step for each broker and controller. A run skips it for those on which it has no effect.
@@ -157,16 +185,6 @@ impl<'a> Script<'a> {
         &mut found.expect("the cast has the partition").1
     }
 
-    pub(super) fn leader(&mut self, of: TopicPartition) -> Role {
-        broker_role(self.replicas(of)[0])
-    }
-
-    /// Chooses a follower of a partition, or its only replica.
-    pub(super) fn follower(&mut self, of: TopicPartition) -> Role {
-        let replicas = self.replicas(of).clone();
-        broker_role(self.choose(&replicas[usize::from(replicas.len() > 1)..]))
-    }
-
     /// Chooses a partition of an internal topic, or else returns the one that the episode is about.
     pub(super) fn partition_of(&mut self, topic: &str) -> TopicPartition {
         let all = self.partitions.iter().map(|(partition, _)| *partition);
@@ -175,14 +193,29 @@ impl<'a> Script<'a> {
     }
 }
 
-pub(super) fn broker_role(id: i32) -> Role {
-    Role::Node(broker(id as u32))
-}
-
 pub(super) fn node(name: &str) -> Role {
     Role::Node(name.to_owned())
 }
 
 pub(super) fn by(name: &str) -> Many<String> {
     Many(vec![name.to_owned()])
+}
+
+/// Returns the filter for all requests of an API from one node, or from any.
+pub(super) fn requests_of(api: ApiKey, from: Option<Role>) -> Messages {
+    Messages { api: Some(api.name().to_owned()), from, to: None, response: false, count: None, name: None }
+}
+
+/// Returns a step that runs `steps` if the condition holds within some milliseconds.
+pub(super) fn when(condition: Condition, milliseconds: u64, steps: Vec<Step>) -> Step {
+    Step::When(When { within: Some(Span(millis(milliseconds))), ..When::at_once(condition, steps) })
+}
+
+/// Returns a step that sends an operator's requests as soon as a controller is active.
+pub(super) fn eventually(operations: Vec<Step>) -> Step {
+    when(has_controller(), LONGEST_OUTAGE, operations)
+}
+
+pub(super) fn has_controller() -> Condition {
+    Condition::Controller(ControllerIs { is: None, epoch: None })
 }

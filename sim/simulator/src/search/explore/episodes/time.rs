@@ -6,7 +6,7 @@
 
 use super::cast::{RIVALS, setting};
 use super::script::{Script, by, node};
-use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::step::{Consume, KeyDistribution, Keys, Records, StartWord, Step};
 use crate::scenarios::words::{Jump, Many, Partition};
 use crate::search::explore::draw::Draw;
@@ -29,13 +29,18 @@ const ROUND: u64 = 1_000;
 
 const ID_EXPIRATION: &str = "transactional.id.expiration.ms";
 
-const BROKER_SETTINGS: [(&str, u64); 15] = [
+const COORDINATOR_SETTINGS: [(&str, u64); 4] = [
+    (ID_EXPIRATION, RETENTION),
+    ("offsets.retention.minutes", RETENTION / 60_000),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND),
+    ("offsets.retention.check.interval.ms", ROUND),
+];
+
+const BROKER_SETTINGS: [(&str, u64); 11] = [
     ("log.roll.ms", RETENTION),
     ("log.cleaner.delete.retention.ms", RETENTION),
     // After only one jump, many trials would end in the known flaw `expired-producer`.
     ("producer.id.expiration.ms", 2 * RETENTION),
-    (ID_EXPIRATION, RETENTION),
-    ("offsets.retention.minutes", RETENTION / 60_000),
     ("metadata.log.segment.ms", RETENTION),
     ("metadata.max.retention.ms", RETENTION),
     ("metadata.log.max.snapshot.interval.ms", 10 * ROUND),
@@ -44,16 +49,22 @@ const BROKER_SETTINGS: [(&str, u64); 15] = [
     ("log.cleaner.backoff.ms", ROUND),
     ("log.segment.delete.delay.ms", ROUND),
     ("producer.id.expiration.check.interval.ms", ROUND),
-    ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND),
-    ("offsets.retention.check.interval.ms", ROUND),
 ];
 
 /// The consumers that start after the time has passed, each with its `isolation.level`.
 const NEW_CONSUMERS: [(&str, &str); 2] =
     [("consumer-30", "read_committed"), ("consumer-31", "read_uncommitted")];
 
+/// Gives a cluster the settings with which idle transactional ids and empty groups expire in a jump.
+pub(super) fn let_coordinators_expire(cluster: &mut Cluster) {
+    for (name, value) in COORDINATOR_SETTINGS {
+        cluster.settings.replace(name, value);
+    }
+}
+
 /// Gives a plan the settings with which everything expires in a jump, and the consumers that read afterwards.
 pub(super) fn prepare(draw: Draw, plan: &mut Draft<'_>) {
+    let_coordinators_expire(&mut plan.cluster);
     for (name, value) in BROKER_SETTINGS {
         if default_of(ConfigKind::Broker, plan.era, name).is_some() {
             plan.cluster.settings.replace(name, value);
@@ -131,7 +142,7 @@ impl Script<'_> {
         self.wait(ROUND);
     }
 
-    /// Returns whether [`Script::age`] lets everything expire.
+    /// Returns whether [`Script::age`] lets idle transactional ids and empty groups expire.
     pub(super) fn expires_with_age(&self) -> bool {
         setting(self.cast.cluster, ID_EXPIRATION) == Some(&RETENTION.to_string())
     }
@@ -140,6 +151,16 @@ impl Script<'_> {
     pub(super) fn age(&mut self) {
         self.add(Step::Age(Jump { millis: JUMP }));
         self.wait_one_of(&[1, ROUND + 200]);
+    }
+
+    /// Lets the transactional id and the group of the episode expire, and gives the id a new producer id.
+    pub(super) fn expire_idle_state(&mut self) {
+        self.end_transaction();
+        self.dismiss_guests();
+        self.wait(500);
+        self.age();
+        self.wait(ROUND);
+        self.replace_transactor();
     }
 
     fn work_everywhere(&mut self) {
@@ -157,12 +178,8 @@ impl Script<'_> {
 
     /// Restarts the brokers and moves the leaders, so that each loads its state from what is stored.
     fn forget_memory(&mut self) {
-        for (id, broker) in (0..).zip(self.cast.brokers()) {
-            match self.choose(&[0, 0, 1, 1, 2]) {
-                0 => self.restart_broker(&broker),
-                1 => self.shut_down(&broker),
-                _ => self.tear_writes(id),
-            }
+        for id in 0..self.cast.shape.brokers as i32 {
+            self.stop_and_start(id);
         }
         self.wait(2 * ROUND);
         self.for_each_server(Step::Restart);

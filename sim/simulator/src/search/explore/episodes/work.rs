@@ -1,13 +1,21 @@
-//! What the applications do during an episode: they write with many requests in flight, and run transactions.
+//! What the applications do during an episode: they write with many requests in flight, run transactions, and seek.
 
-use super::cast::{RIVALS, WRITER};
-use super::script::{Script, by, node};
-use crate::scenarios::step::{Produce, RecordValue, SendOffsets, Step};
-use crate::scenarios::words::{Destination, Span, Table};
+use super::cast::{PAIR, READER, RIVALS, TRANSACTIONAL_ID, WRITER};
+use super::script::{Script, by, node, requests_of};
+use crate::scenarios::step::{Consume, Messages, Produce, RecordValue, SendOffsets, StartWord, Step, Victim};
+use crate::scenarios::words::{Destination, Many, Partition, Span, Table};
 use crate::search::explore::settings::millis;
 use crate::search::explore::transforms::INPUT;
 use crate::search::explore::workload::produce;
-use kafka::ids::TopicPartition;
+use kafka::command::StartAt;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::messages::ApiKey;
+
+/// The `delivery.timeout.ms` with which a batch can expire during an episode.
+pub(super) const SHORT_DELIVERY: u64 = 2_000;
+
+/// The `max.request.size` of the transactional producers.
+pub(super) const LARGEST_REQUEST: u32 = 10_000;
 
 /// The group for which the transactions of episodes commit offsets.
 const GROUP: &str = "v";
@@ -50,7 +58,7 @@ impl Script<'_> {
         self.add(Step::Produce(Produce { value: Some(RecordValue::Tombstone), ..record }));
     }
 
-    fn record(&mut self, producer: &str, to: TopicPartition) -> Produce {
+    pub(super) fn record(&mut self, producer: &str, to: TopicPartition) -> Produce {
         let key = Some(self.choose(&KEYS).to_owned());
         Produce { to: Destination(to), by: Some(producer.to_owned()), key, ..produce(self.cast.shape, 0, 0) }
     }
@@ -84,6 +92,15 @@ impl Script<'_> {
 
     pub(super) fn send_offsets(&mut self) {
         let Some((name, true)) = self.transactor else { return };
+        if self.guests.contains(&PAIR[0]) {
+            let of = Some(PAIR[0].to_owned());
+            return self.add(Step::SendOffsets(SendOffsets {
+                by: name.to_owned(),
+                of,
+                group: None,
+                offsets: None,
+            }));
+        }
         let offsets =
             Table(vec![(self.cast.shape.partitions[0].0.to_string(), i64::from(self.new_number()))]);
         let group = Some(GROUP.to_owned());
@@ -118,6 +135,68 @@ impl Script<'_> {
         if self.one_in(3) {
             self.send_offsets();
         }
+    }
+
+    /// Makes the idempotent producer get a new producer id.
+    pub(super) fn restart_writer(&mut self) {
+        self.add(Step::Kill(node(WRITER)));
+        self.add(Step::Restart(node(WRITER)));
+        self.wait(1);
+    }
+
+    /// Lets another process take the `transactional.id` over. The former owner keeps running, unless it is restarted.
+    pub(super) fn replace_transactor(&mut self) {
+        let current = self.transactor.map_or(RIVALS[0], |(name, _)| name);
+        let other = if current == RIVALS[0] { RIVALS[1] } else { RIVALS[0] };
+        let next = if self.one_in(4) { current } else { other };
+        self.start_transactor(next);
+    }
+
+    pub(super) fn time_out_transaction(&mut self) {
+        let of = Some(TRANSACTIONAL_ID.to_owned());
+        self.add(Step::TimeOutTransaction(Victim { of, from: None, before: None, after: None, name: None }));
+    }
+
+    /// Keeps a batch from being acknowledged until it expires, after which its producer needs a new epoch.
+    pub(super) fn let_batch_expire(&mut self) {
+        let producer = self.transactor.map_or(WRITER, |(name, _)| name);
+        let response = self.one_in(2);
+        let release = self.hold(Messages { response, ..requests_of(ApiKey::Produce, Some(node(producer))) });
+        if producer == WRITER {
+            self.write();
+        } else {
+            self.write_in_transaction();
+        }
+        self.wait(SHORT_DELIVERY + 200);
+        self.add(release);
+        self.end_transaction();
+    }
+
+    /// Sends a record in the transaction that the producer refuses as too large.
+    pub(super) fn fail_send(&mut self) {
+        self.write_in_transaction();
+        let (name, _) = self.transactor.expect("a producer has started");
+        let record = self.record(name, self.focus);
+        self.add(Step::Produce(Produce { count: Some(1), size: Some(2 * LARGEST_REQUEST), ..record }));
+        self.wait(50);
+    }
+
+    pub(super) fn seek_reader(&mut self) {
+        let start = self.choose(&[StartAt::Earliest, StartAt::Latest, StartAt::Ago(millis(60_000))]);
+        self.add(self.read_from(start));
+    }
+
+    /// Makes the reader fetch an offset that no log reaches, until the episode ends.
+    pub(super) fn seek_beyond_end(&mut self) {
+        self.add(self.read_from(StartAt::Offset(Offset(1_000_000))));
+        // The reader sends its next fetch only after the leader has answered the waiting one.
+        self.write();
+        self.repairs.push(self.read_from(StartAt::Earliest));
+    }
+
+    pub(super) fn read_from(&self, start: StartAt) -> Step {
+        let from = Many(self.cast.shape.partitions.iter().map(|(of, _)| Partition(*of)).collect());
+        Step::Consume(Consume { by: Some(READER.to_owned()), from, start: Some(StartWord(start)) })
     }
 
     /// Runs a transaction that uses every transactional API.

@@ -19,12 +19,12 @@ mod transactions;
 use super::draw::{Draw, Draws};
 use super::extensions::Draft;
 use super::heal::any as any_step;
-use super::settings::{broker, millis};
+use super::settings::{broker_role, millis};
 use super::workload::produce;
 use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::condition::{Condition, LeaderIs};
 use crate::scenarios::step::{Produce, Step, When};
-use crate::scenarios::words::{Destination, Partition, Role, Setting, Span, Table};
+use crate::scenarios::words::{Destination, Partition, Setting, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
@@ -146,7 +146,7 @@ impl Draft<'_> {
 
     /// Returns whether the predicate `is` holds for any step of the generated scenario, including the steps nested in
     /// conditional (`when`) steps.
-    fn has_step(&self, is: fn(&Step) -> bool) -> bool {
+    pub(super) fn has_step(&self, is: fn(&Step) -> bool) -> bool {
         self.planned.iter().any(|(_, step)| any_step(std::slice::from_ref(step), is))
     }
 
@@ -211,10 +211,6 @@ fn longest_wait(step: &Step) -> Micros {
     own + when.steps.iter().map(longest_wait).max().unwrap_or(Micros::ZERO)
 }
 
-fn has_leader(of: TopicPartition) -> Condition {
+pub(super) fn has_leader(of: TopicPartition) -> Condition {
     Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None })
-}
-
-fn broker_role(id: i32) -> Role {
-    Role::Node(broker(id as u32))
 }

@@ -156,7 +156,7 @@ impl Run<'_> {
             (Action::Wait, 4),
             (Action::SeekToEnd, only_if(root.is_generated && root.shape.second_consumer, 4)),
             (Action::Resubscribe, only_if(!root.shape.members.is_empty(), 6)),
-            (Action::PastReturns, only_if(root.cast().is_some(), 12)),
+            (Action::PastReturns, only_if(root.has_cast(), 12)),
         ];
         // Swarm testing: a run has mostly the same few kinds of action, which are chosen with its root. Some trials
         // choose anew.

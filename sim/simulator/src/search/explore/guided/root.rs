@@ -20,6 +20,7 @@ use crate::search::explore::workload::{Planned, produce};
 use crate::search::explore::{controllers, log, quorum};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
+use kafka::metadata::features::KRAFT_FEATURE;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
@@ -98,6 +99,11 @@ impl Root {
             scenario.steps.clone_from(&ending);
         }
         let has_quorum = quorum::has_quorum(&scenario.cluster, era);
+        let mut controller_faults = if has_quorum { profile.controller_kinds() } else { Vec::new() };
+        if Cast::exists_in(&scenario.cluster) && scenario.cluster.features.get(KRAFT_FEATURE).is_some() {
+            // Episodes remove voters, and the others may then be no majority without a controller that loses its disk.
+            controller_faults.retain(|(kind, _)| *kind != FaultKind::ControllerLosesDisk);
+        }
         let reset = scenario.cluster.clients.get(FIRST_CONSUMER).and_then(|spec| spec.settings.get(RESET));
         Root {
             seed,
@@ -111,7 +117,7 @@ impl Root {
             script_faults,
             ending,
             faults: profile.general_kinds(),
-            controller_faults: if has_quorum { profile.controller_kinds() } else { Vec::new() },
+            controller_faults,
             swarm: Part::Root.draw(&draws, 2),
             may_exceed_guarantee,
             is_generated: base.cluster.is_none(),
@@ -133,7 +139,7 @@ impl Root {
         // Blind plans find the bugs of transactions sooner than the search's own actions do.
         let share = match Episodes::of(question, seed) {
             Some(episodes) if episodes.time_passes => 10,
-            Some(_) => 7,
+            Some(_) => 9,
             None if profile == Profile::Transactions => 7,
             None => 3,
         };
@@ -153,9 +159,14 @@ impl Root {
         &self.validated.eras[0]
     }
 
+    /// Returns whether the cluster has the nodes for episodes.
+    pub(super) fn has_cast(&self) -> bool {
+        self.is_generated && Cast::exists_in(&self.validated.scenario().cluster)
+    }
+
     /// Returns the nodes for episodes, if the cluster has them.
     pub(super) fn cast(&self) -> Option<Cast<'_>> {
-        Cast::of(&self.validated.scenario().cluster, &self.shape).filter(|_| self.is_generated)
+        self.has_cast().then(|| Cast::of(&self.validated.scenario().cluster, &self.shape))
     }
 
     /// Returns whether the profile allows a kind of fault.
@@ -251,7 +262,7 @@ fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
     const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
     const INSTANCE: &str = "group.instance.id";
     let has_idempotence = default_of(ConfigKind::Producer, era, IDEMPOTENCE).is_some();
-    let has_episodes = Cast::of(cluster, shape).is_some();
+    let has_episodes = Cast::exists_in(cluster);
     for (name, spec) in &mut cluster.clients.0 {
         let settings = &mut spec.settings;
         if name == FIRST_CONSUMER {

@@ -10,6 +10,7 @@ use super::triage::{Triage, analyse, rerun};
 use crate::scenarios::run::in_progress::begin_trial;
 use crate::search::causes::executor::Executor;
 use crate::search::explore::draw::Draws;
+use crate::search::explore::episodes::Episodes;
 use crate::search::explore::part as place;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::progress::Progress;
@@ -18,6 +19,10 @@ use kafka::collections::{SharedSort, SortedMap};
 
 /// The number of trials that continue from one state, or start from one new cluster.
 const BATCH: u64 = 4;
+
+/// The same number in a search with episodes. Their plans make more safety checks decide than the search's own actions
+/// do, and each of them is a batch of one trial.
+const BATCH_BESIDE_EPISODES: u64 = 2;
 
 /// How many batches in ten start from a new cluster. With only two, short searches found fewer bugs.
 const NEW_IN_TEN: u64 = 7;
@@ -144,6 +149,7 @@ impl<'a> GuidedSearch<'a> {
         let (mut batches, end) = (Vec::new(), self.trials.saturating_add(most));
         let count = (self.trials / 200).clamp(ROUND.0, ROUND.1);
         let new_in_ten = if Root::needs_script(self.question) { NEW_SCRIPTS_IN_TEN } else { NEW_IN_TEN };
+        let largest = if Episodes::occur_in(self.question) { BATCH_BESIDE_EPISODES } else { BATCH };
         while self.trials < end && (batches.len() as u64) < count {
             let number = |index: u64| first.wrapping_add(part.in_whole(index));
             let draws = Draws::new(number(self.trials));
@@ -152,7 +158,7 @@ impl<'a> GuidedSearch<'a> {
             let start = area.and_then(|area| self.corpus.choose(area, Part::Selection.draw(&draws, 1)));
             // Several trials of one blind plan would differ too little.
             let is_scripted = start.is_none() && Root::keeps_script(self.question, number(self.trials));
-            let size = if is_scripted { 1 } else { BATCH.min(end - self.trials) };
+            let size = if is_scripted { 1 } else { largest.min(end - self.trials) };
             start.iter().for_each(|start| self.corpus.count_continued(start, size as u32));
             batches.push(Batch { start, numbers: (self.trials..self.trials + size).map(number).collect() });
             self.trials += size;

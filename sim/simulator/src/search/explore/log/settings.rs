@@ -6,7 +6,7 @@ use crate::scenarios::given::Given;
 use crate::scenarios::words::{Setting, Table};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::profile::has_transactions;
-use crate::search::explore::settings::{CONSUMER, Shape, set};
+use crate::search::explore::settings::{CONSUMER, Shape, replicate_fully, set};
 use crate::search::explore::{clients, groups, transactions};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
@@ -99,15 +99,7 @@ pub(super) fn has_log_dirs(cluster: &Cluster, broker: &str) -> bool {
 fn add_group(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     groups::add(draws, era, cluster, shape);
     for (_, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| name == OFFSETS_TOPIC) {
-        let wanted = shape.brokers.min(3) as usize;
-        for replicas in spec.assignment.iter_mut().flatten() {
-            let others: Vec<i32> = (0..shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
-            replicas.extend(&others[..wanted - replicas.len()]);
-        }
-        set(&mut spec.settings, "unclean.leader.election.enable", false);
-        if wanted == 3 {
-            set(&mut spec.settings, "min.insync.replicas", 2);
-        }
+        replicate_fully(spec, shape.brokers);
     }
 }
 

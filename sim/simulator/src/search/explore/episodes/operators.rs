@@ -1,0 +1,126 @@
+//! What an operator changes during an episode: topics, settings, features and registrations.
+
+use super::script::{Script, eventually};
+use crate::scenarios::cluster::TopicSpec;
+use crate::scenarios::step::{
+    AddPartitions, CreateTopic, DeleteRecords, DeleteTopic, SetBroker, SetFeature, SetQuota, SetTopic, Step,
+    WayWord,
+};
+use crate::scenarios::words::{Partition, Role, Setting, Table};
+use crate::search::explore::settings::set;
+use kafka::command::StartAt;
+use kafka::metadata::version::MetadataVersion;
+
+const MIN_ISR: &str = "min.insync.replicas";
+
+impl Script<'_> {
+    fn focus_spec(&self) -> TopicSpec {
+        self.cast.cluster.topics.get(self.focus.topic.name()).expect("the cluster has the topic").clone()
+    }
+
+    /// Deletes the topic of the episode, and creates another with its name. A transaction may continue in between.
+    pub(super) fn recreate_topic(&mut self) {
+        let topic = self.focus.topic.to_string();
+        self.operate(Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None }));
+        self.wait_one_of(&[100, 600]);
+        if self.transactor.is_some() && self.one_in(2) {
+            self.next_transaction();
+        }
+        self.add(eventually(vec![Step::CreateTopic(CreateTopic {
+            topic,
+            spec: self.focus_spec(),
+            refused: None,
+        })]));
+        self.wait(300);
+        // A reader that keeps its position often ends the trial with the known flaw `kept-position`.
+        if !self.one_in(4) {
+            self.add(self.read_from(StartAt::Earliest));
+        }
+    }
+
+    /// Creates a topic with the replicas of the episode's partition. Returns its name.
+    pub(super) fn create_topic(&mut self) -> String {
+        let topic = self.new_name();
+        let replicas = self.replicas(self.focus).clone();
+        let mut spec = TopicSpec { assignment: Some(vec![replicas]), ..TopicSpec::default() };
+        set(&mut spec.settings, MIN_ISR, self.cast.shape.min_isr);
+        self.operate(Step::CreateTopic(CreateTopic { topic: topic.clone(), spec, refused: None }));
+        topic
+    }
+
+    pub(super) fn add_partition(&mut self) {
+        self.added_partitions += 1;
+        let topic = self.focus.topic.to_string();
+        let partitions = self.focus_spec().partition_count() + self.added_partitions;
+        self.operate(Step::AddPartitions(AddPartitions {
+            topic,
+            partitions,
+            assignment: None,
+            refused: None,
+        }));
+    }
+
+    pub(super) fn delete_records(&mut self) {
+        // The last offset is usually above the high watermark.
+        let before = self.choose(&[-1, 1, 3, 8, 1_000]);
+        self.operate(Step::DeleteRecords(DeleteRecords { of: Partition(self.focus), before, refused: None }));
+    }
+
+    /// Sets or removes a setting of the topic that weakens no guarantee.
+    pub(super) fn change_topic_setting(&mut self) {
+        let (name, value) =
+            self.choose(&[("segment.ms", 500), ("flush.messages", 1), ("index.interval.bytes", 1)]);
+        let value = (!self.one_in(3)).then_some(value);
+        self.operate(Step::Set(SetTopic {
+            topic: self.focus.topic.to_string(),
+            settings: one_setting(name, value),
+        }));
+    }
+
+    /// Sets a quota that no client reaches.
+    pub(super) fn change_quota(&mut self) {
+        let settings = one_setting("producer_byte_rate", Some(10_000_000 + self.new_number()));
+        self.operate(Step::SetQuota(SetQuota { client_id: None, user: None, settings }));
+    }
+
+    /// Changes the brokers' `min.insync.replicas` in a way that the controller refuses with eligible leader replicas.
+    /// Without them, the value stays at its default.
+    pub(super) fn change_broker_setting(&mut self, broker: &Role) {
+        let broker = self.one_in(2).then(|| broker.clone());
+        let settings = one_setting(MIN_ISR, broker.as_ref().map(|_| 1));
+        self.operate(Step::SetBroker(SetBroker { broker, settings, refused: None }));
+    }
+
+    /// Upgrades `transaction.version` if the cluster has started with an old one. Otherwise asks for a downgrade of
+    /// `metadata.version` that the controller must refuse.
+    pub(super) fn change_feature(&mut self) {
+        const TRANSACTIONS: &str = "transaction.version";
+        let (feature, level, way) = if self.cast.cluster.features.get(TRANSACTIONS).is_some() {
+            (TRANSACTIONS, "2", WayWord::Upgrade)
+        } else {
+            (MetadataVersion::FEATURE_NAME, "3.5", WayWord::Downgrade)
+        };
+        let level = Setting(level.to_owned());
+        self.operate(Step::SetFeature(SetFeature { feature: feature.to_owned(), level, way, refused: None }));
+        self.wait(200);
+        // A client learns the features when it connects.
+        if let Some((name, _)) = self.transactor {
+            self.reset_connections(&Role::Node(name.to_owned()));
+        }
+    }
+
+    /// Kills a broker, removes its registration, and starts it again.
+    pub(super) fn unregister_broker(&mut self, broker: &Role) {
+        self.add(Step::Kill(broker.clone()));
+        self.operate(Step::UnregisterBroker(broker.clone()));
+        self.wait(600);
+        self.restart_brokers();
+        // A late request removes the new registration too, and only a restart registers the broker again.
+        self.repairs.extend([Step::Kill(broker.clone()), Step::Fence(broker.clone())]);
+    }
+}
+
+/// Returns the change of one setting. `None` removes it.
+pub(super) fn one_setting(name: &str, value: Option<u32>) -> Table<Option<Setting>> {
+    Table(vec![(name.to_owned(), value.map(|value| Setting(value.to_string())))])
+}
