@@ -108,7 +108,7 @@ impl Subject {
                 row(CreatePartitions, Forwarder, AddedPartition, &[AddedPartition, RecreatedTopic]),
                 row(ElectLeaders, Forwarder, Election, &[NewLeader, LaggingFollower]),
                 row(AlterPartitionReassignments, Forwarder, Election, &[CancelledReassignment]),
-                row(IncrementalAlterConfigs, Forwarder, TopicSetting, &[TopicSetting, RecreatedTopic]),
+                row(IncrementalAlterConfigs, Forwarder, TopicSetting, &[TopicSetting]),
                 row(IncrementalAlterConfigs, Forwarder, BrokerSetting, &[]),
                 row(AlterClientQuotas, Forwarder, Quota, &[Quota]),
                 row(UpdateFeatures, Forwarder, Feature, &[]),

@@ -105,14 +105,17 @@ fn temporary_member(model: &ClientSpec) -> ClientSpec {
 
 /// Makes the group rebalance and commit often enough for several generations to fit into an episode.
 fn vary_members(draw: Draw, plan: &mut Draft<'_>) {
+    // An extra may have added a consumer to the group, which needs the same assignor.
+    for (_, spec) in &mut plan.cluster.clients.0 {
+        if spec.settings.get(ASSIGNOR).is_some() && draw.one_in(9, 3) {
+            spec.settings.replace(ASSIGNOR, STICKY);
+        }
+    }
     for (name, _) in plan.shape.members.clone() {
         if plan.shape.uses_consumer_protocol(&name) {
             shorten_heartbeats(&mut plan.cluster);
         } else {
             plan.client(&name).settings.replace("heartbeat.interval.ms", HEARTBEAT);
-            if draw.one_in(9, 3) {
-                plan.client(&name).settings.replace(ASSIGNOR, STICKY);
-            }
         }
         let settings = &mut plan.client(&name).settings;
         if settings.get("auto.commit.interval.ms").is_some() {
@@ -131,10 +134,19 @@ fn add_guests(draw: Draw, plan: &mut Draft<'_>) {
         plan.add_client(STRANGER, stranger);
     }
     plan.add_client(GUEST, guest);
-    // Such a guest upgrades a classic group when it joins, and downgrades it when it leaves.
-    if draw.one_in(11, 3) {
+    // Such a guest upgrades a classic group when it joins, and downgrades it when it leaves. A replica that
+    // misses the upgrade's tombstone because of compaction cannot load the group.
+    if draw.one_in(11, 3) && !may_compact_offsets(plan) {
         use_consumer_protocol(plan, GUEST);
     }
+}
+
+/// Returns whether the segments of `__consumer_offsets` may roll within a trial.
+fn may_compact_offsets(plan: &Draft<'_>) -> bool {
+    plan.episodes.is_some_and(|episodes| episodes.time_passes)
+        || plan.cluster.settings.get("log.index.size.max.bytes").is_some()
+        || plan.cluster.settings.get("log.cleaner.backoff.ms").is_some()
+        || plan.has_step(|step| matches!(step, Step::SetBroker(_)))
 }
 
 fn add_share_guests(draw: Draw, plan: &mut Draft<'_>) {

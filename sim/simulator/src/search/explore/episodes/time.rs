@@ -29,14 +29,12 @@ const ROUND: u64 = 1_000;
 
 const ID_EXPIRATION: &str = "transactional.id.expiration.ms";
 
-const COORDINATOR_SETTINGS: [(&str, u64); 4] = [
-    (ID_EXPIRATION, RETENTION),
-    ("offsets.retention.minutes", RETENTION / 60_000),
-    ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND),
-    ("offsets.retention.check.interval.ms", ROUND),
-];
+const COORDINATOR_SETTINGS: [(&str, u64); 2] =
+    [(ID_EXPIRATION, RETENTION), ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND)];
 
-const BROKER_SETTINGS: [(&str, u64); 11] = [
+const BROKER_SETTINGS: [(&str, u64); 13] = [
+    ("offsets.retention.minutes", RETENTION / 60_000),
+    ("offsets.retention.check.interval.ms", ROUND),
     ("log.roll.ms", RETENTION),
     ("log.cleaner.delete.retention.ms", RETENTION),
     // After only one jump, many trials would end in the known flaw `expired-producer`.
@@ -55,7 +53,7 @@ const BROKER_SETTINGS: [(&str, u64); 11] = [
 const NEW_CONSUMERS: [(&str, &str); 2] =
     [("consumer-30", "read_committed"), ("consumer-31", "read_uncommitted")];
 
-/// Gives a cluster the settings with which idle transactional ids and empty groups expire in a jump.
+/// Gives a cluster the settings with which idle transactional ids expire in a jump.
 pub(super) fn let_coordinators_expire(cluster: &mut Cluster) {
     for (name, value) in COORDINATOR_SETTINGS {
         cluster.settings.replace(name, value);
@@ -142,7 +140,7 @@ impl Script<'_> {
         self.wait(ROUND);
     }
 
-    /// Returns whether [`Script::age`] lets idle transactional ids and empty groups expire.
+    /// Returns whether [`Script::age`] lets idle transactional ids expire.
     pub(super) fn expires_with_age(&self) -> bool {
         setting(self.cast.cluster, ID_EXPIRATION) == Some(&RETENTION.to_string())
     }
@@ -153,7 +151,8 @@ impl Script<'_> {
         self.wait_one_of(&[1, ROUND + 200]);
     }
 
-    /// Lets the transactional id and the group of the episode expire, and gives the id a new producer id.
+    /// Lets the transactional id expire, and gives it a new producer id. If time passes in the plan, the group of the
+    /// episode expires too.
     pub(super) fn expire_idle_state(&mut self) {
         self.end_transaction();
         self.dismiss_guests();
