@@ -32,7 +32,9 @@ const ID_EXPIRATION: &str = "transactional.id.expiration.ms";
 const COORDINATOR_SETTINGS: [(&str, u64); 2] =
     [(ID_EXPIRATION, RETENTION), ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND)];
 
-const BROKER_SETTINGS: [(&str, u64); 13] = [
+const BROKER_SETTINGS: [(&str, u64); 14] = [
+    // A jump must not expire a marker that is still above the checkpointed recovery point.
+    ("log.flush.offset.checkpoint.interval.ms", ROUND),
     ("offsets.retention.minutes", RETENTION / 60_000),
     ("offsets.retention.check.interval.ms", ROUND),
     ("log.roll.ms", RETENTION),
