@@ -6,6 +6,7 @@ use crate::disk::Disk;
 use crate::ids::TopicPartition;
 use crate::invariant::{Checked, require};
 use crate::log::batch::RecordBatch;
+use crate::time::Micros;
 
 impl Broker {
     /// Compares a replica's state with its batches and its files. If the broker coordinates that partition of an
@@ -51,6 +52,22 @@ impl Broker {
         self.groups().topic() == topic && self.groups().coordinates(number)
             || self.transactions().is_some_and(|it| it.topic() == topic && it.coordinates(number))
             || self.data.shares.as_ref().is_some_and(|shares| shares.coordinates(partition))
+    }
+
+    /// Returns the current value of `transaction.partition.verification.enable`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn verifies_transactions(&self) -> bool {
+        self.data.config.transactions.verifies
+    }
+
+    /// Returns the current value of `producer.id.expiration.ms`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn producer_expiration(&self) -> Micros {
+        self.data.config.transactions.producer_expiration
     }
 
     fn check_coordinators(&self, replica: &Partition, batches: &[RecordBatch]) -> Checked {

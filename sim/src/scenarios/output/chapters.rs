@@ -206,6 +206,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "recovered-not-flushed",
             "directory-not-synced",
             "directory-lost-by-power-loss",
+            "segment-lost-in-swap",
             "truncation-undone-by-power-loss",
             "stale-clean-shutdown-file",
             "leader-disk-fails",

@@ -62,6 +62,7 @@ mod properties_producer_order;
 mod protocols;
 mod quorum;
 mod replication;
+mod server_steps;
 mod share_ranges;
 mod spans;
 mod states;

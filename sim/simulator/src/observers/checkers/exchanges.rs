@@ -34,6 +34,8 @@ pub enum Required {
     Refusal,
     /// An error, if the reason still holds when the response leaves. The server may decide at any time until then.
     RefusalWhileUnchanged,
+    /// An error or a diverging epoch in a Fetch response.
+    RefusalOrDivergence,
     /// A Vote response that does not grant the vote.
     NoVote,
     /// The same, if the reason still holds when the response leaves. A voter first handles its expired timers.
@@ -67,7 +69,7 @@ pub struct Demand {
 
 impl Required {
     fn is_only_for_immediate_response(&self) -> bool {
-        matches!(self, Required::NoneOf(_) | Required::Listed(_))
+        matches!(self, Required::NoneOf(_) | Required::Listed(_) | Required::RefusalOrDivergence)
     }
 
     fn depends_on_later_state(&self) -> bool {
@@ -95,6 +97,11 @@ impl Demand {
             (Required::NoVote | Required::NoVoteWhileUnchanged, Ok(())) => {
                 let is_granted = matches!(response.parts().0, Response::Vote(vote) if vote.granted);
                 is_granted.then(|| "its vote".to_owned())
+            }
+            (Required::RefusalOrDivergence, Ok(())) => {
+                let Response::Fetch(fetch) = response.parts().0 else { return None };
+                let fetched = fetch.partitions.iter().find(|it| Some(it.partition) == self.entry)?;
+                fetched.diverging_epoch.is_none().then(|| "neither an error nor a diverging epoch".to_owned())
             }
             (Required::Listed(expected), Ok(())) => {
                 let listed = read_conditions::listed_offset(response, self.entry?)?;

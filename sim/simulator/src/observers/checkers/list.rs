@@ -1,6 +1,10 @@
 //! The list of all properties.
 
 use super::properties::*;
+use super::protocols::servers::{
+    broker_registrations, committed_responses, durable_checkpoints, partition_changes, producer_state,
+    quorum_leadership, quorum_voters, replication_steps,
+};
 use super::protocols::{
     client_leader_epochs, consumer_positions, coordinator_responses, member_protocol, offset_retention,
     producer_sequences, producer_transactions, rebalance_protocol, share_sessions, transaction_log,
@@ -127,6 +131,14 @@ properties! {
     offset_retention,
     rebalance_protocol,
     share_sessions,
+    quorum_voters,
+    quorum_leadership,
+    committed_responses,
+    broker_registrations,
+    partition_changes,
+    replication_steps,
+    producer_state,
+    durable_checkpoints,
 }
 
 /// Returns the class of the property with this name, if there is one.

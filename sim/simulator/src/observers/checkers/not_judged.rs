@@ -15,6 +15,7 @@ use super::properties::{
     committed_metadata, compacted_replicas_agree, compaction_keeps_latest, isr_refills, one_quorum_leader,
     quorum_high_watermark, retention_allows, unfenced_isr, whole_transaction,
 };
+use super::protocols;
 use crate::base::nodes::Nodes;
 use kafka::config::TopicConfig;
 use kafka::coordinator::is_internal;
@@ -85,6 +86,11 @@ impl Checks {
                 })
             {
                 add(property, Some("not guaranteed in every release of this run"));
+            }
+            if self.follows_protocols() && !nodes.slots.iter().all(protocols::is_followed) {
+                for info in protocols::ALL.iter().filter(|info| self.force[info.number]) {
+                    add(info.name, Some("not checked for processes older than Kafka 4.0"));
+                }
             }
             add(isr_refills::INFO.name, why_isr_is_throttled(partition, nodes, now));
             if has_retention {

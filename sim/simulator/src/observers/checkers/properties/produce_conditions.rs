@@ -18,10 +18,10 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::produce_conditions as usize,
     name: "produce-conditions",
     claim: "only a leader accepts a batch. It refuses one with acks=all while the ISR is smaller than \
-         min.insync.replicas, one with an old producer epoch, and one whose sequence number is neither the next nor \
-         that of a recent batch. It does not refuse the next batch for its sequence number. It serves \
-         DeleteRecords exactly if the offset is committed and cleanup.policy includes delete, and reports success \
-         only with a low watermark at or above that offset",
+         min.insync.replicas, one with another topic id or an old producer epoch, and one whose sequence number is \
+         neither the next nor that of a recent batch. It does not refuse the next batch for its sequence number. \
+         It serves DeleteRecords exactly if the offset is committed and cleanup.policy includes delete, and reports \
+         success only with a low watermark at or above that offset",
     broken: "a broker accepts a batch or a deletion that it must refuse, or refuses a valid one",
     also_called: "",
     kind: PropertyKind::Mechanism,
@@ -53,6 +53,9 @@ pub(in crate::observers::checkers) fn on_request(
     for (partition, records) in &request.partitions {
         let verdict = match broker.replica(*partition).filter(|view| view.role == Role::Leader) {
             None => Some((Required::Refusal, "it is not the leader")),
+            Some(view) if is_for_other_topic(request, &view) => {
+                Some((Required::Refusal, "the request has the id of another topic"))
+            }
             Some(view) if request.acks == Acks::All && view.isr.len() < view.min_insync_replicas => {
                 Some((Required::Refusal, "the ISR is smaller than min.insync.replicas"))
             }
@@ -71,6 +74,11 @@ pub(in crate::observers::checkers) fn on_request(
             because,
         });
     }
+}
+
+fn is_for_other_topic(request: &ProduceRequest, leader: &ReplicaView<'_>) -> bool {
+    let named = request.topic_ids.iter().find(|(topic, _)| *topic == leader.log.partition().topic);
+    named.zip(leader.log.topic_id()).is_some_and(|((_, named), own)| *named != own)
 }
 
 fn sequence(leader: &ReplicaView<'_>, header: &BatchHeader) -> Option<Verdict> {

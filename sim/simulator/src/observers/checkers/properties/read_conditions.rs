@@ -7,7 +7,7 @@ use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
-use kafka::messages::fetch::{FetchPartition, FetchedPartition, IsolationLevel};
+use kafka::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition, IsolationLevel};
 use kafka::messages::list_offsets::{ListOffsetsRequest, OffsetQuery};
 use kafka::messages::{Request, Response};
 
@@ -15,14 +15,16 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::read_conditions as usize,
     name: "read-conditions",
     claim: "a broker refuses Fetch, ListOffsets and OffsetsForLeaderEpoch requests of another leader epoch, and \
-         fetches outside its log. Only a leader serves followers and offset lookups, and it lists its actual first \
-         and last offset. A Fetch response has no records beside an error, a diverging epoch or a preferred replica",
+         fetches outside its log, for another topic id, from a diverging log, or from a former replica or \
+         incarnation. Only a leader serves followers and offset lookups. It lists its actual first offset, and \
+         its last one once it knows that. A Fetch response has no records beside an error, a diverging epoch or \
+         a preferred replica",
     broken: "a broker serves a read that it must refuse, or gives a wrong offset",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 9, 0),
-    source: "KIP-320, KIP-392, KIP-595",
-    excused: "a fetch outside the log may get a diverging epoch instead of an error",
+    source: "KIP-207, KIP-320, KIP-392, KIP-516, KIP-595, KAFKA-15221",
+    excused: "a follower may get a diverging epoch instead of an error",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -50,7 +52,9 @@ pub(in crate::observers::checkers) fn on_request(
             let is_follower = request.replica != BrokerId::NONE;
             for asked in &request.partitions {
                 add(asked.partition, &|view| {
-                    fencing(view, asked.current_leader_epoch, is_follower).or_else(|| range(view, asked))
+                    fencing(view, asked.current_leader_epoch, is_follower)
+                        .or_else(|| identity(broker, view, request, asked))
+                        .or_else(|| range(view, asked))
                 });
             }
         }
@@ -79,9 +83,32 @@ fn fencing(view: &ReplicaView<'_>, epoch: Option<LeaderEpoch>, needs_leader: boo
     is_of_other_epoch.then_some((Required::Refusal, "the request has another leader epoch"))
 }
 
+/// Judges whether a fetch is meant for this log, and comes from the current incarnation of one of its replicas.
+fn identity(
+    broker: &Broker,
+    view: &ReplicaView<'_>,
+    request: &FetchRequest,
+    asked: &FetchPartition,
+) -> Option<Verdict> {
+    if asked.topic_id.zip(view.log.topic_id()).is_some_and(|(asked, own)| asked != own) {
+        return Some((Required::Refusal, "the request has the id of another topic"));
+    }
+    let epoch = request.replica_epoch?;
+    if view.followers.iter().all(|follower| follower.broker != request.replica) {
+        return Some((Required::Refusal, "the sender is not a replica of the partition"));
+    }
+    let registration = broker.metadata_image()?.brokers.get(&request.replica)?;
+    // A leader reports a diverging epoch before it looks at the broker epoch.
+    let may_diverge =
+        || asked.last_fetched_epoch != view.log.latest_epoch() || asked.fetch_offset > view.log.end_offset();
+    let is_stale = (0..registration.epoch.0).contains(&epoch.0) && !registration.fenced && !may_diverge();
+    is_stale.then_some((Required::Refusal, "the sender has registered again since it sent the request"))
+}
+
 fn range(view: &ReplicaView<'_>, asked: &FetchPartition) -> Option<Verdict> {
-    if asked.last_fetched_epoch.is_some() {
-        return None;
+    if let Some(last_epoch) = asked.last_fetched_epoch {
+        return divergence(view, asked.fetch_offset, last_epoch)
+            .map(|because| (Required::RefusalOrDivergence, because));
     }
     Some(if (view.log.start_offset()..=view.log.end_offset()).contains(&asked.fetch_offset) {
         (OUTSIDE_THE_LOG, "the offset is in the log, and the leader epoch is the current one")
@@ -90,11 +117,28 @@ fn range(view: &ReplicaView<'_>, asked: &FetchPartition) -> Option<Verdict> {
     })
 }
 
+/// Returns why the log of a follower, which ends at `end` in `last_epoch`, is no prefix of the leader's.
+fn divergence(view: &ReplicaView<'_>, end: Offset, last_epoch: LeaderEpoch) -> Option<&'static str> {
+    if !(view.log.start_offset()..=view.log.end_offset()).contains(&end) {
+        return Some("the offset is outside the log");
+    }
+    let epochs = view.log.epochs();
+    // The leader cannot judge an epoch that is older than all its own.
+    let index = epochs.iter().rposition(|entry| entry.epoch <= last_epoch)?;
+    if epochs[index].epoch != last_epoch {
+        return Some("its log lacks the follower's last epoch");
+    }
+    (epochs.get(index + 1)?.start < end).then_some("the follower's last epoch ends earlier in its log")
+}
+
 fn listed(view: &ReplicaView<'_>, request: &ListOffsetsRequest, query: OffsetQuery) -> Option<Verdict> {
     let (offset, because) = match query {
         OffsetQuery::Earliest => (view.log.start_offset(), "that is the log start offset"),
         OffsetQuery::Latest if request.replica != BrokerId::NONE => {
             (view.log.end_offset(), "that is the log end offset")
+        }
+        OffsetQuery::Latest if view.epoch_start > Some(view.high_watermark) => {
+            return Some((Required::Refusal, "its high watermark has not reached the start of its epoch"));
         }
         OffsetQuery::Latest if request.isolation == IsolationLevel::ReadCommitted => {
             (view.log.last_stable_offset(view.high_watermark), "that is the last stable offset")

@@ -1,11 +1,12 @@
-//! Checks that each client and each coordinator keeps its side of Kafka's protocols.
+//! Checks that each client, coordinator, replica and controller keeps its side of Kafka's protocols.
 //!
 //! Kafka's safeguards overlap, so a process that breaks its protocol rarely harms a record. The properties in this
 //! folder report the mistake itself. They judge a process by what it has received and sent since its start, and a
 //! coordinator also by its own log. A loss of data elsewhere in the cluster therefore needs no exception.
 //!
 //! `clients` and `brokers` match responses with requests, and `led_logs` reads the internal topics. Each other file
-//! has one property. These are checked only on request, and only for processes of Kafka 4.0 and later.
+//! has one property, and `servers` has those of replicas and controllers. All are checked only on request, and only for
+//! processes of Kafka 4.0 and later.
 
 mod brokers;
 pub(super) mod client_leader_epochs;
@@ -18,6 +19,7 @@ pub(super) mod offset_retention;
 pub(super) mod producer_sequences;
 pub(super) mod producer_transactions;
 pub(super) mod rebalance_protocol;
+pub(super) mod servers;
 pub(super) mod share_sessions;
 pub(super) mod transaction_log;
 
@@ -34,9 +36,10 @@ use kafka::node::{Effect, Input};
 use kafka::raft::metadata_log::MetadataLog;
 use kafka::share::SharePartitionKey;
 use kafka::time::{Time, Timestamp};
+use servers::ServerSeen;
 
 /// The properties of this folder.
-pub const ALL: [&PropertyInfo; 10] = [
+pub const ALL: [&PropertyInfo; 18] = [
     &producer_sequences::INFO,
     &producer_transactions::INFO,
     &client_leader_epochs::INFO,
@@ -47,6 +50,14 @@ pub const ALL: [&PropertyInfo; 10] = [
     &offset_retention::INFO,
     &rebalance_protocol::INFO,
     &share_sessions::INFO,
+    &servers::quorum_voters::INFO,
+    &servers::quorum_leadership::INFO,
+    &servers::committed_responses::INFO,
+    &servers::broker_registrations::INFO,
+    &servers::partition_changes::INFO,
+    &servers::replication_steps::INFO,
+    &servers::producer_state::INFO,
+    &servers::durable_checkpoints::INFO,
 ];
 
 /// What a process has done with one input.
@@ -79,18 +90,25 @@ enum ProcessSeen {
     Unchecked,
     Producer(Box<ProducerSeen>),
     Consumer(Box<ConsumerSeen>),
-    Broker(Box<BrokerSeen>),
+    Broker(Box<BrokerSeen>, Box<ServerSeen>),
+    Controller(Box<ServerSeen>),
+}
+
+/// Returns whether the release of a node is one for which these properties are checked.
+pub(super) fn is_followed(slot: &NodeSlot) -> bool {
+    slot.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
 }
 
 impl ProcessSeen {
     fn new(slot: &NodeSlot) -> ProcessSeen {
         match &*slot.process {
-            _ if !slot.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)]) => ProcessSeen::Unchecked,
+            _ if !is_followed(slot) => ProcessSeen::Unchecked,
             Process::Producer(_) => ProcessSeen::Producer(Box::default()),
             Process::Consumer(_) => ProcessSeen::Consumer(Box::default()),
             Process::Broker(_) if slot.era.rules.group_coordinator.is_new() => {
-                ProcessSeen::Broker(Box::default())
+                ProcessSeen::Broker(Box::default(), Box::default())
             }
+            Process::Controller(_) => ProcessSeen::Controller(Box::default()),
             _ => ProcessSeen::Unchecked,
         }
     }
@@ -116,6 +134,13 @@ impl Report<'_> {
     #[cold]
     fn add(&mut self, property: &PropertyInfo, partition: TopicPartition, deed: &str) {
         let report = vec![format!("{} {deed}.", self.name)];
+        self.findings.push(Finding { property: property.name, partition, offset: Offset::ZERO, report });
+    }
+
+    /// Adds a violation whose `deed` does not name the partition.
+    #[cold]
+    fn add_in(&mut self, property: &PropertyInfo, partition: TopicPartition, deed: &str) {
+        let report = vec![format!("{partition}: {} {deed}.", self.name)];
         self.findings.push(Finding { property: property.name, partition, offset: Offset::ZERO, report });
     }
 
@@ -148,7 +173,11 @@ impl Checks {
         match (processes[index].get_or_insert_with(|| ProcessSeen::new(slot)), &*slot.process) {
             (ProcessSeen::Producer(seen), Process::Producer(producer)) => seen.before_step(input, producer),
             (ProcessSeen::Consumer(seen), Process::Consumer(consumer)) => seen.before_step(input, consumer),
-            (ProcessSeen::Broker(seen), Process::Broker(broker)) => seen.before_step(input, broker, now),
+            (ProcessSeen::Broker(seen, server), Process::Broker(broker)) => {
+                seen.before_step(input, broker, now);
+                server.before_step(input);
+            }
+            (ProcessSeen::Controller(server), _) => server.before_step(input),
             _ => {}
         }
     }
@@ -168,9 +197,11 @@ impl Checks {
             (ProcessSeen::Consumer(seen), Process::Consumer(consumer)) => {
                 seen.after_step(step, consumer, &mut report)
             }
-            (ProcessSeen::Broker(seen), Process::Broker(broker)) => {
+            (ProcessSeen::Broker(seen, server), Process::Broker(broker)) => {
                 seen.after_step(step, broker, &self.history, initialized, &mut report);
+                server.after_step(step, &mut report);
             }
+            (ProcessSeen::Controller(server), _) => server.after_step(step, &mut report),
             _ => {}
         }
         if !report.findings.is_empty() {

@@ -8,6 +8,7 @@ use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::log::partition_log::BatchInfo;
+use kafka::log::segment;
 
 /// Searches the failing run for a broker that restarted with a batch that it had removed from its log.
 pub(super) fn truncation_undone(run: &Run<'_>, violation: &Violation) -> Option<String> {
@@ -98,4 +99,38 @@ pub(super) fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<S
         None
     });
     observer.evidence((violation.property == "compacted-replicas-agree").then_some(violation.offset))
+}
+
+/// Searches the failing run for a power failure that left a later rename of a compaction without an earlier one: an old
+/// segment at or below the failed offset is marked as deleted, although its replacement is not ready to be swapped in.
+pub(super) fn replaced_segment_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    if run.case.plan.cluster.disks.journal != JournalWord::Strict {
+        return None;
+    }
+    let partition = violation.partition;
+    let directory = format!("/{partition}/");
+    // For each broker, the base offset of the `.swap` segment that it had while it was running.
+    let mut swapping = SortedMap::new();
+    run.first(|world| {
+        for seen in &world.checks.history.get(partition)?.replicas {
+            let paths = world.disk(seen.node).paths();
+            let names = Vec::from_iter(paths.iter().filter_map(|path| Some(path.split_once(&directory)?.1)));
+            let bases = |suffix: &'static str| names.iter().filter_map(move |name| segment::base_offset(name, suffix));
+            if !seen.lost_power {
+                swapping.insert(seen.node, bases(".log.swap").min());
+                continue;
+            }
+            let Some(first) = swapping.remove(&seen.node).flatten() else { continue };
+            let is_ready = bases(".log.swap").any(|base| base == first) && !names.iter().any(|it| it.ends_with(".cleaned"));
+            let is_gone = |base: &_| (first..=violation.offset).contains(base) && bases(".log").all(|kept| kept != *base);
+            if let Some(base) = bases(".log.deleted").find(is_gone).filter(|_| !is_ready) {
+                let broker = world.nodes.name(seen.node);
+                return Some(format!(
+                    "After a power failure, {broker} had deleted segment {base} of {partition}, but lacked its \
+                     compacted copy."
+                ));
+            }
+        }
+        None
+    })
 }

@@ -73,6 +73,8 @@ pub enum Evidence {
     TruncationUndone,
     /// A power failure removed the directory of a replica that the high watermark checkpoint did not have yet.
     DirectoryLost,
+    /// A power failure removed a segment that the log cleaner was replacing.
+    ReplacedSegmentLost,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
     /// A share group skipped a record that replaced a lost one.
@@ -93,7 +95,9 @@ impl Evidence {
     /// same record, offset or log as the violation. Such a cause needs no reruns that reproduce the violation.
     pub(super) fn explains(self, property: &str) -> bool {
         match self {
-            Evidence::LossInIsr | Evidence::LossOfLastLeader => OF_A_MISSING_RECORD.contains(&property),
+            Evidence::LossInIsr | Evidence::LossOfLastLeader | Evidence::ReplacedSegmentLost => {
+                OF_A_MISSING_RECORD.contains(&property)
+            }
             Evidence::MetadataLost | Evidence::MetadataDirectoryLost => property == "committed-metadata",
             Evidence::PositionOfDeletedTopic => property == "no-silent-gap",
             Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind => {
@@ -143,6 +147,7 @@ impl Evidence {
             Evidence::RetriedBatchExpired => expired_producer::evidence(case, &run.end()?, violation?),
             Evidence::OffsetsReused => logs::offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
+            Evidence::ReplacedSegmentLost => logs::replaced_segment_lost(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),

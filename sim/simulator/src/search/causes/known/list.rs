@@ -667,4 +667,21 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::Decision,
         without: |case| with_share_rule(case, "removed-gap", "skipped"),
     },
+    Known {
+        name: "unordered-swap",
+        source: "KAFKA-3968",
+        about: "The log cleaner does not flush the directory between its renames. A power failure can keep the \
+             deletion of an old segment, and undo the rename of its copy. Trial's model of ext4 and XFS prevents \
+             this. The flaw was not reproduced on real brokers.",
+        end: End::Never,
+        subject: Subject::Storing,
+        violates: &[
+            "acked-durable",
+            "leader-completeness",
+            "candidate-completeness",
+            "compaction-keeps-latest",
+        ],
+        evidence: Evidence::ReplacedSegmentLost,
+        without: with_ordered_journal,
+    },
 ];
