@@ -12,8 +12,9 @@
 //! | `producers` | a leader that lacks a producer's state, or a batch that is sent before a retry |
 //! | `sessions` | the removal of a group's member, or whether a broker is fenced |
 //!
-//! A violated contract of a request is a wrong trigger too. After any other violation, a flaw may have damaged the
-//! state, so the checks that assume consistent logs and metadata end there. All checks apply from Kafka 3.9 on.
+//! A violated contract of a request or a violated protocol is a wrong trigger too. After any other violation, a flaw
+//! may have damaged the state, so the checks that assume consistent logs and metadata end there. All checks apply from
+//! Kafka 3.9 on.
 
 mod producers;
 mod replicas;
@@ -22,8 +23,8 @@ mod sessions;
 
 use super::case::{Case, era_of};
 use super::scope::Scope;
-use crate::observers::checkers::Violation;
 use crate::observers::checkers::exchanges::tap::{Content, Message};
+use crate::observers::checkers::{Violation, protocols};
 use crate::scenarios::run::Budget;
 use crate::scenarios::run::plan::plan;
 use crate::simulation::World;
@@ -45,6 +46,25 @@ const CONTRACTS: [(&str, Subject); 9] = [
     ("vote-conditions", Subject::Electing),
     ("expected-errors", Subject::Answering),
 ];
+
+/// Returns the part of Kafka that has acted wrongly, if a property judges a process by that process's own state.
+fn part_at_fault(property: &str) -> Option<Subject> {
+    if let Some((_, subject)) = CONTRACTS.iter().find(|(name, _)| *name == property) {
+        return Some(*subject);
+    }
+    if protocols::ALL.iter().all(|info| info.name != property) {
+        return None;
+    }
+    Some(match Scope::of(property) {
+        Scope::Quorum => Subject::Electing,
+        Scope::Replication => Subject::Committing,
+        Scope::Producers => Subject::Producing,
+        Scope::Groups => Subject::Coordinators,
+        Scope::Transactions => Subject::Transactions,
+        Scope::Shares => Subject::ShareGroups,
+        Scope::Everything => Subject::Clients,
+    })
+}
 
 /// The number of requests that are kept until their responses. Some never get one, so the oldest are dropped.
 const MOST_UNANSWERED: usize = 128;
@@ -123,11 +143,11 @@ impl Triggers {
         self.members.observe(world, &mut self.wrong);
         self.brokers.observe(world, &mut self.wrong);
         for violation in &world.checks.violations()[self.violations..] {
-            let contract = CONTRACTS.iter().find(|(name, _)| *name == violation.property);
+            let contract = part_at_fault(violation.property);
             self.is_damaged |= contract.is_none();
-            if let Some((_, subject)) = contract.filter(|_| !self.is_damaged) {
+            if let Some(subject) = contract.filter(|_| !self.is_damaged) {
                 let sentence = violation.report.join(" ");
-                self.wrong.push(WrongTrigger { subject: *subject, partition: None, sentence });
+                self.wrong.push(WrongTrigger { subject, partition: None, sentence });
             }
             self.violations += 1;
         }

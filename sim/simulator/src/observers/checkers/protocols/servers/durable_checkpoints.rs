@@ -1,7 +1,7 @@
 //! `durable-checkpoints`: a broker's files never say that records are flushed or compacted which are not.
 //!
-//! After a crash, a broker trusts its log up to the checkpointed recovery point, and all of it if the clean shutdown file
-//! exists. A wrong checkpoint does harm only if a power failure then damages exactly those records.
+//! After a crash, a broker trusts its log up to the checkpointed recovery point, and all of it if the clean shutdown
+//! file exists. A wrong checkpoint does harm only if a power failure then damages exactly those records.
 
 use super::ServerStep;
 use super::step::ReplicaStep;
