@@ -34,7 +34,7 @@ pub enum Required {
     Refusal,
     /// An error, if the reason still holds when the response leaves. The server may decide at any time until then.
     RefusalWhileUnchanged,
-    /// An error or a diverging epoch in a Fetch response.
+    /// An error or a diverging epoch in a Fetch response, if the reason still holds when that leaves.
     RefusalOrDivergence,
     /// A Vote response that does not grant the vote.
     NoVote,
@@ -69,13 +69,14 @@ pub struct Demand {
 
 impl Required {
     fn is_only_for_immediate_response(&self) -> bool {
-        matches!(self, Required::NoneOf(_) | Required::Listed(_) | Required::RefusalOrDivergence)
+        matches!(self, Required::NoneOf(_) | Required::Listed(_))
     }
 
     fn depends_on_later_state(&self) -> bool {
         matches!(
             self,
             Required::RefusalWhileUnchanged
+                | Required::RefusalOrDivergence
                 | Required::NoVoteWhileUnchanged
                 | Required::Committed(_)
                 | Required::RefusalWhilePending(_)

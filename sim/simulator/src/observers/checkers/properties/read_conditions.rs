@@ -14,17 +14,19 @@ use kafka::messages::{Request, Response};
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::read_conditions as usize,
     name: "read-conditions",
-    claim: "a broker refuses Fetch, ListOffsets and OffsetsForLeaderEpoch requests of another leader epoch, and \
-         fetches outside its log, for another topic id, from a diverging log, or from a former replica or \
-         incarnation. Only a leader serves followers and offset lookups. It lists its actual first offset, and \
-         its last one once it knows that. A Fetch response has no records beside an error, a diverging epoch or \
-         a preferred replica",
+    claim: "a broker refuses Fetch, ListOffsets and OffsetsForLeaderEpoch requests of another leader epoch. It \
+         also refuses a fetch that is outside its log, has another topic id, or comes from a diverging log or \
+         a former replica or incarnation. Only a leader serves followers and offset lookups. It lists its \
+         actual first offset, and gives clients its last one only after its high watermark has reached the \
+         start of its epoch. A Fetch response has no records beside an error, a diverging epoch or a preferred \
+         replica",
     broken: "a broker serves a read that it must refuse, or gives a wrong offset",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 9, 0),
     source: "KIP-207, KIP-320, KIP-392, KIP-516, KIP-595, KAFKA-15221",
-    excused: "a follower may get a diverging epoch instead of an error",
+    excused: "a follower may get a diverging epoch instead of an error. A former incarnation is served until the \
+         leader's metadata shows the new one as unfenced",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -91,12 +93,15 @@ fn identity(
     asked: &FetchPartition,
 ) -> Option<Verdict> {
     if asked.topic_id.zip(view.log.topic_id()).is_some_and(|(asked, own)| asked != own) {
-        return Some((Required::Refusal, "the request has the id of another topic"));
+        // A waiting fetch may be served once the broker has learned of the new topic.
+        return Some((Required::RefusalWhileUnchanged, "the request has the id of another topic"));
     }
-    let epoch = request.replica_epoch?;
-    if view.followers.iter().all(|follower| follower.broker != request.replica) {
+    if request.replica != BrokerId::NONE
+        && view.followers.iter().all(|follower| follower.broker != request.replica)
+    {
         return Some((Required::Refusal, "the sender is not a replica of the partition"));
     }
+    let epoch = request.replica_epoch?;
     let registration = broker.metadata_image()?.brokers.get(&request.replica)?;
     // A leader reports a diverging epoch before it looks at the broker epoch.
     let may_diverge =
@@ -123,7 +128,7 @@ fn divergence(view: &ReplicaView<'_>, end: Offset, last_epoch: LeaderEpoch) -> O
         return Some("the offset is outside the log");
     }
     let epochs = view.log.epochs();
-    // The leader cannot judge an epoch that is older than all its own.
+    // An epoch that is older than all of the leader's is not checked.
     let index = epochs.iter().rposition(|entry| entry.epoch <= last_epoch)?;
     if epochs[index].epoch != last_epoch {
         return Some("its log lacks the follower's last epoch");

@@ -25,7 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "KIP-631, KIP-966",
-    excused: "the property is not checked with ZooKeeper",
+    excused: "only the sessions and the controlled shutdowns of which the active controller has itself received a \
+         heartbeat are checked",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;

@@ -14,7 +14,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: PropertyIndex::committed_responses as usize,
     name: "committed-responses",
     claim: "a KRaft controller answers a broker's request without an error only after all records that it had \
-         written by then are committed. It refuses the requests of an earlier incarnation of a broker",
+         written before are committed, as well as the broker epoch or the producer ids that it returns. It \
+         refuses requests with a stale broker epoch",
     broken: "a controller confirms metadata that is not committed, or serves a former incarnation of a broker",
     also_called: "",
     kind: PropertyKind::Mechanism,

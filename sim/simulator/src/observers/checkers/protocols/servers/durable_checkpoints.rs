@@ -17,8 +17,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: PropertyIndex::durable_checkpoints as usize,
     name: "durable-checkpoints",
     claim: "a broker raises a recovery point only over flushed segments, and serves no replica while its clean \
-         shutdown file exists. After a truncation or a deletion, no checkpoint of a recovery point, a log \
-         start offset or the cleaner covers the removed records",
+         shutdown file exists. After a truncation or a deletion, no checkpoint of a recovery point or of the \
+         cleaner covers the removed records. A deleted replica leaves no log start offset",
     broken: "a broker would trust unflushed records after a crash",
     also_called: "",
     kind: PropertyKind::Mechanism,

@@ -14,10 +14,10 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: PropertyIndex::partition_changes as usize,
     name: "partition-changes",
     claim: "a KRaft controller elects only an active broker whose log directory is online, and an out-of-sync \
-         replica only in an unclean election. It raises the leader epoch when it removes a replica, and ends \
-         a reassignment only when the new replicas are in sync. It has eligible leader replicas only while \
-         the high watermark cannot have advanced without them, and keeps all those. It never replaces an \
-         existing topic",
+         replica only in an unclean election. It raises the leader epoch when it removes a replica, and ends a \
+         reassignment only when the new replicas are in sync. A replica stays eligible if the ISR that it \
+         leaves is then below min.insync.replicas. The eligible replicas are cleared when the ISR reaches that \
+         size, the setting changes, or an election is unclean. It never replaces an existing topic",
     broken: "a controller changes a partition in a way that can lose records",
     also_called: "",
     kind: PropertyKind::Mechanism,

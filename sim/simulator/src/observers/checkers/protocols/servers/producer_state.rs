@@ -21,16 +21,17 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: PropertyIndex::producer_state as usize,
     name: "producer-state",
     claim: "a replica forgets a producer only by a truncation, or when the producer has expired without an open \
-         transaction. Compaction keeps each producer's last batch. A leader never returns to an older \
-         producer epoch or coordinator epoch, and opens a transaction only when the coordinator has just \
+         transaction. Compaction keeps the header of each producer's last batch. A leader never returns to an \
+         older producer epoch or coordinator epoch, and opens a transaction only when the coordinator has just \
          confirmed it. A transaction holds back the last stable offset until its marker is committed",
     broken: "a replica forgets a producer, or accepts a write of a transaction that has ended",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "KIP-98, KIP-360, KIP-890, KIP-1228",
-    excused: "a transaction needs no confirmation with transaction.partition.verification.enable=false. Before \
-         Kafka 4.2, a late marker may end the next transaction",
+    excused: "confirmations are not checked with transaction.partition.verification.enable=false, or below \
+         metadata.version 3.7-IV2. Before Kafka 4.2, a late marker may end the next transaction. Last batches \
+         are not checked between a truncation and the next restart",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -163,7 +164,12 @@ impl Producers {
 
     /// Returns whether the step handles the coordinator's confirmation of a transaction, which no marker has overtaken.
     fn is_verified(&self, change: &ReplicaStep<'_>, id: i64) -> bool {
-        if !change.broker.verifies_transactions() {
+        // A leader skips the verification if the coordinator is older than 3.6. Directory assignments need 3.7 on all
+        // brokers.
+        let version = change.broker.metadata_image().map(|image| image.metadata_version());
+        let may_have_old_brokers =
+            !version.is_some_and(|version| version.is_directory_assignment_supported());
+        if may_have_old_brokers || !change.broker.verifies_transactions() {
             return true;
         }
         let Received::Response(_, Some(response)) = change.step.received else { return false };

@@ -13,10 +13,11 @@ use kafka::raft::quorum_state::Election;
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: PropertyIndex::quorum_voters as usize,
     name: "quorum-voters",
-    claim: "a KRaft controller refuses Raft requests of an older epoch, fetches of a newer one, and Vote \
-         requests for another directory. It moves to the epoch of any other request. It flushes its epoch, \
-         its vote and its snapshots, and as a voter its records, before another node can learn of them. Its \
-         high watermark neither falls nor passes its log end offset",
+    claim: "a KRaft controller refuses Raft requests of an older epoch, fetches of a newer one, and Vote requests \
+         for another directory. It moves to the newer epoch of a Vote, BeginQuorumEpoch or EndQuorumEpoch \
+         request that it accepts. It flushes its epoch, its vote and its snapshots, and as a voter its \
+         records, before another node can learn of them. Its high watermark neither falls nor passes its log \
+         end offset",
     broken: "a voter of the metadata quorum ignores an epoch, or relies on state that it has not flushed",
     also_called: "",
     kind: PropertyKind::Mechanism,

@@ -17,14 +17,15 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     claim: "only a leader acknowledges records with acks=all, and only below its high watermark. A leader raises \
          its high watermark only as far as all members of its ISR have fetched, also those that are joining or \
          leaving. It proposes no member that its metadata shows as inactive, and its partition epoch never \
-         falls. A follower appends only records that it has requested in its current leader epoch. Only a \
-         truncation changes batches that have never been below the last stable offset",
+         falls. A follower appends only records that it has requested in its current leader epoch. Compaction \
+         changes no batch at or above the last stable offset",
     broken: "a replica acts on outdated or incomplete knowledge",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "KIP-497, KIP-841, KAFKA-13194, KAFKA-18991",
-    excused: "the epoch of a follower's request is checked from Kafka 4.0.1 on",
+    excused: "the epoch of a follower's request is checked from Kafka 4.0.1 on. Acknowledgements are not checked in \
+         a response for several partitions, or with quotas or logins",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
