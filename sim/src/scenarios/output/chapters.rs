@@ -349,6 +349,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "conversion-refused",
             "slower-since-4-0",
             "coordinator-never-loads",
+            "follower-misses-upgrade",
         ],
     },
     Chapter {

@@ -76,6 +76,8 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("log/truncation-undone-by-power-loss", "4.4", Evidence::TruncationUndone, true),
         ("election/last-replica-standing", "2.8", Evidence::TruncationUndone, false),
         ("log/directory-lost-by-power-loss", "4.4", Evidence::DirectoryLost, true),
+        ("consumer-protocol/follower-misses-upgrade", "4.4", Evidence::UpgradeMissed, true),
+        ("consumer-protocol/coordinator-never-loads", "4.1.1", Evidence::UpgradeMissed, false),
         ("log/segment-lost-in-swap", "4.4", Evidence::ReplacedSegmentLost, true),
         ("log/directory-lost-by-power-loss", "4.4", Evidence::ReplacedSegmentLost, false),
         ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),

@@ -152,7 +152,9 @@ pub(super) fn is_of_deleted_topic(
         }
         Delivery::Polled { position, batches, .. } if batches.is_empty() => only_deleted_reaches(*position),
         Delivery::Polled { batches, .. } => batches.iter().any(|batch: &RecordBatch| {
-            deleted.holds(batch.header.base_offset, batch.header.crc) && !is_committed(batch, committed_log)
+            let offset = batch.header.base_offset;
+            let is_forgotten = (committed_log.deleted..deleted.start).contains(&offset);
+            (is_forgotten || deleted.holds(offset, batch.header.crc)) && !is_committed(batch, committed_log)
         }),
         Delivery::EndOffset { offset, .. } => {
             only_deleted_reaches(*offset) || is_still_led(committed_log, nodes)

@@ -16,6 +16,7 @@
 //! 2. A function in `prevention.rs` that prevents the flaw in a test case, or returns `None` if nothing changes.
 //! 3. A row in `known/details.tsv` with the evidence from Kafka's source.
 
+mod compaction;
 #[cfg(feature = "cli")]
 mod details;
 pub mod list;

@@ -74,6 +74,16 @@ pub(super) fn with_ordered_journal(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
+/// Disables the log cleaner, if a consumer has a `group.protocol` of its own.
+pub(super) fn without_offsets_compaction(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    let mut protocols =
+        plan.cluster.clients.0.iter().filter_map(|(_, spec)| spec.settings.get("group.protocol"));
+    protocols.next()?;
+    plan.cluster.settings.replace("log.cleaner.enable", "false");
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
 /// Returns whether `role` names a controller in a KRaft cluster.
 fn is_controller(role: &Role) -> bool {
     match role {

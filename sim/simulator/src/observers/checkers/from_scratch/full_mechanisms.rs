@@ -156,7 +156,11 @@ impl Mechanisms {
             };
             let mut needed =
                 before.batches.iter().filter(|batch| batch.last_offset >= start && batch.last_offset < safe);
-            let lost = needed.find(|batch| !kept(batch)).filter(|_| !committed_log.damaged.contains(&node));
+            let is_substitute =
+                nodes.broker(node).is_some_and(|broker| restart_keeps::is_substitute(broker, view.log));
+            let lost = needed
+                .find(|batch| !kept(batch))
+                .filter(|_| !committed_log.damaged.contains(&node) && !is_substitute);
             broken
                 .extend(lost.map(|lost| (restart_keeps::INFO.name, Some(partition), Some(lost.base_offset))));
         }

@@ -25,6 +25,8 @@ pub(in crate::observers::checkers) struct DeletedPartition {
     batches: SortedSet<(Offset, u32)>,
     /// The highest log end offset of any replica of the deleted partition.
     pub end: Offset,
+    /// The offset below which batches are unknown, because they were deleted before their topic was.
+    pub start: Offset,
     /// An upper bound for the time at which the last record was appended to the deleted partition.
     pub last_append: Time,
 }
@@ -39,6 +41,7 @@ impl DeletedTopics {
     /// Stores the offset and CRC of each batch of a partition whose topic has just been deleted.
     pub fn add(&mut self, committed_log: &CommittedLog, cleanup: Option<&CleanupHistory>, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(committed_log.partition).or_default());
+        deleted.start = deleted.start.max(committed_log.deleted);
         let held = committed_log.replicas.iter().flat_map(|seen| seen.batches.iter());
         let held = held.chain(cleanup.into_iter().flat_map(|cleanup| cleanup.originals.keys()));
         held.chain(committed_log.drops.iter().map(|drop| &drop.batch))

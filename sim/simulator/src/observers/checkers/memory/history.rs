@@ -545,7 +545,11 @@ impl History {
                     .any(|(out, epoch)| *out == seen.broker && *epoch >= seen.leader_epoch)
         };
         let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
-        let may_be_shorter = || committed_log.damaged.contains(&node) || was_removed();
+        let may_be_shorter = || {
+            committed_log.damaged.contains(&node)
+                || was_removed()
+                || restart_keeps::is_substitute(broker, view.log)
+        };
         let lost_over_restart = if restarted && seen.life > 0 && !may_be_shorter() {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was

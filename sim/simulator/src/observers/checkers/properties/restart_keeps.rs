@@ -11,9 +11,10 @@
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::memory::history::Change;
+use kafka::broker::Broker;
 use kafka::era::Release;
-use kafka::ids::Offset;
-use kafka::log::partition_log::BatchInfo;
+use kafka::ids::{DirectoryId, Offset};
+use kafka::log::partition_log::{BatchInfo, PartitionLog};
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::restart_keeps as usize,
@@ -26,7 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::new(3, 0, 0),
     source: "KAFKA-3968",
     excused: "the property does not apply to: a damaged disk; the uncommitted records of a follower whose log \
-         directory has failed; records that were truncated or deleted on purpose",
+         directory has failed; an empty log in place of one that may be in an offline directory; \
+         records that were truncated or deleted on purpose",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -54,4 +56,13 @@ pub fn safe_end(before: &Seen) -> Offset {
 /// last offset is at or above the log start offset (`start`) and below the offset `safe`.
 pub fn first_lost(dropped: &[BatchInfo], safe: Offset, start: Offset) -> Option<BatchInfo> {
     dropped.iter().copied().find(|batch| batch.last_offset >= start && batch.last_offset < safe)
+}
+
+/// Returns whether a log may stand in for one in an offline log directory. A KRaft broker creates such a log if the
+/// controller has not recorded the replica's directory.
+pub fn is_substitute(broker: &Broker, log: &PartitionLog) -> bool {
+    let state = broker.metadata_image().and_then(|image| image.partition(log.partition()));
+    log.end_offset() == Offset::ZERO
+        && broker.offline_directories().next().is_some()
+        && state.is_some_and(|state| state.directory(broker.id()) == DirectoryId::UNASSIGNED)
 }

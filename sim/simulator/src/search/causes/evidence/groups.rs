@@ -98,3 +98,27 @@ pub(super) fn finished_offsets_reused(world: &World, violation: &Violation) -> O
         })
     })
 }
+
+/// Searches the failing run for a coordinator that finds the record of a consumer group after that of a classic group,
+/// in a log with records that another broker's cleaner has removed first.
+pub(super) fn upgrade_missed(run: &Run<'_>) -> Option<String> {
+    run.first(|world| {
+        for (node, broker) in world.nodes.brokers() {
+            let groups = broker.groups();
+            for partition in broker.partitions().into_iter().filter(|it| it.topic == groups.topic()) {
+                let reason = groups.inconsistency(partition.partition);
+                if reason.is_some_and(|reason| reason.starts_with("a classic group"))
+                    && let Some(cleanup) = world.checks.history.cleanups.get(partition)
+                    && cleanup.compacted.values().any(|removal| removal.node != node)
+                {
+                    let name = world.nodes.name(node);
+                    return Some(format!(
+                        "After another broker had compacted {partition}, {name} found the record of a consumer \
+                         group for a classic group."
+                    ));
+                }
+            }
+        }
+        None
+    })
+}

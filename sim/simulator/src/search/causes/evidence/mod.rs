@@ -75,6 +75,8 @@ pub enum Evidence {
     DirectoryLost,
     /// A power failure removed a segment that the log cleaner was replacing.
     ReplacedSegmentLost,
+    /// A coordinator failed to load the records of a converted group, after it had copied a compacted log.
+    UpgradeMissed,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
     /// A share group skipped a record that replaced a lost one.
@@ -107,6 +109,7 @@ impl Evidence {
             Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired => {
                 property == "exactly-once-append"
             }
+            Evidence::UpgradeMissed => property == "coordinator-loads",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
             Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
@@ -148,6 +151,7 @@ impl Evidence {
             Evidence::OffsetsReused => logs::offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
             Evidence::ReplacedSegmentLost => logs::replaced_segment_lost(&run, violation?),
+            Evidence::UpgradeMissed => groups::upgrade_missed(&run),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),

@@ -1,13 +1,11 @@
 //! The entries of the list of known flaws.
 
-use super::{End, Known};
+use super::{End, Known, compaction};
 use crate::scenarios::step::Step;
 use crate::search::causes::change::rules_of;
 use crate::search::causes::deleted_producer_state::without_deletion;
 use crate::search::causes::evidence::Evidence;
 use crate::search::causes::expired_producer::without_expiry;
-use crate::search::causes::missed_epoch_start::without_cleaner;
-use crate::search::causes::missed_tombstone::with_tombstones_kept;
 use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
     with_earliest_reset, with_group_rule, with_long_broker_timeouts, with_long_producer_timeouts,
@@ -371,30 +369,8 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::PositionOfDeletedTopic,
         without: without_topic_deletion,
     },
-    Known {
-        name: "missed-tombstone",
-        source: "KIP-534",
-        about: "The cleaner removes tombstones and transaction markers after delete.retention.ms, even if a \
-             replica has not copied them. That replica keeps the deleted value, or ends the transaction \
-             differently, and rejoins the ISR.",
-        end: End::Never,
-        subject: Subject::Compacting,
-        violates: &["compacted-replicas-agree"],
-        evidence: Evidence::TombstoneMissed,
-        without: with_tombstones_kept,
-    },
-    Known {
-        name: "missed-epoch-start",
-        source: "KIP-101",
-        about: "If compaction has removed the first batches of a leader epoch, a follower records too high \
-             a start offset for that epoch. When that follower becomes the leader, it lets the previous \
-             leader rejoin the ISR with uncommitted records.",
-        end: End::Never,
-        subject: Subject::Compacting,
-        violates: &["log-matching"],
-        evidence: Evidence::EpochStartMissed,
-        without: without_cleaner,
-    },
+    compaction::MISSED_TOMBSTONE,
+    compaction::MISSED_EPOCH_START,
     Known {
         name: "deleted-producer-state",
         source: "KIP-360",
@@ -667,21 +643,6 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::Decision,
         without: |case| with_share_rule(case, "removed-gap", "skipped"),
     },
-    Known {
-        name: "unordered-swap",
-        source: "KAFKA-3968",
-        about: "The log cleaner does not flush the directory between its renames. A power failure can keep the \
-             deletion of an old segment, and undo the rename of its copy. Trial's model of ext4 and XFS prevents \
-             this. The flaw was not reproduced on real brokers.",
-        end: End::Never,
-        subject: Subject::Storing,
-        violates: &[
-            "acked-durable",
-            "leader-completeness",
-            "candidate-completeness",
-            "compaction-keeps-latest",
-        ],
-        evidence: Evidence::ReplacedSegmentLost,
-        without: with_ordered_journal,
-    },
+    compaction::UNORDERED_SWAP,
+    compaction::MISSED_UPGRADE,
 ];

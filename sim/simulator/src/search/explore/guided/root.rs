@@ -4,6 +4,7 @@
 //! the search's own actions is shorter. They also vary further settings (swarm testing).
 
 use super::Part;
+use crate::observers::checkers::protocols;
 use crate::scenarios::cluster::{Cluster, Controllers, Network};
 use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
@@ -97,6 +98,10 @@ impl Root {
                 }
             }
             scenario.steps.clone_from(&ending);
+        }
+        if Episodes::occur_in(question) && Episodes::of(question, seed).is_none() {
+            // The search's own actions reach the safety checks as episodes do.
+            scenario.in_force.extend(protocols::ALL.map(|info| info.name.to_owned()));
         }
         let has_quorum = quorum::has_quorum(&scenario.cluster, era);
         let mut controller_faults = if has_quorum { profile.controller_kinds() } else { Vec::new() };

@@ -137,7 +137,7 @@ impl ServerSeen {
         }
         for fetched in step.fetched_partitions() {
             if let Some(known) = self.replicas.get(&fetched.partition) {
-                known.producers.on_fetch_response(step, &known.state, fetched, report);
+                known.producers.on_fetch_response(&known.state, fetched, report);
             }
         }
     }

@@ -181,7 +181,6 @@ impl Producers {
 
     pub fn on_fetch_response(
         &self,
-        step: &ServerStep<'_>,
         replica: &ReplicaState,
         fetched: &FetchedPartition,
         report: &mut Report<'_>,
