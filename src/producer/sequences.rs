@@ -220,6 +220,15 @@ impl Producer {
         all.filter(|batch| self.sequences.as_ref().is_some_and(|sequences| sequences.tracks(batch)))
     }
 
+    /// Returns whether a partition has a batch in flight that has another producer id than the current one.
+    fn has_batch_of_former_id(&self, partition: TopicPartition) -> bool {
+        let Some((current, _)) = self.identity() else { return false };
+        let mut in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
+        in_flight.any(|batch| {
+            batch.partition == partition && batch.identity().is_some_and(|(id, _)| id != current)
+        })
+    }
+
     /// Prepares to assign sequence numbers, and requests a producer id if necessary. If batches cannot be sent yet,
     /// returns `Err` with the time to try again.
     pub(super) fn prepare_sequences(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
@@ -327,7 +336,15 @@ impl Producer {
                 return ClientCheck::RetryBehindEarlierBatch
                     .decides(oldest.is_some_and(|oldest| first.sequence() != oldest));
             }
-            sequences.partitions.get(*partition).is_some_and(|numbers| {
+            // After its last epoch, a producer also waits for the batches of its former id.
+            let numbers = sequences.partitions.get(*partition);
+            if sequences.rule.bumps_the_epoch()
+                && numbers.is_none_or(|numbers| numbers.identity != sequences.identity())
+                && ClientCheck::BatchBehindOldEpoch.decides(self.has_batch_of_former_id(*partition))
+            {
+                return true;
+            }
+            numbers.is_some_and(|numbers| {
                 let is_stale = numbers.identity != sequences.identity();
                 ClientCheck::BatchBehindUnresolved.decides(numbers.unresolved.is_some())
                     || ClientCheck::BatchBehindOldEpoch
