@@ -154,7 +154,10 @@ pub(super) fn is_of_deleted_topic(
         Delivery::Polled { batches, .. } => batches.iter().any(|batch: &RecordBatch| {
             let offset = batch.header.base_offset;
             let is_forgotten = (committed_log.deleted..deleted.start).contains(&offset);
-            (is_forgotten || deleted.holds(offset, batch.header.crc)) && !is_committed(batch, committed_log)
+            // A broker that still leads the deleted topic may have compacted the batch since.
+            let may_be_rewritten = || offset < deleted.end && is_still_led(committed_log, nodes);
+            (is_forgotten || may_be_rewritten() || deleted.holds(offset, batch.header.crc))
+                && !is_committed(batch, committed_log)
         }),
         Delivery::EndOffset { offset, .. } => {
             only_deleted_reaches(*offset) || is_still_led(committed_log, nodes)

@@ -74,6 +74,22 @@ pub(super) fn with_ordered_journal(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
+/// Keeps a marker from arriving after its repetition. A coordinator repeats it after a timeout, or after its connection
+/// was reset. If the plan has resets, it therefore holds the responses to markers instead of the markers.
+pub(super) fn without_late_markers(case: &Case) -> Option<Case> {
+    let mut changed = with_long_broker_timeouts(case)?;
+    if all_steps(&case.plan.steps).iter().any(|step| matches!(step, Step::Reset(_))) {
+        changed.plan.steps = replace_steps(&changed.plan.steps, &mut |step| {
+            let mut step = step.clone();
+            if let Step::Hold(held) = &mut step {
+                held.response |= held.api.as_deref() == Some("WriteTxnMarkers");
+            }
+            vec![step]
+        });
+    }
+    Some(changed)
+}
+
 /// Disables the log cleaner, if a consumer has a `group.protocol` of its own.
 pub(super) fn without_offsets_compaction(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();

@@ -151,8 +151,8 @@ fn promised<'a>(
         if !ledger.transactions.of(send.id).is_none_or(Transaction::is_committed) {
             continue;
         }
-        // The records of a batch that the producer has split need not follow each other.
-        let count = if send.rest().is_empty() { send.count as i64 } else { 1 };
+        // The acknowledgement has only the offset of the first batch, and further batches need not follow that one.
+        let count = send.batch.map_or(1, |batch| batch.last_offset.0 + 1 - first.0).min(send.count as i64);
         for offset in (0..count).map(|number| first + number) {
             if offset >= log.deleted && kept.as_ref().is_none_or(|kept| kept.binary_search(&offset).is_ok()) {
                 promised.push((offset, send));

@@ -39,6 +39,8 @@ struct Open {
     /// The producer id and epoch of the transaction's batches.
     sender: Option<ProducerIdAndEpoch>,
     has_failed_send: bool,
+    /// Whether a coordinator has refused the latest request. That can fail the unsent batches, which need no new epoch.
+    was_refused: bool,
     /// Whether a send has failed before the application began to end the transaction.
     needs_new_epoch: bool,
     /// The commit or abort that has timed out, and whose outcome the application does not know.
@@ -72,6 +74,11 @@ impl Transactions {
     }
 
     pub fn on_response(&mut self, response: &Response) {
+        if let Some(open) = &mut self.open
+            && response.api().is_some_and(|api| is_for_coordinator(api) || api == ApiKey::TxnOffsetCommit)
+        {
+            open.was_refused = response.first_error(None).is_some();
+        }
         if !response.api().is_some_and(is_for_coordinator) {
             return;
         }
@@ -155,7 +162,8 @@ impl Transactions {
             } => {
                 // After a timeout, the send may have been made when the transaction had already ended.
                 if let Some(open) = self.open.as_mut().filter(|open| open.timed_out.is_none()) {
-                    open.needs_new_epoch |= self.ending_calls == 0 && !open.has_failed_send;
+                    open.needs_new_epoch |=
+                        self.ending_calls == 0 && !open.has_failed_send && !open.was_refused;
                     open.has_failed_send = true;
                 }
             }

@@ -105,7 +105,12 @@ impl SharesSeen {
         history: &History,
         context: &mut Context<'_>,
     ) {
-        if self.committed_ends.insert(stored_in, end) == Some(end) && !has_losses(stored_in, history) {
+        // Two coordinators can load different uncommitted records that end at the same offset.
+        let is_committed = history.get(stored_in).is_none_or(|log| end <= log.committed_end());
+        if self.committed_ends.insert(stored_in, end) == Some(end)
+            && is_committed
+            && !has_losses(stored_in, history)
+        {
             let is_loaded = |key: &SharePartitionKey, state: &StoredState| {
                 states.binary_search_by(|(of, _)| of.cmp(key)).is_ok_and(|index| states[index].1 == *state)
             };

@@ -8,9 +8,9 @@ use crate::search::causes::evidence::Evidence;
 use crate::search::causes::expired_producer::without_expiry;
 use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
-    with_earliest_reset, with_group_rule, with_long_broker_timeouts, with_long_producer_timeouts,
-    with_one_in_flight, with_ordered_journal, with_quorum_rule, with_rule, with_rule_reverted,
-    with_share_groups, with_share_rule, with_transactions, without_controller_disk_wipes, without_steps,
+    with_earliest_reset, with_group_rule, with_long_producer_timeouts, with_one_in_flight,
+    with_ordered_journal, with_quorum_rule, with_rule, with_rule_reverted, with_share_groups,
+    with_share_rule, with_transactions, without_controller_disk_wipes, without_late_markers, without_steps,
     without_topic_deletion, written_back,
 };
 use kafka::era::Release;
@@ -281,7 +281,7 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::RepeatedMarker,
         without: |case| {
             let is_refused = rules_of(case).values().contains(&("late-marker", "refused"));
-            if is_refused && has_own_epochs(case) { None } else { with_long_broker_timeouts(case) }
+            if is_refused && has_own_epochs(case) { None } else { without_late_markers(case) }
         },
     },
     Known {

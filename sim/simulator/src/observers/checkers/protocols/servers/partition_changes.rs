@@ -24,7 +24,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "KIP-455, KIP-841, KIP-858, KIP-966",
     excused: "without an ISR and eligible leader replicas, the last known leader may be elected, and before Kafka \
-         4.1 even while it is fenced (KAFKA-19522)",
+         4.1 even while it is fenced (KAFKA-19522). A heartbeat that unfences a broker may elect \
+         it, even if it has begun to shut down",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -110,6 +111,10 @@ impl PartitionStep<'_> {
         matches!(self.request, Some(Request::BrokerRegistration(request)) if request.broker == broker)
     }
 
+    fn alters_reassignment(&self) -> bool {
+        self.request.is_some_and(|request| request.api() == ApiKey::AlterPartitionReassignments)
+    }
+
     fn wrong_election(&self, allows_unclean: impl Fn() -> bool) -> Option<String> {
         let leader = self.elected()?;
         let mut candidates = self.before.isr.iter().chain(&self.before.elr);
@@ -119,7 +124,10 @@ impl PartitionStep<'_> {
             return None;
         }
         let is_requested = || self.request.is_some_and(|request| request.api() == ApiKey::ElectLeaders);
-        let flaw = if !self.image.is_active(leader) {
+        // A late heartbeat can unfence a broker that has shut down, and Kafka then elects it.
+        let is_unfenced = matches!(self.request, Some(Request::BrokerHeartbeat(it)) if it.broker == leader)
+            && self.image.brokers.get(&leader).is_some_and(|broker| !broker.fenced);
+        let flaw = if !self.image.is_active(leader) && !is_unfenced {
             "it is fenced or is shutting down"
         } else if !is_online(self.image, self.after, leader) {
             "its log directory is offline"
@@ -147,7 +155,7 @@ impl PartitionStep<'_> {
             return Some(format!("removes the replica on broker {removed} without raising the leader epoch"));
         }
         // A reassignment that replaces another takes the replicas that the first has added for old ones.
-        let is_replaced = self.request.is_some_and(|it| it.api() == ApiKey::AlterPartitionReassignments);
+        let is_replaced = self.alters_reassignment();
         let is_new = |replica: &&BrokerId| {
             !before.replicas.contains(replica) || !is_replaced && before.adding.contains(replica)
         };
@@ -158,7 +166,8 @@ impl PartitionStep<'_> {
 
     fn wrong_eligible_replicas(&self, former: &MetadataImage, topic: Topic) -> Option<String> {
         let PartitionStep { before, after, .. } = self;
-        if before.isr == after.isr || !former.is_elr_enabled() {
+        // The unclean cancellation of a reassignment changes the ISR without an unclean election.
+        if before.isr == after.isr || !former.is_elr_enabled() || self.alters_reassignment() {
             return None;
         }
         if self.elected().is_some_and(|leader| !self.is_complete(leader)) {
