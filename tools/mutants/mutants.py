@@ -47,7 +47,8 @@ PROFILES = {
     "transaction": ["transactions", "groups", "share"],
     "client": ["clients", "transactions", "groups"],
 }
-SURVEY_TRIALS = 200
+SURVEY_TRIALS = 120
+OTHER_SEEDS = "1..7"
 
 
 @dataclass(frozen=True)
@@ -142,6 +143,17 @@ def survey(program: Path, profile: str) -> dict[str, int]:
     return decided | dict.fromkeys(summary["never_decided"], 0)
 
 
+def violated(program: Path, arguments: list[str]) -> set[str]:
+    """Returns the properties that the runs of a scenario violate with all checks on."""
+    command = [str(program), "run", *arguments, "--format", "json"]
+    printed = subprocess.run(command, capture_output=True, text=True)
+    runs = [run for run in map(json.loads, printed.stdout.splitlines()) if "verdict" in run]
+    # With other timing, a step of the plan may be impossible.
+    if not runs and "the run was aborted" not in printed.stderr:
+        raise SystemExit(f"error: `{' '.join(command)}` has run nothing: {printed.stderr}")
+    return {name for run in runs for name in run["verdict"]["violates"]}
+
+
 def new_failure(program: Path, line: str) -> str:
     """Returns the properties of a reported failure that has no known cause, and disappears when the check is on."""
     failure = json.loads(line)
@@ -150,9 +162,10 @@ def new_failure(program: Path, line: str) -> str:
     properties = [name for part in failure["attributed"] if not part["causes"] for name in part["fails_by"]]
     if not properties:
         return ""
-    replay = [str(program), "replay", failure["line"].removeprefix("trial replay ")]
-    story = subprocess.run(replay, capture_output=True, text=True).stdout
-    return ", ".join(name for name in properties if f"\n{name} was violated" not in story)
+    plan = failure["line"].removeprefix("trial replay ")
+    # A missing check also changes the timing, which alone can lead to a failure that the plan has anyway.
+    also_with_check = violated(program, [plan]) | violated(program, [plan, "--seeds", OTHER_SEEDS, "--jobs", "1"])
+    return ", ".join(name for name in properties if name not in also_with_check)
 
 
 def expose(program: Path, profile: str, switches: dict[str, str], seconds: int) -> tuple[str, float]:

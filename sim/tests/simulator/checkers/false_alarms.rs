@@ -61,3 +61,24 @@ fn a_coordinator_may_refuse_to_load_a_damaged_log() {
 fn a_consumer_need_not_receive_the_record_of_a_deposed_leader() {
     assert_no_violation(DEPOSED_LEADER);
 }
+
+#[test]
+fn plans_of_the_guided_search_raise_no_false_alarm() {
+    let plans = [
+        ("producer-order", include_str!("found_plans/last-producer-epoch.json")),
+        ("partition-changes", include_str!("found_plans/unclean-cancellation.json")),
+        ("partition-changes", include_str!("found_plans/heartbeat-after-shutdown.json")),
+        ("no-silent-gap", include_str!("found_plans/compacted-deleted-topic.json")),
+        ("share-stored-state", include_str!("found_plans/uncommitted-share-state.json")),
+        ("producer-transactions", include_str!("found_plans/refused-offsets.json")),
+        ("offset-unique", include_str!("found_plans/response-of-deleted-topic.json")),
+        ("restart-keeps", include_str!("found_plans/unassigned-directory.json")),
+        ("complete-read", include_str!("found_plans/send-in-two-batches.json")),
+    ];
+    for (property, plan) in plans {
+        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+        let violations = case.first(false).unwrap().result.violations;
+        assert!(violations.iter().all(|it| it.property != property), "{}: {violations:?}", scenario.title);
+    }
+}
