@@ -620,7 +620,8 @@ fn the_log_profile_is_kept_in_replay_lines_and_parts() {
 #[test]
 fn log_plans_damage_fewer_machines_than_min_insync_replicas_and_use_every_fault_kind() {
     let (question, mut kinds) = (of_log("4.4"), BTreeSet::new());
-    for seed in 0..400 {
+    // Fewer than half of the plans have the general faults.
+    for seed in 0..1_000 {
         let drawn = question.plan(seed).0;
         let brokers = damaged(&drawn.scenario).iter().filter(|name| name.starts_with("broker-")).count();
         for (_, spec) in drawn.scenario.cluster.topics.0.iter().filter(|(name, _)| !name.starts_with("__")) {

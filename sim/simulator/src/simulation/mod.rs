@@ -4,6 +4,7 @@ mod accounts;
 pub mod application_log;
 mod deploy;
 mod described;
+mod dispatch;
 mod effects;
 pub(crate) mod external;
 pub(crate) mod external_traffic;

@@ -19,7 +19,7 @@ use crate::simulation::application_log::What;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::messages::list_transactions::ListTransactionsRequest;
-use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input, Node};
+use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input};
 use kafka::safety;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
@@ -676,34 +676,4 @@ impl World {
 #[inline]
 fn collect_changed_replicas(scratch: &mut crate::engine::kernel::Scratch, node: NodeId) {
     scratch.marks.extend(scratch.marked.drain(..).map(|partition| (node, partition)));
-}
-
-impl Process {
-    /// Passes one input to the process, whatever its kind.
-    #[inline]
-    fn step(&mut self, input: ProcessInput, env: &mut Env<'_>) {
-        match self {
-            Process::ZooKeeper(zookeeper) => input.pass_to(zookeeper, env),
-            Process::Broker(broker) => input.pass_to(&mut **broker, env),
-            Process::Controller(server) => input.pass_to(&mut **server, env),
-            Process::Producer(producer) => input.pass_to(&mut **producer, env),
-            Process::Consumer(consumer) => input.pass_to(&mut **consumer, env),
-            Process::Operator(operator) => input.pass_to(&mut **operator, env),
-            Process::Custom(custom) => input.pass_to(&mut **custom, env),
-        }
-    }
-
-    /// Returns the time at which the process's next timer expires, if it has a timer.
-    #[inline]
-    pub(crate) fn deadline(&self) -> Option<Time> {
-        match self {
-            Process::ZooKeeper(zookeeper) => zookeeper.deadline(),
-            Process::Broker(broker) => broker.deadline(),
-            Process::Controller(server) => server.deadline(),
-            Process::Producer(producer) => producer.deadline(),
-            Process::Consumer(consumer) => consumer.deadline(),
-            Process::Operator(operator) => operator.deadline(),
-            Process::Custom(custom) => custom.deadline(),
-        }
-    }
 }

@@ -47,7 +47,7 @@ fn each_property_reports_a_wrong_step() {
         ("quorum-leadership", r#""planted-in-quorum": "commits-alone""#),
         ("committed-responses", r#""planted-in-quorum": "answers-uncommitted""#),
         ("broker-registrations", r#""planted-in-quorum": "silent-broker-stays""#),
-        ("partition-changes", r#""planted-in-quorum": "fenced-elected""#),
+        ("partition-changes", r#""planted-in-quorum": "laggard-elected""#),
         ("replication-steps", r#""planted": "acked-at-once""#),
         ("replication-steps", r#""planted": "high-watermark-of-the-fastest""#),
         ("producer-state", r#""transaction-verification": "nothing""#),

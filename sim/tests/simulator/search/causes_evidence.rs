@@ -12,7 +12,7 @@ fn builtin(name: &str, release: &str) -> Case {
     let era = Era::parse(release).unwrap();
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
     let ready = crate::files::read(&path, Some(&era), &[]).unwrap();
-    Case::of(ready.scenario(), &era, 0)
+    Case::of(ready.scenario(), &era, ready.scenario().seed.unwrap_or(0))
 }
 
 #[test]

@@ -38,6 +38,7 @@ struct ReplicaCopy {
     epoch: LeaderEpoch,
     end: Offset,
     flushed: Offset,
+    start: Offset,
     batches: Vec<BatchInfo>,
     maximal_isr: Vec<BrokerId>,
     lost_power: bool,
@@ -137,6 +138,7 @@ impl Mechanisms {
             role: view.role,
             epoch: view.leader_epoch,
             end,
+            start,
             flushed: view.log.recovery_point(),
             batches: batches.to_vec(),
             maximal_isr: view.maximal_isr.to_vec(),
@@ -144,7 +146,11 @@ impl Mechanisms {
             grown: Vec::new(),
         };
         let is_whole = committed_log.lossy.is_empty() && committed_log.damaged.is_empty();
-        if start > committed_log.ordered.max(checks.history.ever_deleted(committed_log)) && is_whole {
+        let has_advanced = self.held.get(&key).is_none_or(|before| before.start < start);
+        if has_advanced
+            && start > committed_log.ordered.max(checks.history.ever_deleted(committed_log))
+            && is_whole
+        {
             broken.insert((start_as_ordered::INFO.name, Some(partition), None));
         }
         let before = self.held.remove(&key);

@@ -46,8 +46,8 @@ impl Script<'_> {
         self.restart_brokers();
     }
 
-    /// Kills a broker, and damages the last batch of a log's first segment, like a torn write that later segments follow.
-    /// A power failure cannot do that here, because a simulated broker flushes a segment when it rolls.
+    /// Kills a broker, and damages the last batch of a log's first segment, like a torn write that later segments
+    /// follow. A power failure cannot do that here, because a simulated broker flushes a segment when it rolls.
     pub(super) fn damage_segment(&mut self, id: i32) {
         let broker = broker_role(id);
         if !self.may_damage(id) {

@@ -290,8 +290,6 @@ pub(super) fn allow_recovery(plan: &mut Draft<'_>, first_step: usize) {
                 }
                 // A coordinator answers UNKNOWN_SERVER_ERROR if its log refuses a batch as too large.
                 Step::Set(set) if is_internal(&set.topic) => plan.unchecked.push("expected-errors"),
-                // A client would create the topic with one replica and without its settings.
-                Step::DeleteTopic(_) => plan.cluster.settings.replace("auto.create.topics.enable", false),
                 _ => {}
             }
         }
