@@ -181,11 +181,16 @@ impl Sequences {
 
     /// Discards the producer id and all sequence numbers. Later batches are sent under a new producer id.
     fn reset_producer_id(&mut self, now: Time, env: &mut Env<'_>) {
-        let decided = Decided::by(self.rule);
-        env.note(|| Note::Client(ClientNote::ProducerIdGivenUp { decided }));
-        (self.id, self.first) = (ProducerId::None(now), 0);
+        self.give_up_id(now, env);
         self.partitions = PartitionMap::default();
         self.restarts.clear();
+    }
+
+    fn give_up_id(&mut self, now: Time, env: &mut Env<'_>) {
+        let decided = Decided::by(self.rule);
+        env.note(|| Note::Client(ClientNote::ProducerIdGivenUp { decided }));
+        self.id = ProducerId::None(now);
+        self.first = 0;
     }
 }
 
@@ -218,15 +223,6 @@ impl Producer {
         let of_partition = in_flight.filter(move |batch| batch.partition == partition);
         let all = of_partition.chain(self.accumulator.retries(partition)).filter(|batch| !batch.is_forgotten);
         all.filter(|batch| self.sequences.as_ref().is_some_and(|sequences| sequences.tracks(batch)))
-    }
-
-    /// Returns whether a partition has a batch in flight that has another producer id than the current one.
-    fn has_batch_of_former_id(&self, partition: TopicPartition) -> bool {
-        let Some((current, _)) = self.identity() else { return false };
-        let mut in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
-        in_flight.any(|batch| {
-            batch.partition == partition && batch.identity().is_some_and(|(id, _)| id != current)
-        })
     }
 
     /// Prepares to assign sequence numbers, and requests a producer id if necessary. If batches cannot be sent yet,
@@ -336,15 +332,7 @@ impl Producer {
                 return ClientCheck::RetryBehindEarlierBatch
                     .decides(oldest.is_some_and(|oldest| first.sequence() != oldest));
             }
-            // After its last epoch, a producer also waits for the batches of its former id.
-            let numbers = sequences.partitions.get(*partition);
-            if sequences.rule.bumps_the_epoch()
-                && numbers.is_none_or(|numbers| numbers.identity != sequences.identity())
-                && ClientCheck::BatchBehindOldEpoch.decides(self.has_batch_of_former_id(*partition))
-            {
-                return true;
-            }
-            numbers.is_some_and(|numbers| {
+            sequences.partitions.get(*partition).is_some_and(|numbers| {
                 let is_stale = numbers.identity != sequences.identity();
                 ClientCheck::BatchBehindUnresolved.decides(numbers.unresolved.is_some())
                     || ClientCheck::BatchBehindOldEpoch
@@ -550,7 +538,11 @@ impl Producer {
         let decided = Decided::by(sequences.rule);
         let identity = match sequences.rule.bumps_the_epoch() {
             true if ClientCheck::ExhaustedEpoch.decides(epoch == i16::MAX) => {
-                return sequences.reset_producer_id(env.now, env);
+                // The partitions keep their state, so that new batches wait for those of the former id.
+                for partition in restarts {
+                    sequences.numbers(partition).unresolved = None;
+                }
+                return sequences.give_up_id(env.now, env);
             }
             true => (id, epoch.wrapping_add(1)),
             false => (id, epoch),

@@ -27,10 +27,13 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "KIP-98, KIP-320",
     excused: "consumers before 4.0 are not checked. A position without a leader epoch, as after a seek, cannot be \
-         validated",
+         validated, and a broker before 2.3 validates none",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
+
+/// The version of Fetch in 2.3, from which a broker answers the OffsetsForLeaderEpoch request of a consumer.
+const FETCH_OF_VALIDATING_BROKER: i16 = 11;
 
 /// What a consumer has asked and learned about one partition.
 #[derive(Clone, Default)]
@@ -156,8 +159,11 @@ impl Positions {
         }
         for effect in step.effects {
             match effect {
-                Effect::Send { to, request: Request::Fetch(fetch), .. } => {
+                Effect::Send { to, request: Request::Fetch(fetch), version, .. } => {
                     for asked in &fetch.partitions {
+                        if *version < FETCH_OF_VALIDATING_BROKER {
+                            self.partitions.entry(asked.partition).or_default().valid_in.clear();
+                        }
                         self.on_fetch(*to, asked, consumer, report);
                     }
                 }

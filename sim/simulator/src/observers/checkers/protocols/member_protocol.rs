@@ -239,8 +239,17 @@ impl MemberSeen {
             |it: &JoinedMember| Some((it.member.clone(), read_subscription(&it.subscription, era).ok()?));
         let claims: Vec<_> = members.iter().filter_map(read).collect();
         let Some(newest) = claims.iter().filter_map(|(_, claim)| claim.generation).max() else { return };
+        let mut topics = claims.iter().flat_map(|(_, claim)| &claim.topics);
+        let subscriptions_differ =
+            topics.any(|topic| claims.iter().any(|(_, it)| !it.topics.contains(topic)));
         for (member, assignment) in &sync.assignments {
             for partition in read_assignment(assignment).unwrap_or_default() {
+                // With different subscriptions, Kafka lets a member keep what it claims, whatever its generation is.
+                if subscriptions_differ
+                    && claims.iter().any(|(id, it)| id == member && it.owned.contains(&partition))
+                {
+                    continue;
+                }
                 let mut owners = claims
                     .iter()
                     .filter(|(_, it)| it.generation == Some(newest) && it.owned.contains(&partition));
