@@ -48,7 +48,7 @@ PROFILES = {
     "client": ["clients", "transactions", "groups"],
 }
 SURVEY_TRIALS = 120
-OTHER_SEEDS = "1..7"
+OTHER_SEEDS = range(1, 7)
 
 
 @dataclass(frozen=True)
@@ -164,7 +164,9 @@ def new_failure(program: Path, line: str) -> str:
         return ""
     plan = failure["line"].removeprefix("trial replay ")
     # A missing check also changes the timing, which alone can lead to a failure that the plan has anyway.
-    also_with_check = violated(program, [plan]) | violated(program, [plan, "--seeds", OTHER_SEEDS, "--jobs", "1"])
+    also_with_check = violated(program, [plan])
+    for seed in OTHER_SEEDS:
+        also_with_check |= violated(program, [plan, "--seed", str(seed)])
     return ", ".join(name for name in properties if name not in also_with_check)
 
 

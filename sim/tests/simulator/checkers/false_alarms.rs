@@ -82,3 +82,16 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         assert!(violations.iter().all(|it| it.property != property), "{}: {violations:?}", scenario.title);
     }
 }
+
+#[test]
+fn the_loss_of_the_first_segment_is_judged_like_that_of_a_later_one() {
+    let story = include_str!("../../../../scenarios/log/segment-lost-in-swap.json");
+    let mut written: serde_json::Value =
+        serde_json::from_str(&story.replace("\"bytes_at_most\": 300", "\"bytes_at_most\": 200")).unwrap();
+    // These steps fill the segment before the one that is lost.
+    written["steps"].as_array_mut().unwrap().drain(..4);
+    let scenario = parse(Source::of("first.json", &written.to_string())).unwrap().scenario;
+    let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), 1).first(false).unwrap().result;
+    assert_eq!(result.verdict.violates, ["restart-keeps"]);
+    assert_eq!(Vec::from_iter(result.audit.losses().map(|(record, _)| &*record.name)), ["m2"]);
+}

@@ -8,6 +8,7 @@
 
 use super::case::Case;
 use super::missed_tombstone::has_compacted_topic;
+use super::prevention::without_cleaner;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
@@ -15,10 +16,8 @@ use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 
 /// Returns a copy of the test case with the log cleaner disabled, or `None` if no application topic is compacted. A
 /// failure that depends on compaction does not occur in the copy.
-pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
-    let mut plan = case.plan.clone();
-    plan.cluster.settings.replace("log.cleaner.enable", "false");
-    (has_compacted_topic(&plan) && plan != case.plan).then(|| Case { plan, ..case.clone() })
+pub(super) fn without_compaction(case: &Case) -> Option<Case> {
+    if has_compacted_topic(&case.plan) { without_cleaner(case) } else { None }
 }
 
 /// Looks for evidence of the known Kafka bug `missed-epoch-start`, and describes it in a sentence.

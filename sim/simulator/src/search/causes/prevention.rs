@@ -19,10 +19,18 @@ pub(super) fn written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) == Some(true) { None } else { written_back_by(case, false) }
 }
 
-/// Changes the test case so that each broker flushes its page cache before a power loss (see [`written_back`]). Returns
-/// `None` if the cluster never uses eligible leader replicas.
+/// Changes the test case so that each broker flushes its page cache before a power loss (see [`written_back`]), and no
+/// file is damaged. Returns `None` if the cluster never uses eligible leader replicas.
 pub(super) fn last_leader_written_back(case: &Case) -> Option<Case> {
-    if keeps_eligible(case) == Some(false) { None } else { written_back_by(case, false) }
+    if keeps_eligible(case) == Some(false) {
+        return None;
+    }
+    let is_damage =
+        |step: &Step| matches!(step, Step::Disk(DiskStep { fault: Fault::Rot(_) | Fault::Lose(_), .. }));
+    match without_steps(case, is_damage) {
+        Some(intact) => written_back_by(&intact, false).or(Some(intact)),
+        None => written_back_by(case, false),
+    }
 }
 
 /// Returns whether the test case's cluster uses eligible leader replicas (KIP-966), which is the default of KRaft
@@ -92,10 +100,13 @@ pub(super) fn without_late_markers(case: &Case) -> Option<Case> {
 
 /// Disables the log cleaner, if a consumer has a `group.protocol` of its own.
 pub(super) fn without_offsets_compaction(case: &Case) -> Option<Case> {
+    let mut clients = case.plan.cluster.clients.0.iter();
+    let has_protocol = clients.any(|(_, spec)| spec.settings.get("group.protocol").is_some());
+    if has_protocol { without_cleaner(case) } else { None }
+}
+
+pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
-    let mut protocols =
-        plan.cluster.clients.0.iter().filter_map(|(_, spec)| spec.settings.get("group.protocol"));
-    protocols.next()?;
     plan.cluster.settings.replace("log.cleaner.enable", "false");
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }

@@ -578,6 +578,17 @@ impl CommittedLog {
         self.committed.iter().take_while(held).count()
     }
 
+    /// Returns the batches that a restarted replica has lost with its first segments, so that its log begins at `start`.
+    pub(super) fn lost_below(&self, index: usize, start: Offset) -> Vec<BatchInfo> {
+        let seen = &self.replicas[index];
+        if !seen.lost_power && !self.damaged.contains(&seen.node) {
+            return Vec::new();
+        }
+        let deletable_below = seen.start.max(self.deleted).max(self.ordered);
+        let below = seen.batches.iter().take_while(|batch| batch.last_offset < start);
+        below.filter(|batch| batch.last_offset >= deletable_below).copied().collect()
+    }
+
     /// Removes a replica from `lossy` if it has recovered from a power loss or disk damage. It has recovered if it is
     /// in the ISR and has every committed record. Returns whether the replica was removed.
     pub fn heal_lossy(&mut self, index: usize) -> bool {

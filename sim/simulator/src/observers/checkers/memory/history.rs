@@ -530,7 +530,13 @@ impl History {
         let role_changed = restarted || seen.role != view.role || seen.leader_epoch != view.leader_epoch;
         let before = (!restarted).then_some(seen.high_watermark);
         let (start, deleted_before) = (view.log.start_offset(), committed_log.deleted);
-        let (kept, dropped) = self.cleanups.take_log(committed_log, index, &view, restarted, at);
+        let lost_front = if restarted { committed_log.lost_below(index, start) } else { Vec::new() };
+        let (kept, mut dropped) = self.cleanups.take_log(committed_log, index, &view, restarted, at);
+        let rightful_start = lost_front.first().map_or(start, |first| first.base_offset);
+        if !lost_front.is_empty() {
+            dropped.retain(|batch| batch.last_offset >= start);
+            dropped.splice(..0, lost_front);
+        }
         if kept < committed_log.replicas[index].batches.len() {
             share_log(&mut committed_log.replicas, index, kept);
         }
@@ -567,7 +573,7 @@ impl History {
             };
             let stored: Vec<BatchInfo> =
                 dropped.iter().copied().filter(is_stored).filter(is_needed).collect();
-            restart_keeps::first_lost(&stored, restart_keeps::safe_end(seen), start)
+            restart_keeps::first_lost(&stored, restart_keeps::safe_end(seen), rightful_start)
         } else {
             None
         };

@@ -3,8 +3,8 @@
 //! If only the process died, the log must still have all its records. If the machine lost power, the log must still
 //! have all flushed records. The disk guarantees both, and log recovery discards no intact batch.
 //!
-//! The flushed records are those below the recovery point, which a truncation lowers. Records below the log start
-//! offset may be missing.
+//! The flushed records are those below the recovery point, which a truncation lowers. Records that retention or
+//! DeleteRecords has deleted may be missing.
 //!
 //! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 

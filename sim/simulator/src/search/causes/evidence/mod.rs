@@ -97,8 +97,9 @@ impl Evidence {
     /// same record, offset or log as the violation. Such a cause needs no reruns that reproduce the violation.
     pub(super) fn explains(self, property: &str) -> bool {
         match self {
-            Evidence::LossInIsr | Evidence::LossOfLastLeader | Evidence::ReplacedSegmentLost => {
-                OF_A_MISSING_RECORD.contains(&property)
+            Evidence::LossInIsr | Evidence::LossOfLastLeader => OF_A_MISSING_RECORD.contains(&property),
+            Evidence::ReplacedSegmentLost => {
+                OF_A_MISSING_RECORD.contains(&property) || property == "restart-keeps"
             }
             Evidence::MetadataLost | Evidence::MetadataDirectoryLost => property == "committed-metadata",
             Evidence::PositionOfDeletedTopic => property == "no-silent-gap",

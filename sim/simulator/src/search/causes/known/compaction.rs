@@ -2,7 +2,7 @@
 
 use super::{End, Known};
 use crate::search::causes::evidence::Evidence;
-use crate::search::causes::missed_epoch_start::without_cleaner;
+use crate::search::causes::missed_epoch_start::without_compaction;
 use crate::search::causes::missed_tombstone::with_tombstones_kept;
 use crate::search::causes::prevention::{with_ordered_journal, without_offsets_compaction};
 use kafka::rules::Subject;
@@ -30,7 +30,7 @@ pub(super) const MISSED_EPOCH_START: Known = Known {
     subject: Subject::Compacting,
     violates: &["log-matching"],
     evidence: Evidence::EpochStartMissed,
-    without: without_cleaner,
+    without: without_compaction,
 };
 
 pub(super) const UNORDERED_SWAP: Known = Known {
@@ -41,7 +41,13 @@ pub(super) const UNORDERED_SWAP: Known = Known {
          this. The flaw was not reproduced on real brokers.",
     end: End::Never,
     subject: Subject::Storing,
-    violates: &["acked-durable", "leader-completeness", "candidate-completeness", "compaction-keeps-latest"],
+    violates: &[
+        "acked-durable",
+        "leader-completeness",
+        "candidate-completeness",
+        "compaction-keeps-latest",
+        "restart-keeps",
+    ],
     evidence: Evidence::ReplacedSegmentLost,
     without: with_ordered_journal,
 };

@@ -134,19 +134,10 @@ fn add_guests(draw: Draw, plan: &mut Draft<'_>) {
         plan.add_client(STRANGER, stranger);
     }
     plan.add_client(GUEST, guest);
-    // Such a guest upgrades a classic group when it joins, and downgrades it when it leaves. A replica that
-    // misses the upgrade's tombstone because of compaction cannot load the group.
-    if draw.one_in(11, 3) && !may_compact_offsets(plan) {
+    // Such a guest upgrades a classic group when it joins, and downgrades it when it leaves.
+    if draw.one_in(11, 3) {
         use_consumer_protocol(plan, GUEST);
     }
-}
-
-/// Returns whether the segments of `__consumer_offsets` may roll within a trial.
-fn may_compact_offsets(plan: &Draft<'_>) -> bool {
-    plan.episodes.is_some_and(|episodes| episodes.time_passes)
-        || plan.cluster.settings.get("log.index.size.max.bytes").is_some()
-        || plan.cluster.settings.get("log.cleaner.backoff.ms").is_some()
-        || plan.has_step(|step| matches!(step, Step::SetBroker(_)))
 }
 
 fn add_share_guests(draw: Draw, plan: &mut Draft<'_>) {

@@ -29,14 +29,16 @@ const ROUND: u64 = 1_000;
 
 const ID_EXPIRATION: &str = "transactional.id.expiration.ms";
 
-const COORDINATOR_SETTINGS: [(&str, u64); 2] =
-    [(ID_EXPIRATION, RETENTION), ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND)];
-
-const BROKER_SETTINGS: [(&str, u64); 14] = [
-    // A jump must not expire a marker that is still above the checkpointed recovery point.
-    ("log.flush.offset.checkpoint.interval.ms", ROUND),
+const COORDINATOR_SETTINGS: [(&str, u64); 4] = [
     ("offsets.retention.minutes", RETENTION / 60_000),
     ("offsets.retention.check.interval.ms", ROUND),
+    (ID_EXPIRATION, RETENTION),
+    ("transaction.remove.expired.transaction.cleanup.interval.ms", ROUND),
+];
+
+const BROKER_SETTINGS: [(&str, u64); 12] = [
+    // A jump must not expire a marker that is still above the checkpointed recovery point.
+    ("log.flush.offset.checkpoint.interval.ms", ROUND),
     ("log.roll.ms", RETENTION),
     ("log.cleaner.delete.retention.ms", RETENTION),
     // After only one jump, many trials would end in the known flaw `expired-producer`.
