@@ -265,6 +265,11 @@ impl Membership {
         }
     }
 
+    /// Makes the member rejoin even if its reason disappears, in the releases that do so (`requestRejoinIfNecessary`).
+    pub(super) fn remember_rejoin(&mut self) {
+        self.rejoin_needed |= self.era.rules.rejoin_request.is_remembered();
+    }
+
     /// Returns whether the member is about to rejoin its group: the next call to [`Self::poll`] will revoke its
     /// partitions and send JoinGroup. The consumer must commit its offsets before that call.
     pub fn is_about_to_join(&self, now: Time) -> bool {

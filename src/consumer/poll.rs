@@ -272,6 +272,9 @@ impl Consumer {
             _ => {}
         }
         let commits_first = member.auto_commit.is_some() && member.membership.is_about_to_join(env.now);
+        if commits_first {
+            member.membership.remember_rejoin();
+        }
         let is_due = commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again);
         let has_partitions = !member.membership.assigned().is_empty();
         if is_due && (!has_partitions || ClientCheck::CommitBeforeRejoin.decides(true)) {

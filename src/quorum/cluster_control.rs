@@ -21,6 +21,7 @@ use crate::metadata::records::{
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, QuorumNote};
+use crate::raft::client::RaftClient;
 use crate::rules::quorum::former_life::FormerLife;
 use crate::rules::quorum::valid_session::ValidSession;
 use crate::safety::ControllerCheck;
@@ -188,6 +189,7 @@ impl QuorumController {
     pub(super) fn process_heartbeat(
         &mut self,
         request: &BrokerHeartbeatRequest,
+        raft: &RaftClient,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let broker = request.broker;
@@ -219,7 +221,8 @@ impl QuorumController {
             };
             records.push(change.into());
         }
-        let end = self.written_to + records.len() as i64;
+        // A change of the voters takes offsets that the controller has not written.
+        let end = raft.last_accepted().unwrap_or(self.written_to) + records.len() as i64;
         let contact = self.sessions.0.entry(broker).or_insert(BrokerSession {
             last: env.now,
             metadata_offset: Offset::NONE,

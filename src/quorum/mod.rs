@@ -388,7 +388,7 @@ impl QuorumController {
             }
             Request::BrokerRegistration(request) => self.register_broker(&request, env),
             Request::UnregisterBroker(request) => self.unregister_broker(request.broker),
-            Request::BrokerHeartbeat(request) => self.process_heartbeat(&request, env),
+            Request::BrokerHeartbeat(request) => self.process_heartbeat(&request, raft, env),
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),
             Request::AssignReplicasToDirs(request) => self.assign_directories(&request),

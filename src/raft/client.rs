@@ -314,6 +314,12 @@ impl RaftClient {
         Ok(leader.append(batch, env.now + self.config.append_linger))
     }
 
+    /// Returns the offset of the last record that this leader has accepted, which may be a control record.
+    pub(crate) fn last_accepted(&self) -> Option<Offset> {
+        let Role::Leader(leader) = &self.role else { return None };
+        Some(Offset(leader.next_offset.0 - 1))
+    }
+
     /// Called when the quorum controller on this node has failed. If this node is the Raft leader, it resigns
     /// (`resign`).
     pub fn resign(&mut self, env: &mut Env<'_>) {
@@ -514,7 +520,7 @@ impl RaftClient {
     }
 
     /// Queues events for newly committed batches and for a change of leader or epoch.
-    fn deliver_committed(&mut self, env: &mut Env<'_>) {
+    pub(super) fn deliver_committed(&mut self, env: &mut Env<'_>) {
         if !self.deliver_snapshot_if_needed(env) {
             return;
         }

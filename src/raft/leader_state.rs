@@ -77,7 +77,7 @@ pub struct LeaderState {
     /// The time at which the quorum leader appends its buffered batches to the metadata log.
     drains_at: Time,
     /// The offset that the next record in the leader's append buffer will get.
-    next_offset: Offset,
+    pub(super) next_offset: Offset,
 }
 
 /// Returns the check-quorum timeout, which is 1.5 times the fetch timeout (`CHECK_QUORUM_TIMEOUT_FACTOR`).

@@ -232,6 +232,8 @@ impl RaftClient {
         let is_done = outcome.is_ok();
         env.reply(reply_to, answer(adds, outcome));
         if RaftCheck::RemovedLeader.decides(is_done && !self.is_voter()) {
+            // A leader that has resigned has no high watermark. Kafka has told its listeners of this commit by then.
+            self.deliver_committed(env);
             self.become_resigned(env);
         }
     }

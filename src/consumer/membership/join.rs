@@ -39,7 +39,7 @@ impl Membership {
             self.join_requests = None;
             return None;
         }
-        self.rejoin_needed |= self.era.rules.rejoin_request.is_remembered();
+        self.remember_rejoin();
         if std::mem::replace(&mut self.needs_join_prepare, false) {
             self.prepare_to_join();
         }
