@@ -74,6 +74,14 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("offset-unique", include_str!("found_plans/response-of-deleted-topic.json")),
         ("restart-keeps", include_str!("found_plans/unassigned-directory.json")),
         ("complete-read", include_str!("found_plans/send-in-two-batches.json")),
+        ("partition-changes", include_str!("found_plans/fenced-broker-in-isr.json")),
+        ("candidate-completeness", include_str!("found_plans/cancellation-without-leader.json")),
+        ("replication-steps", include_str!("found_plans/truncation-inside-batch.json")),
+        ("committed-offset-owner", include_str!("found_plans/late-leave-and-join.json")),
+        ("partition-changes", include_str!("found_plans/unfenced-with-failed-directory.json")),
+        ("quorum-superset", include_str!("found_plans/leader-leaves-voters.json")),
+        ("broker-registrations", include_str!("found_plans/shutdown-after-voter-change.json")),
+        ("member-protocol", include_str!("found_plans/restored-subscription.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;

@@ -330,6 +330,11 @@ impl GroupsSeen {
         self.uncommitted.contains(&partition)
     }
 
+    /// Returns the leader epoch of the last observed coordinator of a partition.
+    pub(in crate::observers::checkers) fn last_epoch(&self, partition: i32) -> Option<LeaderEpoch> {
+        self.coordinators.get(&partition).map(|(epoch, ..)| *epoch)
+    }
+
     /// Returns all groups, sorted by name.
     pub(in crate::observers::checkers) fn all(&self) -> impl Iterator<Item = (&Arc<str>, &GroupSeen)> {
         self.groups.iter()

@@ -288,8 +288,11 @@ impl History {
             // A KRaft controller can commit an ISR shrink and an unclean election together. The last observed ISR then
             // still contains the new leader, so the leader recovery state is needed to detect the unclean election.
             let clean = old.is_none_or(|old| {
-                state.leader == BrokerId::NONE
-                    || state.leader == old.leader
+                if state.leader == BrokerId::NONE {
+                    // The unclean cancellation of a reassignment can replace the ISR with a fenced broker.
+                    return state.isr.is_empty() || state.isr.iter().any(|member| old.isr.contains(member));
+                }
+                state.leader == old.leader
                     || old.isr.contains(&state.leader)
                         && (old.isr.len() == 1 || !agreed.is_recovering(partition))
             });

@@ -21,7 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "",
     excused: "this property does not apply to a member that owned the partition when it sent the commit, or to a \
-         fenced member of a consumer group that has no members",
+         fenced member of a consumer group that has no members, or to one that a late request has added \
+         again in its former epoch",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -53,10 +54,19 @@ pub(in crate::observers::checkers) fn on_delivery(
     if membership.member_state().is_some() && group.members().next().is_none() {
         return;
     }
+    // After a late leave and a late join, a member can be in its former epoch without its partitions. It learns that
+    // with its next heartbeat, and a coordinator checks only the epoch of a commit.
+    let (member, epoch) = membership.generation();
+    let known = group.consumer.and_then(|group| group.members.get(member));
+    let is_unaware =
+        known.is_some_and(|it| it.assignment.epoch == epoch && it.assignment.previous_epoch == 0);
     let committer = Owner::of(membership.instance(), membership.client());
     for (partition, offset) in offsets {
         // A consumer group owns partitions by topic id, but a commit names the topic.
         if group.consumer.is_some() && history.deleted.get(*partition).is_some() {
+            continue;
+        }
+        if is_unaware && membership.assigned().contains(partition) {
             continue;
         }
         let stored = group.stored.offsets.get(partition).filter(|record| record.committed.offset == *offset);

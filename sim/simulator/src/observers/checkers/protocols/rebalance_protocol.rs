@@ -256,11 +256,14 @@ pub(super) fn check_share_initialization(
     report: &mut Report<'_>,
 ) {
     for (key, call) in share_state::calls(request).into_iter().flatten() {
+        // The first request for a topic may be retried after a partition that was added since has been assigned.
+        let is_older =
+            |(topic, number): &TopicIdPartition| *topic == key.partition.0 && *number < key.partition.1;
         if matches!(call, StateCall::Initialize { start: None, is_reset: false, .. })
             && step.finished.era.release.is_in(&[(Release::new(4, 4, 0), Release::NEXT)])
             && !initialized.contains(key)
             && let Some(group) = step.broker.groups().share_group(&key.group)
-            && group.members.values().any(|it| it.assigned.iter().any(|(topic, _)| *topic == key.partition.0))
+            && group.members.values().any(|it| it.assigned.iter().any(is_older))
         {
             let deed = format!("does not start share group {} at offset 0 of an added partition", key.group);
             report.add_general(&INFO, &deed);

@@ -25,7 +25,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-455, KIP-841, KIP-858, KIP-966",
     excused: "without an ISR and eligible leader replicas, the last known leader may be elected, and before Kafka \
          4.1 even while it is fenced (KAFKA-19522). A heartbeat that unfences a broker may elect \
-         it, even if it has begun to shut down",
+         it, even if it has begun to shut down or that heartbeat reports the failure of its directory",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -81,7 +81,7 @@ pub(super) fn on_change(
             Some(before) => {
                 let change = PartitionStep { before, after, image, request: step.request(), release };
                 change
-                    .wrong_election(|| controller.allows_unclean(topic))
+                    .wrong_election(former, || controller.allows_unclean(topic))
                     .or_else(|| change.member_in_failed_directory(former))
                     .or_else(|| change.wrong_reassignment())
                     .or_else(|| change.wrong_eligible_replicas(former, topic))
@@ -115,7 +115,7 @@ impl PartitionStep<'_> {
         self.request.is_some_and(|request| request.api() == ApiKey::AlterPartitionReassignments)
     }
 
-    fn wrong_election(&self, allows_unclean: impl Fn() -> bool) -> Option<String> {
+    fn wrong_election(&self, former: &MetadataImage, allows_unclean: impl Fn() -> bool) -> Option<String> {
         let leader = self.elected()?;
         let mut candidates = self.before.isr.iter().chain(&self.before.elr);
         let is_last_resort =
@@ -127,9 +127,11 @@ impl PartitionStep<'_> {
         // A late heartbeat can unfence a broker that has shut down, and Kafka then elects it.
         let is_unfenced = matches!(self.request, Some(Request::BrokerHeartbeat(it)) if it.broker == leader)
             && self.image.brokers.get(&leader).is_some_and(|broker| !broker.fenced);
+        // Kafka elects that broker before it handles the failed directories of the same heartbeat.
+        let known = if is_unfenced { former } else { self.image };
         let flaw = if !self.image.is_active(leader) && !is_unfenced {
             "it is fenced or is shutting down"
-        } else if !is_online(self.image, self.after, leader) {
+        } else if !is_online(known, self.after, leader) {
             "its log directory is offline"
         } else if !self.is_complete(leader) && !is_last_resort && !allows_unclean() && !is_requested() {
             "it is neither in the ISR nor eligible"
@@ -141,7 +143,9 @@ impl PartitionStep<'_> {
 
     fn member_in_failed_directory(&self, former: &MetadataImage) -> Option<String> {
         // Without eligible leader replicas, the last member stays in the ISR of a partition that has no leader.
-        let mut members = self.after.isr.iter().filter(|_| self.after.has_leader());
+        // Kafka also misses the broker that the same heartbeat unfences and elects.
+        let was_unfenced = |id: &BrokerId| former.brokers.get(id).is_some_and(|broker| !broker.fenced);
+        let mut members = self.after.isr.iter().filter(|it| self.after.has_leader() && was_unfenced(it));
         let member = members
             .find(|it| is_online(former, self.before, **it) && !is_online(self.image, self.after, **it))?;
         Some(format!("keeps broker {member} in the ISR, although its log directory is offline"))
@@ -173,6 +177,10 @@ impl PartitionStep<'_> {
         if self.elected().is_some_and(|leader| !self.is_complete(leader)) {
             return (!after.elr.is_empty())
                 .then(|| "keeps eligible leader replicas after an unclean election".to_owned());
+        }
+        // Such a cancellation can leave only a fenced broker in the ISR. Any other leader is then an unclean one.
+        if !before.has_leader() && !before.isr.is_empty() {
+            return None;
         }
         // Kafka limits the minimum to the replication factor, which it takes from the topic's first partition.
         let replication_factor = former.partition(TopicPartition { topic, partition: 0 })?.replicas.len();

@@ -105,7 +105,11 @@ impl Replication {
     fn rewritten_batch(&self, change: &ReplicaStep<'_>) -> Option<String> {
         let log = change.view.log;
         let kept = self.stable.max(log.start_offset())..log.end_offset();
-        let mut unstable = self.unstable.iter().filter(|batch| kept.contains(&batch.base_offset));
+        // A truncation to an offset inside a batch removes the whole batch.
+        let mut unstable = self
+            .unstable
+            .iter()
+            .filter(|it| kept.contains(&it.base_offset) && kept.contains(&it.last_offset));
         let changed = unstable.find(|batch| log.batches_from(batch.base_offset).first() != Some(batch))?;
         Some(format!(
             "has compacted offset {}, although its last stable offset is {}",
