@@ -343,6 +343,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "offset-fetch-crosses-heartbeat",
             "two-lost-responses",
             "lost-leave-request",
+            "leave-is-reverted",
             "static-member-returns-too-soon",
             "pattern-matches-nothing",
             "there-and-back",

@@ -7,17 +7,17 @@
 //! truncate its uncommitted records.
 
 use super::case::Case;
-use super::missed_tombstone::has_compacted_topic;
+use super::missed_tombstone::relies_on_compaction;
 use super::prevention::without_cleaner;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 
-/// Returns a copy of the test case with the log cleaner disabled, or `None` if no application topic is compacted. A
+/// Returns a copy of the test case with the log cleaner disabled, or `None` if it does not rely on compaction. A
 /// failure that depends on compaction does not occur in the copy.
 pub(super) fn without_compaction(case: &Case) -> Option<Case> {
-    if has_compacted_topic(&case.plan) { without_cleaner(case) } else { None }
+    if relies_on_compaction(&case.plan) { without_cleaner(case) } else { None }
 }
 
 /// Looks for evidence of the known Kafka bug `missed-epoch-start`, and describes it in a sentence.

@@ -19,6 +19,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 
 const DELETE_RETENTION: &str = "delete.retention.ms";
+const DEFAULT_DELETE_RETENTION: &str = "log.cleaner.delete.retention.ms";
 
 /// A value of 100 years for `delete.retention.ms`, so that the log cleaner never removes a tombstone or transaction
 /// marker during a simulation.
@@ -43,10 +44,18 @@ pub(super) fn has_compacted_topic(plan: &Scenario) -> bool {
     is_compacted
 }
 
+/// Returns whether a scenario compacts an application's topic, or sets how long the internal topics keep tombstones.
+pub(super) fn relies_on_compaction(plan: &Scenario) -> bool {
+    has_compacted_topic(plan) || plan.cluster.settings.get(DEFAULT_DELETE_RETENTION).is_some()
+}
+
 /// Returns a copy of the test case in which compaction keeps all tombstones and transaction markers. Returns `None` if
-/// no non-internal topic is compacted.
+/// the scenario does not rely on compaction.
 pub(super) fn with_tombstones_kept(case: &Case) -> Option<Case> {
-    let mut plan = Some(&case.plan).filter(|plan| has_compacted_topic(plan))?.clone();
+    let mut plan = Some(&case.plan).filter(|plan| relies_on_compaction(plan))?.clone();
+    if plan.cluster.settings.get(DEFAULT_DELETE_RETENTION).is_some() {
+        plan.cluster.settings.replace(DEFAULT_DELETE_RETENTION, FOREVER);
+    }
     for (_, spec) in &mut plan.cluster.topics.0 {
         spec.settings.replace(DELETE_RETENTION, FOREVER);
     }

@@ -41,6 +41,7 @@ pub mod rerun;
 pub mod scenario_causes;
 pub mod scope;
 pub mod search;
+mod second_flaw;
 pub mod slice;
 pub mod step_words;
 pub mod triggers;

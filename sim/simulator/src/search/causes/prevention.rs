@@ -82,20 +82,38 @@ pub(super) fn with_ordered_journal(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
-/// Keeps a marker from arriving after its repetition. A coordinator repeats it after a timeout, or after its connection
-/// was reset. If the plan has resets, it therefore holds the responses to markers instead of the markers.
+/// Keeps a marker from arriving after its repetition.
 pub(super) fn without_late_markers(case: &Case) -> Option<Case> {
-    let mut changed = with_long_broker_timeouts(case)?;
+    Some(with_responses_held(with_long_broker_timeouts(case)?, &["WriteTxnMarkers"]))
+}
+
+/// Keeps the request of a transactional producer from arriving after its repetition.
+pub(super) fn without_late_requests(case: &Case) -> Option<Case> {
+    const APIS: &[&str] = &["Produce", "EndTxn", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit"];
+    Some(with_responses_held(with_long_producer_timeouts(case)?, APIS))
+}
+
+/// Holds the responses of these APIs instead of their requests, if the plan resets connections. A sender repeats its
+/// request after a reset, however long its timeouts are.
+fn with_responses_held(mut case: Case, apis: &[&str]) -> Case {
     if all_steps(&case.plan.steps).iter().any(|step| matches!(step, Step::Reset(_))) {
-        changed.plan.steps = replace_steps(&changed.plan.steps, &mut |step| {
+        case.plan.steps = replace_steps(&case.plan.steps, &mut |step| {
             let mut step = step.clone();
             if let Step::Hold(held) = &mut step {
-                held.response |= held.api.as_deref() == Some("WriteTxnMarkers");
+                held.response |= held.api.as_deref().is_some_and(|api| apis.contains(&api));
             }
             vec![step]
         });
     }
-    Some(changed)
+    case
+}
+
+/// Removes the steps that set `max.message.bytes`, so that a coordinator can append all its records.
+pub(super) fn without_size_limits(case: &Case) -> Option<Case> {
+    without_steps(
+        case,
+        |step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some()),
+    )
 }
 
 /// Disables the log cleaner, if a consumer has a `group.protocol` of its own.
@@ -180,9 +198,7 @@ pub(super) fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> 
 ///
 /// Returns `None` if no scenario step sets `max.message.bytes`, or if there is no producer to change.
 pub(super) fn with_one_in_flight(case: &Case) -> Option<Case> {
-    let limits =
-        |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
-    without_steps(case, limits)?;
+    without_size_limits(case)?;
     let mut plan = case.plan.clone();
     for (_, client) in &mut plan.cluster.clients.0 {
         if client.settings.get("retries").is_some_and(|Setting(retries)| retries == "0") {

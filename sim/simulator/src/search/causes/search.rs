@@ -378,7 +378,8 @@ impl<'a> CauseSearch<'a> {
             .or_else(|| self.by_easily_hidden_flaw(&known))
             .or_else(|| self.by_deleted_records(&changes, &known))
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
-            .or_else(|| self.by_several_flaws(&changes, newest, known))
+            .or_else(|| self.by_several_flaws(&changes, newest, known.clone()))
+            .or_else(|| self.by_first_of_two_flaws(&known))
     }
 
     /// Tries to make a failing run pass in one of three ways:

@@ -1,4 +1,4 @@
-//! Evidence of the known flaws in which a consumer group or a share group skips records.
+//! Evidence of the known flaws of consumer groups and share groups.
 
 use super::Run;
 use crate::base::nodes::Process;
@@ -8,7 +8,8 @@ use crate::simulation::World;
 use kafka::broker::Broker;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
-use kafka::ids::NodeId;
+use kafka::group::consumer::Timeout;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Timestamp;
 use std::sync::Arc;
 
@@ -121,4 +122,41 @@ pub(super) fn upgrade_missed(run: &Run<'_>) -> Option<String> {
         }
         None
     })
+}
+
+/// Searches the failing run for a member that has had no session timer since its coordinator could not append.
+pub(super) fn leave_reverted(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    /// The records that remove a member are larger than this.
+    const REMOVAL_BYTES: u64 = 128;
+    // For each member without a timer, whether its coordinator's appends were refused when it lost that timer.
+    let mut timeless = SortedMap::<(NodeId, Arc<str>, Arc<str>), bool>::new();
+    run.watch(|world| {
+        let before = std::mem::take(&mut timeless);
+        for (node, broker) in world.nodes.brokers() {
+            let groups = broker.groups();
+            for name in groups.groups().map(|group| &group.name) {
+                let consumers = groups.consumer_group(name).into_iter().flat_map(|it| it.members.keys());
+                let sharers = groups.share_group(name).into_iter().flat_map(|it| it.members.keys());
+                for id in consumers
+                    .chain(sharers)
+                    .filter(|id| groups.timeout_of(name, id, Timeout::Session).is_none())
+                {
+                    let partition =
+                        TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
+                    let limit = broker.replica(partition).map(|view| view.log.config().max_message_bytes);
+                    let key = (node, name.clone(), id.clone());
+                    let was_refused =
+                        before.get(&key).copied().unwrap_or(limit.is_some_and(|it| it < REMOVAL_BYTES));
+                    timeless.insert(key, was_refused);
+                }
+            }
+        }
+    })?;
+    let names = |text: &str| violation.report.iter().any(|line| line.contains(text));
+    let ((_, group, id), _) = timeless.iter().find(|((_, group, id), was_refused)| {
+        **was_refused && (names(id) || names(&format!("group {group}")))
+    })?;
+    Some(format!(
+        "The coordinator of group {group} could not append the removal of {id}, which has no session timer."
+    ))
 }

@@ -77,6 +77,8 @@ pub enum Evidence {
     ReplacedSegmentLost,
     /// A coordinator failed to load the records of a converted group, after it had copied a compacted log.
     UpgradeMissed,
+    /// A member lost its session timer while its coordinator could not append, and is still in its group.
+    LeaveReverted,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
     /// A share group skipped a record that replaced a lost one.
@@ -111,6 +113,7 @@ impl Evidence {
                 property == "exactly-once-append"
             }
             Evidence::UpgradeMissed => property == "coordinator-loads",
+            Evidence::LeaveReverted => property == "derived-state",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
             Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
@@ -153,6 +156,7 @@ impl Evidence {
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
             Evidence::ReplacedSegmentLost => logs::replaced_segment_lost(&run, violation?),
             Evidence::UpgradeMissed => groups::upgrade_missed(&run),
+            Evidence::LeaveReverted => groups::leave_reverted(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),

@@ -129,10 +129,20 @@ impl<'a> Observer<'a> {
     /// is about a record, only that record's producer and partition can.
     fn is_involved(&self, producer: i64, partition: TopicPartition) -> bool {
         if self.is_about_record() {
-            partition == self.violation.partition && self.authors.contains_key(&producer)
+            partition == self.violation.partition
+                && (self.authors.contains_key(&producer) || self.blocks_readers(producer))
         } else {
             self.opened.iter().any(|it| (it.producer, it.partition) == (producer, partition))
         }
+    }
+
+    /// Returns whether the violation is a hanging transaction of this producer. If its first records have been deleted,
+    /// the violation names the log start offset, where the record may be that of another producer.
+    fn blocks_readers(&self, producer: i64) -> bool {
+        let Violation { property, partition, offset, .. } = self.violation;
+        let mut open = self.open.values().flatten();
+        *property == "stable-offset-arrives"
+            && open.any(|it| it.producer == producer && it.partition == *partition && it.first <= *offset)
     }
 
     /// Returns the oldest open transaction of each partition, if it is involved in the violation.
@@ -173,7 +183,8 @@ pub(super) fn end_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let history = &world.checks.history;
     let marker_lost = |transaction: Transaction| {
         let Transaction { partition, first, .. } = transaction;
-        let after = if observer.is_about_record() { first.max(violation.offset) } else { first };
+        let follows_record = observer.is_about_record() && !observer.blocks_readers(transaction.producer);
+        let after = if follows_record { first.max(violation.offset) } else { first };
         let marker = lost_uncleanly(history.get(partition)?)
             .find(|it| it.base_offset > after && observer.ended.contains(&(transaction, *it)))?;
         Some(format!(

@@ -8,10 +8,10 @@ use crate::search::causes::evidence::Evidence;
 use crate::search::causes::expired_producer::without_expiry;
 use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
-    with_earliest_reset, with_group_rule, with_long_producer_timeouts, with_one_in_flight,
-    with_ordered_journal, with_quorum_rule, with_rule, with_rule_reverted, with_share_groups,
-    with_share_rule, with_transactions, without_controller_disk_wipes, without_late_markers, without_steps,
-    without_topic_deletion, written_back,
+    with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
+    with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
+    without_controller_disk_wipes, without_late_markers, without_late_requests, without_size_limits,
+    without_steps, without_topic_deletion, written_back,
 };
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -267,7 +267,7 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Transactions,
         violates: &["whole-transaction", "committed-read"],
         evidence: Evidence::LateRequest,
-        without: |case| if has_own_epochs(case) { None } else { with_long_producer_timeouts(case) },
+        without: |case| if has_own_epochs(case) { None } else { without_late_requests(case) },
     },
     Known {
         name: "late-marker",
@@ -501,10 +501,11 @@ pub const KNOWN: &[Known] = &[
         name: "batch-fails-in-commit",
         source: "KIP-360",
         about: "A producer whose batch fails during a commit aborts without bumping its epoch. If the leader has \
-                lost its earlier batches, every later transaction fails with OUT_OF_ORDER_SEQUENCE_NUMBER.",
+                lost its earlier batches, every later transaction fails with OUT_OF_ORDER_SEQUENCE_NUMBER. If the \
+             failed batch was written, the leader can take the next one for a duplicate.",
         end: End::In(Release::new(4, 0, 0)),
         subject: Subject::Transactions,
-        violates: &["consumers-arrive", "consumer-progress"],
+        violates: &["consumers-arrive", "consumer-progress", "acked-durable"],
         evidence: Evidence::Decision,
         without: |case| {
             if has_own_epochs(case) {
@@ -645,4 +646,15 @@ pub const KNOWN: &[Known] = &[
     },
     compaction::UNORDERED_SWAP,
     compaction::MISSED_UPGRADE,
+    Known {
+        name: "reverted-leave",
+        source: "KIP-848",
+        about: "A coordinator cancels the session timer of a leaving member before it appends the records. If the \
+             append fails, the member stays in the group with its partitions, and never expires.",
+        end: End::Never,
+        subject: Subject::Coordinators,
+        violates: &["derived-state", "group-converges", "consumer-progress"],
+        evidence: Evidence::LeaveReverted,
+        without: without_size_limits,
+    },
 ];
