@@ -28,6 +28,13 @@ pub struct Subscriber<'a> {
     pub target: Arc<Partitions>,
 }
 
+impl Subscriber<'_> {
+    /// Returns whether the previous target has a partition beyond the last one of a subscribed topic.
+    pub(super) fn has_missing_partition(&self) -> bool {
+        self.target.iter().any(|(topic, number)| self.topics.get(topic).is_some_and(|count| number >= count))
+    }
+}
+
 /// Returns the new target assignment of each member. `is_homogeneous` says whether Kafka treats their subscriptions as
 /// equal.
 pub fn assign(

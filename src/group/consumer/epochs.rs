@@ -8,6 +8,8 @@ use super::state::{Partitions, TopicSizes};
 use crate::collections::{Collect, SharedSort, SortedSet};
 use crate::common::EpochReason;
 use crate::config::GroupTime;
+use crate::config::ServerAssignor;
+use crate::error::ErrorCode;
 use crate::group::Name;
 use crate::group::assignor::{self, Subscriber};
 use crate::group::topics::{self, TopicInfo};
@@ -92,6 +94,14 @@ impl Operation<'_, '_> {
             }
         });
         let subscribers: Vec<Subscriber<'_>> = subscribers.collect();
+        // The upgrade of a classic group keeps its assignment, even if a topic was recreated with fewer partitions.
+        // Kafka's uniform assignor throws an exception for such a target.
+        if assignor == ServerAssignor::Uniform && subscribers.iter().any(Subscriber::has_missing_partition) {
+            return Err(Refusal(
+                ErrorCode::UNKNOWN_SERVER_ERROR,
+                "Failed to compute a new target assignment.",
+            ));
+        }
         let mut targets =
             assignor::assign(assignor, &subscribers, self.is_homogeneous(), self.rules().uniform_quota);
         if self.rules().planted_in_groups.omits_a_partition() && targets.len() > 1 {

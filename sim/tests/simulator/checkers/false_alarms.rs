@@ -82,6 +82,8 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("quorum-superset", include_str!("found_plans/leader-leaves-voters.json")),
         ("broker-registrations", include_str!("found_plans/shutdown-after-voter-change.json")),
         ("member-protocol", include_str!("found_plans/restored-subscription.json")),
+        ("share-stored-state", include_str!("found_plans/deposed-share-coordinator.json")),
+        ("expected-errors", include_str!("found_plans/upgrade-with-deleted-partition.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;

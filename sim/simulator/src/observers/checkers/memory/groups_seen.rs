@@ -32,6 +32,8 @@ pub struct GroupSeen {
     pub since: Time,
     /// The committed offset of each partition, and the time of its last change.
     pub committed: SortedMap<TopicPartition, (Offset, Time)>,
+    /// For each partition, the offset in `__consumer_offsets` of the commit that made that last change.
+    pub changed_by: SortedMap<TopicPartition, Offset>,
     /// The committed offset of each partition according to the group's latest coordinator.
     pub stored: SortedMap<TopicPartition, StoredOffset>,
     /// The group members to which each partition is assigned in the group's current generation. Empty until that
@@ -107,6 +109,7 @@ impl GroupSeen {
             generation: -1,
             since: at,
             committed: SortedMap::new(),
+            changed_by: SortedMap::new(),
             stored: SortedMap::new(),
             owners: SortedMap::new(),
             owners_from: Offset::ZERO,
@@ -158,9 +161,9 @@ impl GroupSeen {
         for partition in &changed {
             let Some(record) = group.offsets.get(partition) else { continue };
             let offset = record.committed.offset;
-            let known = self.committed.entry(*partition).or_insert((offset, at));
-            if known.0 != offset {
-                *known = (offset, at);
+            if self.committed.get(partition).is_none_or(|(known, _)| *known != offset) {
+                self.committed.insert(*partition, (offset, at));
+                self.changed_by.insert(*partition, record.appended_at);
             }
         }
         changed

@@ -75,7 +75,8 @@ pub(in crate::observers::checkers) fn on_delivery(
             continue;
         }
         // The response may have been delayed while the new owner committed the same offset again.
-        let is_older = seen.committed.get(partition).is_some_and(|(_, since)| *since < seen.since);
+        let is_older = seen.committed.get(partition).is_some_and(|(_, since)| *since < seen.since)
+            || seen.changed_by.get(partition).is_some_and(|at| *at < seen.owners_from);
         if is_older && seen.owners.contains_key(partition) {
             continue;
         }

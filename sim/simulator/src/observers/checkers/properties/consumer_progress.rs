@@ -28,7 +28,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "",
     excused: "a group need not make progress if: processing takes longer than 30 seconds; the partition has \
-         no leader; the group has no coordinator; all its applications have stopped; the partition's owner \
+         no leader; the group has no coordinator; all subscribers have stopped; the partition's owner \
          has processed all records; or the group writes its output to a deleted or unavailable topic",
 };
 
@@ -53,11 +53,9 @@ pub(in crate::observers::checkers) fn finish(
         let mut members = members(context.nodes, name);
         members
             .retain(|(_, member)| !matches!(member.membership.member_state(), Some(MemberState::Fatal(_))));
-        // Do not require progress from a group if all its members have stopped after a fatal exception from `poll`.
+        // Do not require progress in a topic if all its subscribers have stopped after a fatal exception from `poll`.
         // Only an operator can restart them.
-        if members.iter().all(|(_, member)| member.application.has_ended()) {
-            continue;
-        }
+        members.retain(|(_, member)| !member.application.has_ended());
         let topics = members.iter().flat_map(|(_, member)| member.membership.topics().iter().copied());
         let topics: BTreeSet<Topic> = topics.collect_btree_set();
         for partition in history.partitions().filter(|of| topics.contains(&of.topic)) {

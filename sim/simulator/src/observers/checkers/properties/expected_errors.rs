@@ -5,10 +5,11 @@
 
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::exchanges::{Exchange, describe};
+use kafka::consumer::protocol::read_assignment;
 use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::group::metadata::GroupState;
-use kafka::ids::Offset;
+use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::{ApiKey, Response};
 use kafka::raft::metadata_log::MetadataLog;
 
@@ -22,7 +23,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "",
-    excused: "the requests of operators are not checked. The upgrade of a classic group may fail during a rebalance",
+    excused: "the requests of operators are not checked. The upgrade of a classic group may fail during a rebalance, \
+         or while it owns a partition that its topic no longer has",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -62,10 +64,18 @@ pub(in crate::observers::checkers) fn on_response(
     context.find_in(&INFO, MetadataLog::partition(), Offset::ZERO, || vec![format!("{line}.")]);
 }
 
-/// Returns whether the server has a classic group that has not chosen its assignor. Kafka throws an exception if it has
-/// to upgrade such a group.
+/// Returns whether the server has a classic group that has not chosen its assignor, or that owns a partition which its
+/// topic lacks. Kafka throws an exception if it has to upgrade such a group.
 fn has_unsettled_classic_group(exchange: Exchange, context: &Context<'_>) -> bool {
-    let mut groups =
-        context.nodes.broker(exchange.server).into_iter().flat_map(|broker| broker.groups().groups());
-    groups.any(|group| group.state == GroupState::PreparingRebalance)
+    let Some(coordinator) = context.nodes.broker(exchange.server).map(|broker| broker.groups()) else {
+        return false;
+    };
+    let is_missing = |owned: TopicPartition| {
+        coordinator.topics().get(owned.topic.name()).is_some_and(|topic| owned.partition >= topic.partitions)
+    };
+    coordinator.groups().any(|group| {
+        let mut owned =
+            group.members.iter().flat_map(|member| read_assignment(&member.assignment).unwrap_or_default());
+        group.state == GroupState::PreparingRebalance || owned.any(is_missing)
+    })
 }

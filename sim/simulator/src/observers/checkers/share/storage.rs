@@ -53,7 +53,13 @@ impl SharesSeen {
             );
         }
         // A new coordinator commits the records above its high watermark again, so they can be older than those seen.
-        let is_repeated = call.is_none() && self.committed_ends.get(stored_in).is_some_and(|seen| end < seen);
+        // A deposed coordinator can also learn of a commit after its successor has written more.
+        let newest =
+            history.get(*stored_in).and_then(|log| log.state.as_ref()).map(|state| state.leader_epoch);
+        let is_deposed =
+            broker.replica(*stored_in).is_some_and(|replica| Some(replica.leader_epoch) < newest);
+        let is_repeated = (call.is_none() || is_deposed)
+            && self.committed_ends.get(stored_in).is_some_and(|seen| end < seen);
         if is_repeated {
             return;
         }

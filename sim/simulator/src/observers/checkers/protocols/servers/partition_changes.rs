@@ -25,7 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-455, KIP-841, KIP-858, KIP-966",
     excused: "without an ISR and eligible leader replicas, the last known leader may be elected, and before Kafka \
          4.1 even while it is fenced (KAFKA-19522). A heartbeat that unfences a broker may elect \
-         it, even if it has begun to shut down or that heartbeat reports the failure of its directory",
+         it, even if it has begun to shut down. A request may elect its sender before its own news of an offline \
+         directory applies",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -127,11 +128,12 @@ impl PartitionStep<'_> {
         // A late heartbeat can unfence a broker that has shut down, and Kafka then elects it.
         let is_unfenced = matches!(self.request, Some(Request::BrokerHeartbeat(it)) if it.broker == leader)
             && self.image.brokers.get(&leader).is_some_and(|broker| !broker.fenced);
-        // Kafka elects that broker before it handles the failed directories of the same heartbeat.
-        let known = if is_unfenced { former } else { self.image };
+        // Kafka elects a broker before it applies what the same request says about that broker's directories.
+        let is_moved = matches!(self.request, Some(Request::AssignReplicasToDirs(it)) if it.broker == leader);
+        let was_online = (is_unfenced || is_moved) && is_online(former, self.before, leader);
         let flaw = if !self.image.is_active(leader) && !is_unfenced {
             "it is fenced or is shutting down"
-        } else if !is_online(known, self.after, leader) {
+        } else if !was_online && !is_online(self.image, self.after, leader) {
             "its log directory is offline"
         } else if !self.is_complete(leader) && !is_last_resort && !allows_unclean() && !is_requested() {
             "it is neither in the ISR nor eligible"
@@ -143,9 +145,9 @@ impl PartitionStep<'_> {
 
     fn member_in_failed_directory(&self, former: &MetadataImage) -> Option<String> {
         // Without eligible leader replicas, the last member stays in the ISR of a partition that has no leader.
-        // Kafka also misses the broker that the same heartbeat unfences and elects.
-        let was_unfenced = |id: &BrokerId| former.brokers.get(id).is_some_and(|broker| !broker.fenced);
-        let mut members = self.after.isr.iter().filter(|it| self.after.has_leader() && was_unfenced(it));
+        // `wrong_election` judges the directory of a new leader.
+        let mut members =
+            self.after.isr.iter().filter(|it| self.after.has_leader() && Some(**it) != self.elected());
         let member = members
             .find(|it| is_online(former, self.before, **it) && !is_online(self.image, self.after, **it))?;
         Some(format!("keeps broker {member} in the ISR, although its log directory is offline"))
