@@ -405,6 +405,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "late-produce-in-next-transaction",
             "late-end-txn",
             "late-marker-ends-next-transaction",
+            "late-offsets-replace-newer",
             "marker-before-leader-and-isr",
             "fenced-epoch-expires",
             "stuck-in-prepare-commit",

@@ -25,10 +25,12 @@ pub(super) fn without_compaction(case: &Case) -> Option<Case> {
 /// The evidence is a start offset in a leader's epoch cache that is too high. It is too high because the leader's log
 /// lacks the first batches of that epoch.
 ///
-/// Call this after each simulation event. It collects the true start offset of each leader epoch in `starts`.
+/// Call this after each simulation event. It collects the true start offset of each leader epoch in `starts`. With
+/// `differing`, the missing batches must reach that offset.
 pub(super) fn evidence(
     world: &World,
     partition: TopicPartition,
+    differing: Option<Offset>,
     starts: &mut SortedMap<LeaderEpoch, Offset>,
 ) -> Option<String> {
     world.nodes.brokers().find_map(|(node, broker)| {
@@ -38,7 +40,8 @@ pub(super) fn evidence(
             let recorded = view.log.epochs().iter().find(|entry| entry.epoch >= *epoch)?.start;
             let is_gap =
                 view.log.batches_from(*start).first().is_some_and(|next| next.base_offset >= recorded);
-            (view.log.start_offset() <= *start && *start < recorded && is_gap).then(|| {
+            let is_related = differing.is_none_or(|offset| (*start..=recorded).contains(&offset));
+            (view.log.start_offset() <= *start && *start < recorded && is_gap && is_related).then(|| {
                 format!(
                     "Leader epoch {epoch} of {partition} started at offset {start}, but the leader epoch \
                      cache of the current leader, {broker}, says offset {recorded}. That broker \

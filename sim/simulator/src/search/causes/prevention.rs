@@ -93,6 +93,11 @@ pub(super) fn without_late_requests(case: &Case) -> Option<Case> {
     Some(with_responses_held(with_long_producer_timeouts(case)?, APIS))
 }
 
+/// Keeps a TxnOffsetCommit request from arriving after its repetition.
+pub(super) fn without_late_offsets(case: &Case) -> Option<Case> {
+    Some(with_responses_held(with_long_producer_timeouts(case)?, &["TxnOffsetCommit"]))
+}
+
 /// Holds the responses of these APIs instead of their requests, if the plan resets connections. A sender repeats its
 /// request after a reset, however long its timeouts are.
 fn with_responses_held(mut case: Case, apis: &[&str]) -> Case {

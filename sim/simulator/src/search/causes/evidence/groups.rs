@@ -9,7 +9,7 @@ use kafka::broker::Broker;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::group::consumer::Timeout;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Timestamp;
 use std::sync::Arc;
 
@@ -159,4 +159,41 @@ pub(super) fn leave_reverted(run: &Run<'_>, violation: &Violation) -> Option<Str
     Some(format!(
         "The coordinator of group {group} could not append the removal of {id}, which has no session timer."
     ))
+}
+
+/// Searches the failing run for a transaction that appends one of its earlier offsets again, after a newer one.
+pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let is_named = |group: &str| violation.report.iter().any(|line| line.contains(&format!("group {group}")));
+    // The offsets that each transaction has stored for a group's partition, each with the position of its record.
+    let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<(Offset, Offset)>>::new();
+    run.watch(|world| {
+        for (_, broker) in world.nodes.brokers() {
+            let groups = broker.groups();
+            for group in groups.groups().filter(|it| !it.pending_txn_offsets.is_empty() && is_named(&it.name))
+            {
+                let shard =
+                    TopicPartition { topic: groups.topic(), partition: groups.partition_of(&group.name) };
+                for (producer, offsets) in &group.pending_txn_offsets {
+                    let first = broker.replica(shard).and_then(|view| view.log.open_transaction(*producer));
+                    let Some(first) = first else { continue };
+                    for (partition, record) in offsets {
+                        let all = stored.entry((group.name.clone(), first, *partition)).or_default();
+                        if all.last().is_none_or(|(_, at)| *at < record.appended_at) {
+                            all.push((record.committed.offset, record.appended_at));
+                        }
+                    }
+                }
+            }
+        }
+    })?;
+    stored.iter().find_map(|((group, _, partition), all)| {
+        let (last, _) = all.last()?;
+        let mut later = all.iter().map(|(offset, _)| offset).skip_while(|offset| *offset != last);
+        let is_lost =
+            |offset: Offset| violation.property != "whole-transaction" || offset == violation.offset;
+        let newer = later.find(|offset| *offset != last && is_lost(**offset))?;
+        Some(format!(
+            "A transaction stored the offsets {last}, {newer} and again {last} of {partition} for {group}."
+        ))
+    })
 }

@@ -8,6 +8,7 @@ use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset};
 use kafka::messages::Request;
 use kafka::raft::client::RaftClient;
+use kafka::raft::quorum_state::Role;
 
 /// Searches the failing run for a controller that restarted with a new disk, and still counts as a voter because the
 /// quorum is static.
@@ -38,21 +39,29 @@ fn is_blank(raft: &RaftClient) -> bool {
 /// receives the Raft state of such a controller just after the restart. It returns whether the suspected Kafka bug
 /// explains the loss.
 fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
-    // One lost copy does no harm unless it was the only one, or the quorum then elects or commits wrongly.
+    // Lost copies do no harm unless the others are no majority, or the quorum then elects or commits wrongly.
     let is_of_quorum = |violation: &Violation| Scope::of(violation.property) == Scope::Quorum;
     let has_quorum_failed = run.end()?.checks.violations().iter().any(is_of_quorum);
     let mut committed = Offset::ZERO;
     // Maps each controller to two values, as last observed: the incarnation number of its process, and the end offset
     // of its metadata log.
     let mut ends: SortedMap<NodeId, (u32, Offset)> = SortedMap::new();
+    let mut voters = Vec::<NodeId>::new();
+    let mut losers = Vec::<NodeId>::new();
     run.first(|world| {
         world.nodes.controllers().find_map(|(node, name)| {
             let (_, raft) = world.nodes.quorum_controller(node)?;
             let (life, end) = (world.nodes.slot(node).life, raft.log()?.log().end_offset());
             committed = committed.max(raft.high_watermark().unwrap_or(Offset::ZERO));
+            if matches!(raft.role(), Role::Leader(_)) {
+                voters = Vec::from_iter(raft.voters().iter().map(|voter| voter.node));
+            }
             let (last_life, last_end) = ends.insert(node, (life, end))?;
             let is_lost = life != last_life && end < last_end.min(committed);
-            (is_lost && (has_quorum_failed || raft.voters().len() == 1) && counts(raft)).then(|| {
+            losers.extend(is_lost.then_some(node));
+            let has_majority =
+                voters.iter().filter(|voter| !losers.contains(*voter)).count() > voters.len() / 2;
+            (is_lost && (has_quorum_failed || !has_majority) && counts(raft)).then(|| {
                 format!(
                     "{controller} restarted at {millis} ms with a metadata log that ends at offset {end}; \
                      before the restart, its log had committed metadata up to offset {committed_offset}.",

@@ -48,6 +48,8 @@ pub enum Evidence {
     LateRequest,
     /// Two copies of a marker of the failed record's producer were in flight to its partition at once.
     RepeatedMarker,
+    /// A transaction stored an offset of a group again, after it had stored a newer one.
+    PendingOffsetRestored,
     /// The record that was overtaken was in a batch that its producer had split.
     SplitBatch,
     /// A batch was committed with two producer epochs.
@@ -103,7 +105,10 @@ impl Evidence {
             Evidence::ReplacedSegmentLost => {
                 OF_A_MISSING_RECORD.contains(&property) || property == "restart-keeps"
             }
-            Evidence::MetadataLost | Evidence::MetadataDirectoryLost => property == "committed-metadata",
+            Evidence::MetadataLost => property == "committed-metadata",
+            Evidence::MetadataDirectoryLost => {
+                ["committed-metadata", "leader-arrives", "metadata-arrives"].contains(&property)
+            }
             Evidence::PositionOfDeletedTopic => property == "no-silent-gap",
             Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind => {
                 property == "stable-offset-arrives"
@@ -113,6 +118,8 @@ impl Evidence {
                 property == "exactly-once-append"
             }
             Evidence::UpgradeMissed => property == "coordinator-loads",
+            Evidence::EpochStartMissed => ["log-matching", "prefix-per-epoch"].contains(&property),
+            Evidence::PendingOffsetRestored => property == "whole-transaction",
             Evidence::LeaveReverted => property == "derived-state",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
@@ -147,8 +154,12 @@ impl Evidence {
             }
             Evidence::TombstoneMissed => logs::tombstone_missed(&run, violation?),
             Evidence::EpochStartMissed => {
-                let (partition, mut starts) = (violation?.partition, SortedMap::new());
-                run.first(|world| missed_epoch_start::evidence(world, partition, &mut starts))
+                let violation = violation?;
+                let differing = self.explains(violation.property).then_some(violation.offset);
+                let mut starts = SortedMap::new();
+                run.first(|world| {
+                    missed_epoch_start::evidence(world, violation.partition, differing, &mut starts)
+                })
             }
             Evidence::RetriedBatchDeleted => deleted_producer_state::evidence(&run.end()?, violation?),
             Evidence::RetriedBatchExpired => expired_producer::evidence(case, &run.end()?, violation?),
@@ -156,6 +167,7 @@ impl Evidence {
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
             Evidence::ReplacedSegmentLost => logs::replaced_segment_lost(&run, violation?),
             Evidence::UpgradeMissed => groups::upgrade_missed(&run),
+            Evidence::PendingOffsetRestored => groups::pending_offset_restored(&run, violation?),
             Evidence::LeaveReverted => groups::leave_reverted(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),

@@ -28,7 +28,7 @@ pub(super) const MISSED_EPOCH_START: Known = Known {
          leader rejoin the ISR with uncommitted records.",
     end: End::Never,
     subject: Subject::Compacting,
-    violates: &["log-matching"],
+    violates: &["log-matching", "prefix-per-epoch"],
     evidence: Evidence::EpochStartMissed,
     without: without_compaction,
 };

@@ -10,8 +10,8 @@ use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
     with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
     with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
-    without_controller_disk_wipes, without_late_markers, without_late_requests, without_size_limits,
-    without_steps, without_topic_deletion, written_back,
+    without_controller_disk_wipes, without_late_markers, without_late_offsets, without_late_requests,
+    without_size_limits, without_steps, without_topic_deletion, written_back,
 };
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -656,5 +656,16 @@ pub const KNOWN: &[Known] = &[
         violates: &["derived-state", "group-converges", "consumer-progress"],
         evidence: Evidence::LeaveReverted,
         without: without_size_limits,
+    },
+    Known {
+        name: "late-offsets",
+        source: "KIP-98",
+        about: "TxnOffsetCommit has no sequence number. If the first copy of a retried request arrives after a newer \
+             request of the same transaction, that transaction commits the older offset.",
+        end: End::Never,
+        subject: Subject::Transactions,
+        violates: &["whole-transaction"],
+        evidence: Evidence::PendingOffsetRestored,
+        without: without_late_offsets,
     },
 ];
