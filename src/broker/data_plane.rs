@@ -284,6 +284,15 @@ impl DataPlane {
             }
         }
         to_fetch.iter().for_each(|follower| self.fetchers.remove(follower.partition));
+        // A first fetch without the topic id could copy the records of a deleted topic with the same name.
+        if matches!(leaders, Leaders::Registered(_)) {
+            for partition in to_fetch.iter().map(|follower| follower.partition) {
+                if let Some(id) = self.replicas.metadata.topic_id(partition.topic) {
+                    self.replicas.assign_topic_id(partition, id, env);
+                }
+            }
+            to_fetch.retain(|follower| self.replicas.partition(follower.partition).is_some());
+        }
         self.truncate_to_high_watermarks(&mut to_fetch, env);
         if !self.is_shutting_down {
             self.fetchers.add(&to_fetch, &mut self.replicas, env);

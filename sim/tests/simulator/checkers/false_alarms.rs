@@ -84,6 +84,8 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("member-protocol", include_str!("found_plans/restored-subscription.json")),
         ("share-stored-state", include_str!("found_plans/deposed-share-coordinator.json")),
         ("expected-errors", include_str!("found_plans/upgrade-with-deleted-partition.json")),
+        ("quorum-leadership", include_str!("found_plans/restarted-candidate.json")),
+        ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;

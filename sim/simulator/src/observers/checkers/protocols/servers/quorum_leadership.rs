@@ -44,6 +44,8 @@ pub(super) struct Leadership {
     votes: SortedSet<(LeaderEpoch, NodeId)>,
     /// The epoch of the last record in the log after the previous step.
     last_epoch: Option<LeaderEpoch>,
+    /// The latest epoch in which another controller was known as the leader.
+    followed: Option<LeaderEpoch>,
     term: Option<Term>,
 }
 
@@ -75,6 +77,11 @@ impl Leadership {
         let last_epoch =
             std::mem::replace(&mut self.last_epoch, log.batches().last().map(|batch| batch.epoch));
         let Role::Leader(leader) = raft.role() else {
+            let election = raft.election();
+            if raft.voters().iter().any(|voter| Some(voter.id) == election.leader && voter.node != step.node)
+            {
+                self.followed = Some(election.epoch);
+            }
             self.term = None;
             return;
         };
@@ -94,7 +101,9 @@ impl Leadership {
             voter.node == step.node || self.votes.contains(&(epoch, voter.node))
         }) {
             report(format!("leads epoch {epoch} without the votes of a majority"));
-        } else if last_epoch >= Some(epoch) {
+        } else if last_epoch >= Some(epoch) && self.followed != Some(epoch) {
+            // A candidate that has lost is a candidate of the same epoch after a restart. If it wins then, a voter
+            // has forgotten its vote, which `one-quorum-leader` reports.
             report(format!(
                 "is elected in epoch {epoch}, although its log already has records of that epoch"
             ));
