@@ -65,6 +65,19 @@ pub(crate) struct Context<'a> {
     cluster: &'a mut Cluster,
 }
 
+impl Cluster {
+    pub fn learn_topic_id(&mut self, topic: Topic, id: TopicId) {
+        if self.topics_by_id.insert(id, topic).is_none() {
+            self.ids_by_topic.entry(topic).or_default().push(id);
+        }
+    }
+
+    pub fn learn_partition_count(&mut self, id: TopicId, count: usize) {
+        let known = self.partition_counts.entry(id).or_default();
+        *known = count.max(*known);
+    }
+}
+
 impl Context<'_> {
     pub fn new(origin: Origin, cluster: &mut Cluster) -> Context<'_> {
         let Origin { broker, era, version, client_id } = origin;
@@ -99,9 +112,7 @@ impl Context<'_> {
 
     /// Remembers a topic id that a response contains.
     pub fn learn_topic_id(&mut self, topic: Topic, id: TopicId) {
-        if self.cluster.topics_by_id.insert(id, topic).is_none() {
-            self.cluster.ids_by_topic.entry(topic).or_default().push(id);
-        }
+        self.cluster.learn_topic_id(topic, id);
     }
 
     /// Returns the ids that responses have contained for a topic name, oldest first.
@@ -111,8 +122,7 @@ impl Context<'_> {
 
     /// Remembers how many partitions a Metadata response lists for a topic id.
     pub fn learn_partition_count(&mut self, id: TopicId, count: usize) {
-        let known = self.cluster.partition_counts.entry(id).or_default();
-        *known = count.max(*known);
+        self.cluster.learn_partition_count(id, count);
     }
 
     /// Returns whether a Metadata response has listed this partition of a topic id.

@@ -7,6 +7,7 @@ pub use super::value::{Struct, Value};
 use super::{Refusal, schema};
 use crate::messages::ApiKey;
 use bytes::{BufMut, Bytes};
+use std::sync::Arc;
 
 /// The length of a correlation id, with which a response begins.
 const CORRELATION_ID: usize = 4;
@@ -31,6 +32,22 @@ pub fn write_request(api: ApiKey, version: i16, client_id: &str, body: &Struct) 
     writer.write_struct(&message.fields, body)?;
     frame.extend(writer.finish().concat());
     Ok(frame.into())
+}
+
+/// Writes a response.
+pub fn write_response(
+    api: ApiKey,
+    version: i16,
+    correlation_id: i32,
+    body: &Struct,
+) -> Result<Bytes, Refusal> {
+    let [_, message] = schemas(api, version)?;
+    Ok(super::encode::response(message, version, correlation_id, body)?[1..].concat().into())
+}
+
+/// Reads the `client.id` of a request.
+pub fn read_client_id(frame: Bytes) -> Result<Arc<str>, Refusal> {
+    Ok(Reader::new(frame).header()?.client_id)
 }
 
 /// Reads the body of a request.

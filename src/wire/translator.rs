@@ -3,7 +3,7 @@
 use crate::collections::SortedMap;
 use crate::era::Era;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, NodeId};
+use crate::ids::{BrokerId, NodeId, Topic, TopicId};
 use crate::messages::api_versions::ApiVersionsRequest;
 use crate::messages::error_codes::ErrorField;
 use crate::messages::{ApiKey, Request, Response};
@@ -91,6 +91,12 @@ impl Translator {
     /// Sets whether the process has reached its memory limit. While it has, new records and partitions are refused.
     pub fn set_memory_full(&mut self, is_full: bool) {
         self.cluster.is_memory_full = is_full;
+    }
+
+    /// Makes a topic known that a real broker has listed in a Metadata response.
+    pub fn learn_topic(&mut self, topic: Topic, id: TopicId, partitions: usize) {
+        self.cluster.learn_topic_id(topic, id);
+        self.cluster.learn_partition_count(id, partitions);
     }
 
     /// Decodes a request frame, without its size, that a client has sent to `broker`, which runs `era`.
