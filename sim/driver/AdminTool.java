@@ -23,7 +23,7 @@ import org.apache.kafka.common.errors.ElectionNotNeededException;
 import org.apache.kafka.common.protocol.Errors;
 
 /** Sends admin requests to brokers, with the admin client of Kafka 2.4 or later. */
-final class AdminTool implements OperatorDriver.Tool {
+class AdminTool implements OperatorDriver.Tool {
     @Override
     public void execute(JsonNode command, ObjectNode returned) throws InterruptedException {
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", command.get("servers").asText()))) {
@@ -37,8 +37,7 @@ final class AdminTool implements OperatorDriver.Tool {
         }
     }
 
-    private static void request(Admin admin, JsonNode command, ObjectNode returned)
-            throws ExecutionException, InterruptedException {
+    void request(Admin admin, JsonNode command, ObjectNode returned) throws ExecutionException, InterruptedException {
         String topic = command.path("topic").asText();
         switch (command.get("do").asText()) {
             case "create_topic" -> admin.createTopics(List.of(newTopic(topic, command))).all().get();

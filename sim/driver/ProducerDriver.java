@@ -1,7 +1,6 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
@@ -41,11 +40,11 @@ final class ProducerDriver extends Driver {
         }
     }
 
-    private void send(JsonNode record, JsonNode command) throws IOException {
+    private void send(JsonNode record, JsonNode command) throws IOException, ReflectiveOperationException {
         long id = record.get("id").asLong();
         Integer partition = command.hasNonNull("partition") ? command.get("partition").asInt() : null;
         Long timestamp = command.hasNonNull("timestamp") ? command.get("timestamp").asLong() : null;
-        byte[] key = record.hasNonNull("key") ? record.get("key").asText().getBytes(StandardCharsets.UTF_8) : null;
+        byte[] key = record.get("key").binaryValue();
         byte[] value = null;
         if (record.hasNonNull("prefix")) {
             byte[] prefix = record.get("prefix").binaryValue();
@@ -53,6 +52,12 @@ final class ProducerDriver extends Driver {
             Arrays.fill(value, prefix.length, value.length, (byte) '.');
         }
         var sent = new ProducerRecord<>(command.get("topic").asText(), partition, timestamp, key, value);
+        // Before 0.11, a record has no headers.
+        for (JsonNode header : record.path("headers")) {
+            Object headers = call(ProducerRecord.class.getMethod("headers"), sent);
+            var add = headers.getClass().getMethod("add", String.class, byte[].class);
+            call(add, headers, header.get(0).asText(), header.get(1).binaryValue());
+        }
         try {
             producer.send(sent, (metadata, error) -> onResult(id, metadata, error));
         } catch (KafkaException | IllegalStateException | IllegalArgumentException error) {

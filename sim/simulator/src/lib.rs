@@ -19,6 +19,8 @@ pub mod engine;
 
 pub mod observers;
 
+pub mod programs;
+
 pub mod simulation;
 
 pub mod scenarios;

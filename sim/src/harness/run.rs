@@ -1,19 +1,22 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
 use super::cluster::ServiceEvent;
-use super::faults::{Feed, Generator, Schedule, Timing};
+use super::faults::{Chaos, Feed, Generator, Schedule, Timing};
 use super::history::baseline::Baselines;
 use super::history::controls::WithoutServices;
 use super::history::{ClusterHistory, Ending, Recording, RunHistory};
 use super::plan::{ServicePlan, TestPlan, brokers_of};
 use super::processes::{Output, Program, Template};
+use super::real::{Account, RealKafka, RealSession, Start};
 use super::server::{self, Event, Options, Reached, Stopped};
 use super::simulated::InFile;
+use super::simulated::facts::Simulation;
 use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
 use crate::host::real::RealHost;
-use crate::host::{Clock, Host, VirtualTime, supervised};
+use crate::host::{Clock, Date, Host, VirtualTime, supervised};
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::validate::ValidScenario;
 use std::cell::Cell;
 use std::fs::File;
 use std::sync::Arc;
@@ -186,10 +189,8 @@ pub(crate) fn run_scope(
         Event::Warning(warning) => warnings.push(warning),
         Event::Ended { history, .. } => clusters.push(*history),
     };
-    let mut host = start_host(plan, schedule, seed, &program, calls, control.is_cancelled)?;
-    let mut gateway = Gateway::open(&mut *host, &brokers_of(&ready), &Listen::default(), &plan.security)?;
-    gateway.relay.numeric = ServicePlan::of(&ready).expect("a plan has a service").numeric_markers();
-    open_ports(&plan.system, &mut gateway)?;
+    let mut host = start_host(plan, schedule.date(plan), seed, &program, calls, control.is_cancelled)?;
+    let gateway = open_gateway(&mut *host, plan, &ready)?;
     let stopped = server::serve(gateway, setup, &ready, &options, &mut on_event)?;
     let caveats = host.caveats();
     // This kills the remaining processes, which could otherwise still write to the files.
@@ -204,9 +205,77 @@ pub(crate) fn run_scope(
     Ok(None)
 }
 
+/// Runs the steps of a plan's file on real Kafka. Returns `None` if the run was cancelled.
+///
+/// # Errors
+/// If the cluster or the command does not start, or the cluster fails.
+pub(super) fn run_on_real_kafka(
+    plan: &TestPlan,
+    seed: u64,
+    groundwork: &Groundwork,
+    kafka: RealKafka<'_>,
+) -> Result<Option<(FinishedRun, Account)>, Problem> {
+    let schedule = Schedule::random(&Chaos::NONE, seed);
+    let setup = schedule.setup(plan, seed)?;
+    let ready = setup.validate()?;
+    let mut program = Program::new(&plan.system, groundwork.template.as_ref(), seed, Output::Captured)?;
+    let options = Options {
+        memory: plan.memory,
+        record: None,
+        record_limit: 0,
+        program: Some(&program),
+        scope: Scope::Whole,
+        groundwork: &|| groundwork.events(),
+        faults: None,
+        may_end_early: false,
+        on_turn: &|_| (),
+        on_overdue: &|_| false,
+        is_cancelled: kafka.is_cancelled,
+    };
+    let mut warnings = Vec::new();
+    let simulation = Simulation::of_start(&setup, &ready)?;
+    let start = Start { ready: &ready, era: &setup.era, seed, date: plan.date, simulation: &simulation };
+    let ((stopped, cluster, caveats), account) = kafka.run(start, |player| {
+        let date = Date::from_millis(player.cluster.host.date());
+        let mut host = start_host(plan, date, seed, &program, Calls::Untraced, kafka.is_cancelled)?;
+        let mut session = RealSession::new(player, &setup);
+        let mut on_event = |event: Event<'_>| {
+            if let Event::Warning(warning) = event {
+                warnings.push(warning);
+            }
+        };
+        let gateway = open_gateway(&mut *host, plan, &ready)?;
+        let stopped = server::serve_once(gateway, &mut session, &ready, &options, &mut on_event)?;
+        Ok((stopped, session.finish(), host.caveats()))
+    })?;
+    program.hide_passwords(&plan.security.users)?;
+    program.remove_data();
+    let history = RunHistory {
+        clusters: vec![cluster],
+        is_random: false,
+        added_settings: Vec::new(),
+        printed: program.printed(),
+        warnings,
+        caveats,
+    };
+    Ok((stopped == Stopped::Service)
+        .then_some((FinishedRun { history, program, is_cut_short: false }, account)))
+}
+
+fn open_gateway<'a>(
+    host: &'a mut dyn Host,
+    plan: &'a TestPlan,
+    ready: &ValidScenario,
+) -> Result<Gateway<'a>, Problem> {
+    let mut gateway = Gateway::open(host, &brokers_of(ready), &Listen::default(), &plan.security)?;
+    gateway.relay.numeric = ServicePlan::of(ready).expect("a plan has a service").numeric_markers();
+    open_ports(&plan.system, &mut gateway)?;
+    Ok(gateway)
+}
+
 fn start_host<'a>(
     plan: &TestPlan,
-    schedule: &Schedule,
+    date: Date,
     seed: u64,
     program: &Program,
     calls: Calls,
@@ -226,7 +295,7 @@ fn start_host<'a>(
         seed,
         // A test may assert how long something takes, so only a fed service is ever late.
         has_stalls: plan.service.is_fed(),
-        date: schedule.date(plan),
+        date,
         is_isolated: plan.is_isolated,
         directory: program.data().path().to_owned(),
         alias: program.data().usual_name(),

@@ -13,6 +13,7 @@ pub(crate) mod foreground;
 )]
 mod interface;
 pub(crate) mod memory;
+pub(crate) mod other_thread;
 pub(crate) mod real;
 pub(crate) mod signals;
 #[cfg_attr(

@@ -139,7 +139,7 @@ impl World {
         } else {
             Verdict::Lose
         };
-        if !self.request_faults.is_idle() && verdict == Verdict::Send {
+        if !self.programs.request_faults.is_idle() && verdict == Verdict::Send {
             verdict = self.before_request(node, connection, request);
         }
         if self.is_watched() {
@@ -175,7 +175,7 @@ impl World {
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
             let exchange = Exchange { client: opener, server: node, reply_to: to };
             self.checks.on_response(id, exchange, &response, &self.nodes);
-            if !self.request_faults.is_idle() {
+            if !self.programs.request_faults.is_idle() {
                 self.before_response(to.connection, &mut response);
             }
             if self.is_watched() {

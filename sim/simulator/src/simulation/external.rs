@@ -167,8 +167,7 @@ impl World {
             (open.opener, open.acceptor, !open.broken, CallId(self.kernel.events));
         open.outstanding.push_back(call);
         let event = self.begin(EventKind::Command, node, EventId::default(), connection.0);
-        self.instances.on_request(connection, &request, self.nodes.now);
-        self.client_timeouts.on_request(&request);
+        self.programs.on_request(connection, &request, self.nodes.now);
         let traffic = ExternalTraffic::Request { connection, call, broker, request: &request };
         self.observe_external(node, event, traffic);
         let request = self.kernel.scratch.requests.pack(request);
@@ -192,7 +191,7 @@ impl World {
         let node = Some(open.opener).filter(|_| open.opener_end != OpenerEnd::Closed)?;
         let event = self.begin(EventKind::ChannelLost, node, self.kernel.scheduler.cause, connection.0);
         self.kernel.network.close_external(&mut self.kernel.scheduler, connection, self.nodes.now);
-        self.instances.on_closed(connection);
+        self.programs.instances.on_closed(connection);
         self.observe_external(node, event, ExternalTraffic::Closed { connection });
         self.finish(event);
         Some(event)
@@ -239,7 +238,7 @@ impl World {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn hash_of_service(&mut self, bytes: &[u8]) {
-        if !self.instances.is_empty() {
+        if !self.programs.instances.is_empty() {
             self.kernel.hash.put_bytes(bytes);
         }
     }

@@ -156,7 +156,7 @@ impl World {
         let Kernel { network, machines, .. } = &self.kernel;
         !network.links.any_cut()
             && network.rules.is_empty()
-            && !self.request_faults.is_waiting()
+            && !self.programs.request_faults.is_waiting()
             && network.idle.timeouts.is_empty()
             && machines.iter().all(|machine| machine.slow == 1 && machine.disk.is_sound())
             && self.nodes.slots.iter().all(|slot| slot.status != Status::Paused)
@@ -300,8 +300,8 @@ impl World {
     /// holding.
     pub fn remove_message_rule(&mut self, rule: MessageRuleId) {
         let id = self.fault(Code::RemoveRule, NodeId::ZOOKEEPER, &[u64::from(rule.0)]);
-        self.request_faults.remove(rule);
-        self.system.remove(rule);
+        self.programs.request_faults.remove(rule);
+        self.programs.system.remove(rule);
         let now = self.nodes.now;
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         let (recorder, cause) = (&mut self.recorder, self.kernel.cause);

@@ -4,29 +4,15 @@
 
 use super::World;
 use crate::base::nodes::Nodes;
+use crate::base::programs::log_change::LogChange;
 use crate::engine::kernel::machine::Machine;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, find};
 use kafka::collections::SortedMap;
-use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use std::collections::{BTreeSet, VecDeque};
-
-/// A change of the committed log of a partition.
-#[derive(Clone, Debug)]
-pub enum LogChange {
-    /// A leader's high watermark has passed this batch.
-    Committed(RecordBatch),
-    /// A batch with this base offset is committed, but no replica can read it.
-    Unreadable(Offset),
-    /// The batches from this offset on are no longer in the committed log.
-    Lost(Offset),
-    /// Retention or DeleteRecords has deleted the records below this offset on some replica.
-    Deleted(Offset),
-    /// Compaction has removed further records on some replica.
-    Compacted,
-}
 
 /// The watched topics, and their changes that the owner of the run has not taken yet.
 #[derive(Clone, Debug)]

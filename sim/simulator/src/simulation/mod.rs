@@ -12,25 +12,20 @@ mod faults;
 pub mod figures;
 mod halts;
 mod in_flight;
-mod incidents;
-pub mod instances;
 pub mod log_changes;
 mod log_dirs;
 mod metrics;
 pub mod metrics_report;
 mod phases;
-pub mod possible_errors;
-pub(crate) mod request_faults;
+mod programs;
+mod request_faults;
 pub mod resets;
 mod step;
-pub mod system;
 mod timeline;
 mod to_files;
 
 use crate::base::facts::EventId;
 use crate::base::nodes::{NodeSlot, Nodes, Process, Status};
-use crate::base::programs::client_timeouts::ClientTimeouts;
-use crate::base::programs::incident::Incident;
 use crate::base::spec::{NodeKind, NodeSpec, WorldSpec};
 use crate::engine::kernel::changes::{Changes, LooksAt};
 use crate::engine::kernel::hash::RunningHash;
@@ -42,6 +37,7 @@ use crate::observers::metrics::Metrics;
 use crate::observers::outages::Outages;
 use crate::observers::timeline::{Timeline, TimelineContext};
 use crate::observers::trace::recorder::Recorder;
+use crate::programs::Programs;
 use kafka::admin::Operator;
 use kafka::broker::Broker;
 use kafka::collections::{Collect, SortedMap};
@@ -106,23 +102,7 @@ pub struct World {
     pub kernel: Kernel,
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub request_faults: request_faults::RequestFaults,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub instances: instances::Instances,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub system: system::System,
-    /// What has happened to clients and instances, oldest first.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub incidents: Vec<Incident>,
-    /// The timeouts that real clients have asked for.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub client_timeouts: ClientTimeouts,
+    pub programs: Programs,
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
     halts: SortedMap<NodeId, halts::Halt>,
@@ -202,11 +182,7 @@ impl World {
             outages: Outages::default(),
             moments: None,
             has_random_phases: false,
-            request_faults: request_faults::RequestFaults::default(),
-            instances: instances::Instances::default(),
-            incidents: Vec::new(),
-            client_timeouts: ClientTimeouts::default(),
-            system: system::System::default(),
+            programs: Programs::default(),
             log_changes: None,
             halts: SortedMap::new(),
             application_log: None,

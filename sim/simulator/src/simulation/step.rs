@@ -260,7 +260,7 @@ impl World {
                     let fact = Fact::Request { to: node, channel, version, request: &request, event };
                     self.record(id, from, fact);
                 }
-                if !self.request_faults.is_idle()
+                if !self.programs.request_faults.is_idle()
                     && !self.on_request_arrival(id, (from, node), reply_to, (&mut request, version))
                 {
                     self.reschedule(node);

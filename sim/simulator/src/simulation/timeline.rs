@@ -1,13 +1,13 @@
 //! Connects the timeline of a run to the simulated cluster.
 
 use super::World;
-use super::request_faults::Identity;
 use crate::base::facts::EventId;
 use crate::base::groups::MemberView;
 use crate::base::nodes::client_node_name;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{PendingRequest, Usage};
 use crate::observers::timeline::{Machines, Timeline, TimelineContext};
+use crate::programs::request_faults::Identity;
 use kafka::collections::SortedSet;
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
@@ -69,10 +69,10 @@ impl Machines for World {
 
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId> {
         let identity = Identity::Member { group: Arc::clone(group), member: Arc::clone(member.id) };
-        match self.instances.owner(&identity) {
+        match self.programs.instances.owner(&identity) {
             Some(instance) => self.nodes.find(&instance.node_name()),
             // The process has ended, or has not used its new member id yet.
-            None if !self.instances.is_empty() => None,
+            None if !self.programs.instances.is_empty() => None,
             None => self.nodes.find(&client_node_name(member.client)),
         }
     }

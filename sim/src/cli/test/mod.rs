@@ -42,7 +42,7 @@ pub(crate) fn in_rust_test(arguments: &TestArguments, name: &str) -> Result<(Res
 }
 
 /// Reads the options. If they are invalid, the JUnit report says so, because that of an earlier search may exist.
-fn plan_search<'a>(
+pub(super) fn plan_search<'a>(
     arguments: &TestArguments,
     name: String,
     interrupted: &'a AtomicBool,

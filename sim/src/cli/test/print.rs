@@ -337,6 +337,17 @@ impl<'a> Printer<'a> {
             });
         }
         lines.push(format!("see the whole run with: trial view {}", word(session)));
+        // Real Kafka has neither security nor the control API, which most tests use.
+        let plan = &self.search.plan;
+        let can_confirm = plan.clock == Clock::Virtual
+            && plan.service.is_fed()
+            && self.arguments.security.as_arguments().next().is_none();
+        if let (Some(again), Some(file)) =
+            (&self.again, found.scenario.as_ref().or(self.search.own_scenario.as_ref()))
+            && can_confirm
+        {
+            lines.push(format!("try it on real Kafka with: trial confirm {} {again}", word(file)));
+        }
         lines
     }
 

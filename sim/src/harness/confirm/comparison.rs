@@ -3,8 +3,8 @@
 //! Named records must agree exactly. The counts of a workload depend on timing, so there it is compared only whether
 //! each kind of damage has occurred.
 
-use super::layout::{all_steps, only_prints};
 use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, RecordKind, Tally};
+use crate::harness::real::layout::{all_steps, only_prints};
 use kafka::time::Micros;
 use serde::Serialize;
 use simulator::observers::trace::layout::counted;

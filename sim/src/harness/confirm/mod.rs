@@ -1,23 +1,13 @@
-//! `trial confirm`: plays a scenario on unmodified Kafka in virtual time, and compares the result with Trial's.
+//! `trial confirm`: runs the same thing on the simulated cluster and on real Kafka, and compares the results.
 //!
-//! 1. `support` and `settings` refuse what has no real counterpart. `layout` lists the processes.
-//! 2. `java/` fetches a release, and has the commands that start its processes.
-//! 3. `real/` is the running cluster: its processes, its network, and what can be observed of it.
-//! 4. `play/` executes the steps and evaluates the conditions.
-//! 5. `comparison` puts the facts of both runs side by side.
+//! `case` and `comparison` do that for a scenario, and `service` for a saved run of the user's programs.
 
 mod case;
 mod comparison;
 #[cfg(test)]
 mod comparison_tests;
-mod java;
-mod layout;
-mod play;
-mod real;
-mod settings;
-mod support;
+mod service;
 
 pub(crate) use case::{ConfirmedCase, RealRun, prepare};
 pub(crate) use comparison::Row;
-pub(crate) use java::installation::Installation;
-pub(crate) use java::jars::Build;
+pub(crate) use service::{Agreement, ServiceCase, ServiceComparison};

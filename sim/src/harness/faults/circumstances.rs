@@ -157,9 +157,9 @@ impl<'a> Circumstances<'a> {
         Circumstances {
             usage,
             timeouts: cluster.activity().timeouts,
-            topics: used.filter_map(|topic| Some((*topic, cluster.replication(*topic)?))).collect(),
-            has_authorizer: cluster.has_authorizer(),
-            can_lose_broker: cluster.can_lose_broker(),
+            topics: used.filter_map(|topic| Some((*topic, cluster.state().replication(*topic)?))).collect(),
+            has_authorizer: cluster.state().has_authorizer(),
+            can_lose_broker: cluster.state().can_lose_broker(),
             instances,
             addable,
             demand: [ApiKey::Produce, ApiKey::Fetch].into_iter().filter_map(demand).collect(),

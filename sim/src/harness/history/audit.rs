@@ -10,7 +10,7 @@ use simulator::observers::trace::share_lines;
 use std::collections::BTreeMap;
 use std::fmt;
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Default, Debug, Serialize)]
 pub(crate) struct Audit {
     /// Whether a real client has sent a request.
     #[serde(skip)]
@@ -104,7 +104,7 @@ pub(crate) struct SkippedOffsets {
 }
 
 /// The transactions of real clients.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Default, Debug, Serialize)]
 pub(crate) struct Transactions {
     /// The transactions whose commit was confirmed to the client.
     pub committed: u64,

@@ -140,7 +140,8 @@ impl CatchUp {
             return Some(ending);
         }
         let is_last_round = activity.round == Some(Round::Last);
-        let is_held_up = cluster.has_half_open_request() || is_last_round && !cluster.can_serve();
+        let is_held_up =
+            cluster.state().has_half_open_request() || is_last_round && !cluster.state().can_serve();
         if now < self.began + LONGEST_REQUEST && is_held_up || is_last_round && situation.is_feeding {
             self.counts_from = now;
         }

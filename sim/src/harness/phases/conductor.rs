@@ -203,7 +203,7 @@ impl Conductor {
             return None;
         }
         self.next_inspection = now + INTERVAL;
-        let action = match recovery.next(&cluster.health()) {
+        let action = match recovery.next(&cluster.state().health()) {
             Recovered::After(steps) => return Some(Action::Recover(steps)),
             Recovered::Never(warning) => Some(Action::Warn(warning)),
             Recovered::Yes => None,

@@ -32,7 +32,7 @@ impl LastRound {
     fn is_output_complete(&mut self, situation: &Situation<'_>) -> bool {
         let cluster = situation.cluster;
         let now = cluster.now();
-        let is_busy = situation.is_feeding || now < situation.faults_end || !cluster.can_serve();
+        let is_busy = situation.is_feeding || now < situation.faults_end || !cluster.state().can_serve();
         let service = situation.service;
         let has_old_stores =
             service.has_stores() && situation.probed_at.is_none_or(|at| at <= self.recovered_at);

@@ -103,11 +103,11 @@ impl Watch {
         self.updated_at = now;
         let is_disturbed = self.note_disturbed_messages(activity, now);
         let was_waiting = self.backlog.is_waiting();
-        self.backlog.update(service, cluster.observations(), &cluster.positions(service), now);
+        self.backlog.update(service, cluster.observations(), &cluster.state().positions(service), now);
         let is_ready = has_all_parts && !is_throttled(service, activity, now);
-        let can_work = is_ready && cluster.can_serve();
+        let can_work = is_ready && cluster.state().can_serve();
         if !can_work || is_disturbed {
-            if is_ready && !is_disturbed && cluster.is_available() {
+            if is_ready && !is_disturbed && cluster.state().is_available() {
                 self.backlog.on_wait_for_ended_process(now);
             } else {
                 self.backlog.hindered_at = now;

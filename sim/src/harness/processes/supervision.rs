@@ -18,6 +18,9 @@ const GRACE: Micros = Micros(10_000_000);
 /// Each start costs CPU time, and a service may exit for as long as its server is unavailable.
 const LONGEST_RESTART_DELAY: Micros = Micros(4_000_000);
 
+/// The time after which a cluster that has prolonged a pause is asked again.
+const PROLONGATION: Micros = Micros(100_000);
+
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
     Running,
@@ -108,6 +111,7 @@ impl Supervision {
                 Advanced::Completely => return,
                 Advanced::Changed(id, change) => self.on_change(id, change, cluster.now()),
                 Advanced::Interrupted => {
+                    self.prolong_pauses(cluster);
                     while let Some((id, decision)) = self.next_decision(cluster.now()) {
                         cluster.on_decision(id, decision);
                     }
@@ -257,6 +261,19 @@ impl Supervision {
         };
         assert!(is_valid, "{id} cannot go from {from:?} to {to:?}");
         instance.state = to;
+        self.update_due();
+    }
+
+    fn prolong_pauses(&mut self, cluster: &dyn Stepped) {
+        for (id, instance) in &mut self.instances {
+            if let State::Paused { until } = &mut instance.state
+                && *until <= cluster.now()
+                && cluster.prolongs_pause(*id)
+            {
+                *until = cluster.now() + PROLONGATION;
+                self.faults_end = self.faults_end.max(*until);
+            }
+        }
         self.update_due();
     }
 

@@ -16,3 +16,4 @@ pub(crate) use options::{SeedSearch, Seeds, Status, Suspected};
 pub(crate) use repeat::Repeat;
 pub(crate) use results::{Progress, Results, SeedResult, Shrinking, Witness};
 pub(crate) use shrink::Shrunk;
+pub(super) use without_faults::WithoutFaults;

@@ -71,7 +71,7 @@ impl SeedSearch<'_> {
         self.interrupted.load(Ordering::Relaxed)
     }
 
-    pub(super) fn pool(&self, count: usize) -> Jobs<'_> {
+    pub fn pool(&self, count: usize) -> Jobs<'_> {
         Jobs { count, threads: Some(self.jobs), at_most: None, stop: self.interrupted }
     }
 

@@ -25,7 +25,7 @@ struct Ran {
     failures: Vec<ServiceFailure>,
 }
 
-pub(super) struct WithoutFaults {
+pub(crate) struct WithoutFaults {
     pub groundwork: Groundwork,
     /// The failures of the first run, for each length of the feed with which it has taken place.
     failures: Mutex<BTreeMap<Feed, Vec<ServiceFailure>>>,

@@ -3,6 +3,7 @@
 use super::main_loop::{End, MainLoop, Shared};
 use super::options::{Event, Options, Stopped};
 use crate::gateway::Gateway;
+use crate::harness::cluster::Cluster;
 use crate::harness::faults::Injector;
 use crate::harness::history::{ClusterHistory, Recording};
 use crate::harness::plan::{ServicePlan, Setup};
@@ -76,5 +77,27 @@ pub(crate) fn serve<'a>(
                 setup.resets += 1;
             }
         }
+    }
+}
+
+/// Serves a cluster that cannot be reset, and has no random faults, until the run of its service ends.
+///
+/// # Errors
+/// If the cluster fails, or the command does not start.
+pub(crate) fn serve_once<'a>(
+    gateway: Gateway<'a>,
+    cluster: &mut dyn Cluster,
+    ready: &ValidScenario,
+    options: &'a Options<'a>,
+    report: &'a mut dyn FnMut(Event<'_>),
+) -> Result<Stopped, Problem> {
+    let instances = Instances::new(options.program);
+    let mut shared =
+        Shared { gateway, instances, service: ServicePlan::of(ready), options, report, resetter: None };
+    let (end, ..) = MainLoop::new(&mut shared, cluster, None).run();
+    match end {
+        End::Stopped(stopped) => Ok(stopped),
+        End::Failed(problem) => Err(problem),
+        End::Reset(_) => Err(Problem::new("the program calls `/reset`, which real Kafka does not have")),
     }
 }

@@ -381,7 +381,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
         self.advance_while(|server| server.fault_list.is_some());
         let mut recovery = Recovery::new(Wait::Skipped);
         loop {
-            match recovery.next(&self.cluster.health()) {
+            match recovery.next(&self.cluster.state().health()) {
                 Recovered::After(steps) => self.complete(steps),
                 Recovered::Never(warning) => return self.warn(warning),
                 Recovered::Yes => return,
@@ -397,7 +397,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     }
 
     fn advance_while(&mut self, must_wait: fn(&Self) -> bool) {
-        while must_wait(self) {
+        while must_wait(self) && !matches!(self.end, Some(End::Failed(_))) {
             let due = self.supervision.due(self.cluster);
             self.supervision.advance(self.cluster, due);
             self.exchange();
@@ -532,6 +532,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                     gateway,
                 );
             }
+            Output::Failed(problem) => self.end = Some(End::Failed(problem)),
             Output::Warning(warning) => self.warn(warning),
             Output::Reported(outcome) => {
                 let answer = match outcome {

@@ -7,5 +7,5 @@ mod memory_limit;
 mod options;
 mod pace;
 
-pub(crate) use clusters::serve;
+pub(crate) use clusters::{serve, serve_once};
 pub(crate) use options::{Event, Options, Reached, Stopped};

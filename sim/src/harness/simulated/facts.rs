@@ -1,6 +1,8 @@
 //! Trial's side of `trial confirm`: runs a scenario, and collects what the real run is compared with.
 
+use super::session::Session;
 use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
+use crate::harness::plan::Setup;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
@@ -53,6 +55,13 @@ impl Simulation {
             simulation.facts.not_reached = result.unmet;
         }
         simulation.facts.violated = result.verdict.violates;
+        Ok(simulation)
+    }
+
+    /// Only starts the cluster of a service, whose validated scenario is `ready`.
+    pub fn of_start(setup: &Setup, ready: &ValidScenario) -> Result<Simulation, Problem> {
+        let mut simulation = Simulation::default();
+        simulation.note_placements(Session::start(setup, ready, &|_| (), &|_, _| ())?.world());
         Ok(simulation)
     }
 

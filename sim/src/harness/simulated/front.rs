@@ -2,10 +2,10 @@
 //! outputs.
 
 use super::heartbeats::Heartbeats;
-use super::observer::ServiceObserver;
 use crate::gateway::security::{Login, Protocol};
 use crate::harness::cluster::{Output, Requested};
 use crate::harness::history::conduct::Trouble;
+use crate::harness::observe::observer::{LONG_WAIT, ServiceObserver};
 use crate::harness::plan::Setup;
 use bytes::Bytes;
 use kafka::collections::Collect;
@@ -34,11 +34,6 @@ use std::sync::Arc;
 const MOST_SIMULATED_CONNECTIONS: usize = 30_000;
 /// The most characters of a `client.id` that a warning quotes.
 const LONGEST_CLIENT_ID: usize = 60;
-/// How long a client must have waited for a response before it closes its connection, for that to count as an outage.
-const LONG_WAIT: Micros = Micros(5_000_000);
-
-/// How long a response must have taken to be slow, unless its request asks the broker to wait.
-const SLOW: Micros = Micros(1_000_000);
 
 pub(super) struct Front<'a> {
     observer: Observer<'a>,
@@ -65,8 +60,6 @@ pub(super) struct Front<'a> {
     skipped_to: Time,
     /// When a broker's port has last refused connections.
     refused_at: Option<Time>,
-    /// The latest end of a throttle time that a response has given to an instance.
-    throttled_until: Time,
 }
 
 struct Connection {
@@ -119,7 +112,6 @@ impl<'a> Front<'a> {
             denials: 0,
             skipped_to: Time::ZERO,
             refused_at: None,
-            throttled_until: Time::ZERO,
         }
     }
 
@@ -161,7 +153,7 @@ impl<'a> Front<'a> {
     pub fn throttled_until(&self, world: &World) -> Time {
         let of_instances = self.connections.iter().filter(|(_, connection)| connection.instance.is_some());
         let muted = of_instances.filter_map(|(id, one)| world.nodes.broker(one.ends.1)?.muted_until(*id));
-        muted.fold(self.throttled_until, Time::max)
+        muted.fold(self.service.as_ref().map_or(Time::ZERO, |service| service.throttled_until), Time::max)
     }
 
     /// Closes the connections that have been unused for `span`, and returns their number.
@@ -288,7 +280,7 @@ impl<'a> Front<'a> {
         self.simulated.insert(real, simulated);
         let instance = self.connecting.remove(&real);
         if let Some(instance) = instance {
-            world.instances.on_connected(simulated, instance);
+            world.programs.instances.on_connected(simulated, instance);
         }
         (self.observer)(world, Observed::Opened(simulated));
         let client_id = Arc::clone(client_id);
@@ -373,7 +365,7 @@ impl<'a> Front<'a> {
 
     pub fn on_arrival(&mut self, world: &mut World, event: ExternalEvent) {
         let (ExternalEvent::Response(simulated, _) | ExternalEvent::Closed(simulated)) = event;
-        self.advertise_to(world.instances.of_connection(simulated));
+        self.advertise_to(world.programs.instances.of_connection(simulated));
         let Some(&Connection { real, instance, .. }) = self.connections.get(&simulated) else {
             return self.heartbeats.on_arrival(&event);
         };
@@ -404,25 +396,13 @@ impl<'a> Front<'a> {
         let waited = world.now().since(std::mem::replace(&mut connection.used_at, world.now()));
         let mut service = self.service.as_mut().zip(connection.instance);
         if let Some((service, instance)) = &mut service {
-            let may_wait =
-                matches!(response, Response::Fetch(_) | Response::ShareFetch(_) | Response::JoinGroup(_));
-            if waited >= SLOW && !may_wait {
-                service.on_trouble(*instance, Trouble::SlowResponse, world.now());
-            }
             service.on_response(
                 *instance,
                 (&connection.client_id, connection.ends.1),
                 &response,
+                waited,
                 world.now(),
             );
-            if let Some((api, span)) = throttle_time(&response) {
-                self.throttled_until = self.throttled_until.max(world.now() + span);
-                service.on_throttled(api);
-                if span >= SLOW {
-                    let trouble = if span >= LONG_WAIT { Trouble::Outage } else { Trouble::SlowResponse };
-                    service.on_trouble(*instance, trouble, world.now());
-                }
-            }
         }
         let last = EventId(world.events() - 1);
         let known = Known { nodes: &world.nodes, ledger: &world.checks.ledger };
@@ -489,16 +469,6 @@ impl<'a> Front<'a> {
     }
 }
 
-/// Returns the API and the throttle time of a response that has one.
-fn throttle_time(response: &Response) -> Option<(ApiKey, Micros)> {
-    let (api, span) = match response {
-        Response::Produce(produce) => (ApiKey::Produce, produce.throttle_time),
-        Response::Fetch(fetch) => (ApiKey::Fetch, fetch.throttle_time),
-        _ => return None,
-    };
-    (span > Micros::ZERO).then_some((api, span))
-}
-
 fn node_of(world: &World, broker: BrokerId) -> Result<NodeId, String> {
     world.nodes.broker_node(broker).ok_or_else(|| format!("there is no broker {broker}"))
 }
@@ -511,6 +481,7 @@ fn client(client_id: &str) -> String {
 /// Returns whether a step has injected an error, which then says nothing about the user's ACLs.
 fn was_injected(code: ErrorCode, world: &World) -> bool {
     world
+        .programs
         .incidents
         .iter()
         .rev()

@@ -5,18 +5,14 @@ use super::page::Beginning;
 use super::record::{Recorder, Writer};
 use super::session::Session;
 use super::snapshot::Snapshot;
-use super::{audit, inspect, state, story};
+use super::{audit, state, story};
 use crate::gateway::control::{Answer, Caller, Query};
 use crate::harness::checks::SessionVerdict;
-use crate::harness::cluster::{
-    Activity, Advanced, Cluster, Decision, Health, Input, Output, Replication, Stepped,
-};
-use crate::harness::history::{ClusterHistory, Observations, Positions, ServiceHistory};
-use crate::harness::plan::{ServicePlan, Setup};
+use crate::harness::cluster::{Activity, Advanced, Cluster, ClusterState, Decision, Input, Output, Stepped};
+use crate::harness::history::{ClusterHistory, Observations, ServiceHistory};
+use crate::harness::plan::Setup;
 use crate::host::Clock;
-use kafka::ids::Topic;
 use kafka::time::Time;
-use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::external::FailOn;
 use simulator::scenarios::problem::Problem;
@@ -110,46 +106,22 @@ impl Cluster for Simulated<'_> {
     }
 
     fn activity(&self) -> Activity<'_> {
-        let run = &self.session.run;
-        let instances = &run.world().instances;
+        let Session { run, front, .. } = &self.session;
         let effects = run.world().effects_on_messages();
         Activity {
             file_steps_ended: run.file_steps_ended(),
-            round: run.feed().map(|feed| feed.round()),
-            feed_ends: run.feed().map(|feed| feed.ends()),
-            is_feed_written: run.feed().is_some_and(|feed| feed.is_done()),
-            incidents: &run.world().incidents,
-            has_started: !instances.is_empty(),
-            has_connected: instances.first_request.is_some(),
-            is_starting: instances.unconnected().next().is_some(),
-            timeouts: run.world().client_timeouts,
-            disturbed_messages: effects.messages + self.session.front.denials,
-            delay_of_messages: effects.delay,
-            lasting_errors_end: run.world().request_faults.lasting_errors_end(),
-            throttled_until: self.session.front.throttled_until(run.world()),
-            has_waiting_fault: effects.waiting > 0,
-            server_faults_end: run.world().system.faults_end,
+            disturbed_messages: effects.messages + front.denials,
+            throttled_until: front.throttled_until(run.world()),
+            ..Activity::of(&run.world().programs, run.feed(), effects)
         }
     }
 
-    fn timeouts(&self) -> ClientTimeouts {
-        self.session.world().client_timeouts
-    }
-
-    fn health(&self) -> Health {
-        inspect::health(self.session.world(), self.session.run.lost_brokers())
-    }
-
-    fn progress(&self, service: &ServicePlan) -> i128 {
-        inspect::progress(service, self.session.world()) + i128::from(self.observations().system.changes)
+    fn state(&self) -> &dyn ClusterState {
+        &self.session.run
     }
 
     fn observations(&self) -> &Observations {
         self.session.observations().expect("the cluster has a service")
-    }
-
-    fn positions(&self, service: &ServicePlan) -> Positions {
-        inspect::positions(service, self.session.world())
     }
 
     fn service_history(&self) -> ServiceHistory {
@@ -170,36 +142,12 @@ impl Cluster for Simulated<'_> {
             .is_some_and(|account| !account.lost.is_empty() || account.with(FailOn::Pending).next().is_some())
     }
 
-    fn is_available(&self) -> bool {
-        inspect::is_available(self.session.world())
-    }
-
-    fn can_serve(&self) -> bool {
-        !self.session.world().awaits_ended_process() && self.is_available()
-    }
-
-    fn replication(&self, topic: Topic) -> Option<Replication> {
-        inspect::replication(topic, self.session.world())
-    }
-
-    fn has_authorizer(&self) -> bool {
-        self.session.world().nodes.brokers().any(|(_, broker)| broker.security_config().has_authorizer)
-    }
-
-    fn can_lose_broker(&self) -> bool {
-        inspect::can_lose_broker(self.session.world())
-    }
-
     fn has_taken_effect(&self, step: StepPlace) -> bool {
         self.session.run.has_taken_effect(step)
     }
 
     fn idle_connections(&self) -> Vec<u64> {
         self.session.front.idle_connections(self.session.world())
-    }
-
-    fn has_half_open_request(&self) -> bool {
-        self.session.world().has_half_open_request()
     }
 
     fn has_unavailable_records(&self) -> bool {

@@ -6,15 +6,14 @@
 //! |---|---|
 //! | `session`, `front`, `heartbeats` | a session, which its owner steps |
 //! | `live`, `page`, `state`, `story` | a session as the harness's `Cluster`, and the answers of the control API |
-//! | `snapshot`, `audit`, `inspect`, `observer`, `system_observer`, `tail` | the history of a session |
+//! | `snapshot`, `audit`, `inspect` | the history of a session |
 //! | `file`, `record`, `journal`, `replay` | session files, and their replay |
-//! | `recording`, `traffic`, `fault_spans` | what a replay shows about one record |
+//! | `recording`, `traffic` | what a replay shows about one record |
 //! | `failure`, `why`, `shrink`, `lift` | `trial why` and `trial shrink` for a session |
 
 mod audit;
 pub(super) mod facts;
 pub(crate) mod failure;
-mod fault_spans;
 pub(crate) mod file;
 mod front;
 #[cfg(test)]
@@ -24,7 +23,6 @@ mod inspect;
 pub(crate) mod journal;
 pub(crate) mod lift;
 mod live;
-mod observer;
 mod page;
 pub(crate) mod record;
 mod recording;
@@ -34,9 +32,6 @@ pub(crate) mod shrink;
 mod snapshot;
 mod state;
 pub(crate) mod story;
-mod system_observer;
-mod tail;
-mod tallies;
 mod traffic;
 pub(crate) mod why;
 

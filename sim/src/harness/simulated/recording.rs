@@ -1,6 +1,5 @@
 //! The [`Recording`] of a simulated cluster, which answers each question with a replay.
 
-use super::fault_spans::Faults;
 use super::file::{Ending, SessionFile};
 use super::journal::Journal;
 use super::lift::lift;
@@ -8,6 +7,7 @@ use super::traffic;
 use crate::harness::cluster::Input;
 use crate::harness::history::Recording;
 use crate::harness::history::traffic::{FaultSpan, Followed, Traffic};
+use crate::harness::observe::fault_spans::Faults;
 use kafka::time::Time;
 use simulator::observers::checkers::external::ApplicationReport;
 use simulator::scenarios::run::RunResult;
@@ -23,7 +23,7 @@ impl Recording for Journal {
 
     fn faults(&self) -> Vec<FaultSpan> {
         let mut faults = Faults::default();
-        self.replay_observed(&mut |world, observed| faults.observe(world, &observed)).ok();
+        self.replay_observed(&mut |world, observed| traffic::note_faults(&mut faults, world, observed)).ok();
         faults.into_spans()
     }
 

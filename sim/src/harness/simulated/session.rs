@@ -4,18 +4,20 @@
 //! on the sizes of the steps in which time has passed.
 
 use super::front::Front;
-use super::inspect;
-use super::observer::{ServiceObserver, topics_of};
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{Advanced, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent};
+use crate::harness::cluster::{
+    Advanced, ClusterState, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent,
+};
 use crate::harness::explain::{stall, story_of_transfer};
 use crate::harness::history::{Ending, Observations, ServiceHistory};
+use crate::harness::observe::observer::{ServiceObserver, topics_of};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::scenarios::text::step_list::parse_list;
 use kafka::time::Time;
 use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Hit;
+use simulator::base::programs::system::{Hit, Transfer};
 use simulator::observers::trace::entry::Voice;
+use simulator::programs::ServesPrograms;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::live::{LiveRun, Notice, Observed, Observer, Start};
 use simulator::scenarios::validate::ValidScenario;
@@ -89,22 +91,21 @@ impl<'a> Session<'a> {
         Some(&self.front.service.as_ref()?.observed)
     }
 
+    fn state(&self) -> &dyn ClusterState {
+        &self.run
+    }
+
     pub fn service_history(&self) -> Option<ServiceHistory> {
-        let plan = self.service.as_ref()?;
-        let world = self.world();
-        let observed = self.observations()?;
-        // A test may ask for a missing topic on purpose.
-        let missing_topics =
-            if plan.is_fed() { inspect::missing_topics(&observed.conduct, world) } else { Vec::new() };
-        Some(ServiceHistory {
-            plan: plan.clone(),
-            observed: Arc::clone(observed),
-            missing_topics,
-            positions: inspect::positions(plan, world),
-            unavailable: inspect::unavailable_topics(plan, world),
-            ending: self.ending.clone(),
-            rebalancing: inspect::rebalancing_groups(world),
-        })
+        Some(self.state().service_history(self.service.as_ref()?, self.observations()?, self.ending.clone()))
+    }
+
+    /// Takes the changes of the logs, while the consumers' positions are still those of the moment of each change.
+    fn read_logs(&mut self) {
+        let Some(service) = &mut self.front.service else { return };
+        while let Some((at, partition, change)) = self.run.world_mut().next_log_change() {
+            let compacted_from = |offset| self.run.world().checks.compacted_from(partition, offset);
+            service.on_log_change(at, partition, change, &self.run, &compacted_from);
+        }
     }
 
     /// Returns what [`Session::finish`] would, and leaves the session unchanged.
@@ -126,17 +127,13 @@ impl<'a> Session<'a> {
             ServiceEvent::Connects { instance, connection } => self.front.on_connecting(connection, instance),
             ServiceEvent::Exits { instance, exit } => {
                 world.hash_of_service(exit.to_string().as_bytes());
-                self.front.on_exit(instance, inspect::is_available(world), world);
-            }
-            ServiceEvent::Baseline { expectation, part } => {
-                if let Some(service) = &mut self.front.service {
-                    service.on_baseline(expectation, part);
-                }
+                self.front.on_exit(instance, self.state().is_available(), self.run.world());
             }
             ServiceEvent::Remark { instance, text } => world.remark_on_instance(instance, &text),
             ServiceEvent::Stalls { instance, millis } => world.remark_on_instance(instance, &stall(millis)),
             ServiceEvent::System(event) => self.on_system_event(event),
             ServiceEvent::WithoutServices(_)
+            | ServiceEvent::Baseline { .. }
             | ServiceEvent::Hindered(_)
             | ServiceEvent::LongestStall { .. }
             | ServiceEvent::Advanced(_) => {}
@@ -159,11 +156,15 @@ impl<'a> Session<'a> {
         let world = self.run.world_mut();
         let mut hit = None;
         match &event {
-            SystemEvent::Reached(stage) => world.reach_stage(*stage),
+            SystemEvent::Reached(stage) => world.programs.reach_stage(*stage, world.nodes.now),
             SystemEvent::Transfer(transfer) => {
                 if let Some((instance, text)) = story_of_transfer(transfer) {
                     world.remark_on_instance(instance, &text);
                 }
+                let Transfer { caller, server, direction, ids, .. } = transfer;
+                world.hash_of_service(
+                    format!("{} {caller} {server} {direction:?} {ids:?}", world.now().0).as_bytes(),
+                );
                 hit = world.on_transfer(transfer);
                 let fault = if let Some(Hit::Exchange(fault)) = hit { Some(fault) } else { None };
                 self.front.outputs.push_back(Output::Decided { connection: transfer.connection, fault });
@@ -193,7 +194,7 @@ impl<'a> Session<'a> {
     /// Executes the steps that are due.
     fn proceed(&mut self) {
         self.limit = self.run.proceed();
-        while let Some(order) = self.run.world_mut().system.next_order() {
+        while let Some(order) = self.run.world_mut().programs.system.next_order() {
             self.front.outputs.push_back(Output::System(order));
         }
         while let Some(notice) = self.run.next_notice() {
@@ -227,10 +228,8 @@ impl Stepped for Session<'_> {
 
     fn advance(&mut self, until: Time, interrupt: Time) -> Advanced {
         loop {
+            self.read_logs();
             let world = self.run.world_mut();
-            if let Some(service) = &mut self.front.service {
-                service.read_logs(world);
-            }
             if let Some((instance, change)) = world.next_instance_change() {
                 return Advanced::Changed(instance, change);
             }
@@ -321,7 +320,7 @@ impl Stepped for Session<'_> {
         match decision {
             Decision::Order(order) => self.front.outputs.push_back(Output::Order(instance, order)),
             Decision::Record(what) => world.on_instance(instance, what, None),
-            Decision::Retire => world.retire_instance(instance),
+            Decision::Retire => world.programs.instances.retire(instance),
         }
     }
 }

@@ -30,7 +30,7 @@ impl Snapshot {
             audit: audit::of(&self.result),
             kafka_failures: Failure::all(&self.result).into_iter().filter(is_of_kafka).collect(),
             service: self.service.clone(),
-            incidents: world.incidents.clone(),
+            incidents: world.programs.incidents.clone(),
             faults: Vec::new(),
             coverage: Coverage::default(),
             missed_faults: (effects.added - effects.applied) as u64,

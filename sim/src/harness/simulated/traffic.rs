@@ -1,55 +1,44 @@
-//! Collects the [`Traffic`] of one record during a replay.
+//! Replays a session, to collect its faults and the [`Traffic`] of one record.
 
-use super::fault_spans::Faults;
 use super::journal::Journal;
-use super::tallies::{Sent, Tallies, error_in};
 use crate::harness::cluster::{Input, ServiceEvent};
-use crate::harness::history::Place;
-use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Stall, StoredOffset, Traffic};
-use kafka::ids::{ConnectionId, Offset, TopicPartition};
-use kafka::log::records::TRANSACTIONAL;
-use kafka::messages::fetch::{FetchResponse, IsolationLevel};
-use kafka::messages::list_offsets::OffsetQuery;
-use kafka::messages::produce::ProduceRequest;
-use kafka::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
-use kafka::messages::share_fetch::ShareFetchResponse;
-use kafka::messages::{ApiKey, Request, Response};
-use kafka::share::{AcknowledgeType, TopicIdPartition};
-use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::What;
+use crate::harness::history::traffic::{Followed, Stall, Traffic};
+use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
+use crate::harness::observe::traffic::{Background, Collector};
+use kafka::error::ErrorCode;
+use kafka::ids::{ConnectionId, NodeId, Offset, Topic, TopicId, TopicPartition};
+use kafka::messages::Response;
+use kafka::time::Time;
+use simulator::base::programs::incident::Incident;
 use simulator::base::programs::instance::InstanceId;
-use simulator::observers::checkers::external::RecordId;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::live::Observed;
+use simulator::scenarios::words::Role;
 use simulator::simulation::World;
-use std::collections::{BTreeMap, VecDeque};
-use std::ops::Range;
-use std::sync::Arc;
-
-/// How long before the end of a run a request may have been sent, without its lack of a response meaning anything.
-const UNDER_WAY: Micros = Micros(5_000_000);
 
 /// Returns `None` if the session cannot be replayed, or its records have no ids.
 pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic> {
     let record_id = journal.setup.ids_of_records()?;
-    let mut collector = Collector {
-        record_id: &record_id,
-        traffic: Traffic { followed: followed.clone(), ..Traffic::default() },
-        faults: Faults::default(),
-        connections: BTreeMap::new(),
-        has_fetched_beyond: false,
-        groups: BTreeMap::new(),
-        expected: BTreeMap::new(),
-        tallies: Tallies::new(followed.counted.clone()),
-    };
-    let end = journal.replay_observed(&mut |world, observed| collector.observe(world, observed)).ok()?;
-    for request in collector.connections.into_values().flat_map(|connection| connection.unanswered) {
-        if request.sent.at + UNDER_WAY < end.result.ended {
-            collector.tallies.add(request.sent, None);
+    let mut collector = Collector::new(&record_id, followed);
+    let mut faults = Faults::default();
+    let mut observe = |world: &World, observed: Observed<'_>| {
+        note_faults(&mut faults, world, observed);
+        match observed {
+            Observed::Request { connection, client_id, request } => {
+                collector.on_request(world, connection, client_id, request)
+            }
+            Observed::Response { connection, response } => {
+                collector.on_response(world, connection, response, error_in(response))
+            }
+            Observed::Opened(id) => {
+                collector.on_opened(id, world.nodes.name(world.broker_of_external(id)).into())
+            }
+            Observed::Event => collector.note_stored_offsets(world),
+            Observed::Step(_) | Observed::Triggered(_) | Observed::Skip { .. } => {}
         }
-    }
-    let tallies = collector.tallies.into_all();
-    let mut traffic = Traffic { faults: collector.faults.into_spans(), tallies, ..collector.traffic };
+    };
+    let end = journal.replay_observed(&mut observe).ok()?;
+    let mut traffic = Traffic { faults: faults.into_spans(), ..collector.finish(end.result.ended) };
     if let Some((partition, Offset(offset))) = followed.place {
         let world = &end.result.world;
         for account in world.checks.share_accounts(&world.nodes) {
@@ -68,347 +57,69 @@ pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic>
     Some(traffic)
 }
 
-struct Collector<'a> {
-    record_id: &'a RecordId,
-    traffic: Traffic,
-    faults: Faults,
-    connections: BTreeMap<ConnectionId, Connection>,
-    has_fetched_beyond: bool,
-    /// The groups that have asked to commit an offset of the record's partition, each with its last stored offset.
-    groups: BTreeMap<Arc<str>, Option<Offset>>,
-    /// For each instance, the offset up to which it has got the record's partition or has asked for it, and when.
-    expected: BTreeMap<Option<InstanceId>, (Offset, Time)>,
-    tallies: Tallies,
-}
-
-struct Connection {
-    broker: Arc<str>,
-    unanswered: VecDeque<Unanswered>,
-    /// The offset from which the connection last asked to fetch the record's partition.
-    position: Option<Offset>,
-}
-
-/// A request whose response has not arrived yet.
-struct Unanswered {
-    sent: Sent,
-    client_id: Arc<str>,
-    /// The positions of its entries in [`Traffic::exchanges`].
-    exchanges: Range<usize>,
-    isolation: Option<IsolationLevel>,
-}
-
-impl Collector<'_> {
-    fn observe(&mut self, world: &World, observed: Observed<'_>) {
-        self.faults.observe(world, &observed);
-        match observed {
-            Observed::Request { connection, client_id, request } => {
-                self.on_request(world, connection, client_id, request)
-            }
-            Observed::Response { connection, response } => self.on_response(world, connection, response),
-            Observed::Opened(id) => {
-                let broker = world.nodes.name(world.broker_of_external(id)).into();
-                let connection = Connection { broker, unanswered: VecDeque::new(), position: None };
-                for request in
-                    self.connections.insert(id, connection).into_iter().flat_map(|it| it.unanswered)
-                {
-                    self.tallies.add(request.sent, None);
-                }
-            }
-            Observed::Event => self.note_stored_offsets(world),
-            Observed::Step(_) | Observed::Triggered(_) | Observed::Skip { .. } => {}
-        }
-    }
-
-    fn connection(&mut self, id: ConnectionId) -> &mut Connection {
-        self.connections.get_mut(&id).expect("the connection was opened")
-    }
-
-    fn on_request(
-        &mut self,
-        world: &World,
-        connection: ConnectionId,
-        client_id: &Arc<str>,
-        request: &Request,
-    ) {
-        let all = match request {
-            Request::Produce(produce) => self.writes(produce),
-            Request::EndTxn(end) => vec![About::Ended { producer: end.producer.0, is_commit: end.committed }],
-            Request::InitProducerId(init) if init.transactional_id.is_some() => vec![About::Initialized],
-            _ => self
-                .of_consumer(world, connection, request)
-                .into_iter()
-                .chain(self.jump(world, connection, request))
-                .collect(),
-        };
-        let instance = world.instances.of_connection(connection);
-        let broker = Arc::clone(&self.connection(connection).broker);
-        let first = self.traffic.exchanges.len();
-        for about in all {
-            self.traffic.exchanges.push(Exchange {
-                at: world.now(),
-                instance,
-                client_id: client_id.clone(),
-                broker: Arc::clone(&broker),
-                transactional_id: transactional_id(request).cloned(),
-                api: request.api(),
-                // Such a request shows the consumer's position, whatever its response is.
-                result: matches!(about, About::FetchedBeyond(_) | About::Jumped { .. }).then_some(Ok(())),
-                about,
-            });
-        }
-        let exchanges = first..self.traffic.exchanges.len();
-        let isolation = request.as_fetch().map(|fetch| fetch.isolation);
-        self.connection(connection).unanswered.push_back(Unanswered {
-            sent: Sent { at: world.now(), instance, api: request.api(), broker },
-            client_id: client_id.clone(),
-            exchanges,
-            isolation,
-        });
-    }
-
-    /// Returns an entry for each followed id in a Produce request.
-    fn writes(&self, produce: &ProduceRequest) -> Vec<About> {
-        let followed = &self.traffic.followed;
-        let mut all = Vec::new();
-        for (partition, records) in &produce.partitions {
-            for batch in records.entries() {
-                let header = &batch.header;
-                let is_idempotent = header.magic >= 2 && header.producer_id >= 0;
-                let mut ids = Vec::new();
-                for (index, record) in (0..).zip(batch.records().map_while(Result::ok)) {
-                    let own = self.record_id.read_each(partition.topic, &record).into_iter();
-                    ids.extend(
-                        own.filter(|id| *id == followed.id || followed.others.contains(id))
-                            .map(|id| (id, index)),
-                    );
-                }
-                for (id, index) in &ids {
-                    all.push(About::Produced(Produced {
-                        id: id.clone(),
-                        is_repeated: ids.iter().filter(|(other, _)| other == id).count() > 1,
-                        partition: *partition,
-                        crc: header.crc,
-                        acks: produce.acks,
-                        producer: is_idempotent.then_some(header.producer_id),
-                        is_transactional: is_idempotent && header.attributes & TRANSACTIONAL != 0,
-                        base_offset: None,
-                        index: *index,
-                    }));
-                }
-            }
-        }
-        all
-    }
-
-    /// Returns what a request of a consumer has to do with the record.
-    fn of_consumer(&mut self, world: &World, connection: ConnectionId, request: &Request) -> Option<About> {
-        let place @ (partition, offset) = self.traffic.followed.place?;
-        let (group, generation, offsets, producer) = match request {
-            Request::OffsetCommit(commit) => (&commit.group, commit.generation, &commit.partitions, None),
-            Request::TxnOffsetCommit(commit) => {
-                (&commit.group.group, commit.group.generation, &commit.partitions, Some(commit.producer.0))
-            }
-            Request::OffsetFetch(fetch) => {
-                let is_asked = fetch.partitions.as_ref().is_some_and(|all| all.contains(&partition));
-                return is_asked.then_some(About::AskedForCommitted(None));
-            }
-            Request::ListOffsets(list) => {
-                let is_asked = list
-                    .partitions
-                    .iter()
-                    .any(|(own, query, _)| (*own, *query) == (partition, OffsetQuery::Latest));
-                return is_asked.then_some(About::AskedForEnd(None));
-            }
-            Request::ShareFetch(fetch) => return acknowledged(&fetch.session, place, world),
-            Request::ShareAcknowledge(session) => return acknowledged(session, place, world),
-            _ => {
-                let from = request
-                    .as_fetch()?
-                    .partitions
-                    .iter()
-                    .find(|one| one.partition == partition)?
-                    .fetch_offset;
-                self.connection(connection).position = Some(from);
-                if from <= offset || self.has_fetched_beyond {
-                    return None;
-                }
-                self.has_fetched_beyond = true;
-                return Some(About::FetchedBeyond(from));
-            }
-        };
-        let own = offsets.iter().find(|one| one.partition == partition)?;
-        self.groups.entry(group.clone()).or_default();
-        Some(About::Committed {
-            group: group.clone(),
-            offset: own.offset,
-            producer,
-            has_generation: generation >= 0,
-        })
-    }
-
-    /// Returns the entry for a Fetch request with which a consumer leaves the record out.
-    fn jump(&mut self, world: &World, connection: ConnectionId, request: &Request) -> Option<About> {
-        let (partition, offset) = self.traffic.followed.place?;
-        let to = request.as_fetch()?.partitions.iter().find(|one| one.partition == partition)?.fetch_offset;
-        let instance = world.instances.of_connection(connection);
-        let mut expected = Offset::ZERO;
-        if let Some(&(reached, at)) = self.expected.get(&instance) {
-            let mut since = world.incidents.iter().rev().take_while(|incident| incident.at > at);
-            if !since.any(|incident| incident.instance == instance && incident.what == What::Started) {
-                expected = reached;
-            }
-        }
-        // A consumer also goes back, as when it gets a partition again.
-        self.expected.insert(instance, (to, world.now()));
-        let committed = self.groups.values().copied().max().flatten();
-        (expected <= offset && offset < to && committed <= Some(offset))
-            .then_some(About::Jumped { to, committed })
-    }
-
-    fn on_response(&mut self, world: &World, connection: ConnectionId, response: &Response) {
-        let request = self.connection(connection).unanswered.pop_front().expect("a response has a request");
-        let place = self.traffic.followed.place;
-        for exchange in &mut self.traffic.exchanges[request.exchanges] {
-            add_result(exchange, response, place.map(|(partition, _)| partition), world);
-        }
-        self.tallies.add(request.sent.clone(), Some(error_in(response).map_or(Ok(()), Err)));
-        let Some(place) = place else { return };
-        if let Response::Fetch(fetch) = response
-            && let Some(own) = fetch.partitions.iter().find(|one| one.partition == place.0)
-            && let Some(last) = own.records.last()
-        {
-            self.expected.insert(request.sent.instance, (last.header.next_offset(), world.now()));
-        }
-        let (api, about) = match (response, request.isolation) {
-            (Response::ShareFetch(fetch), _) => (ApiKey::ShareFetch, acquired(fetch, place, world)),
-            (Response::Fetch(fetch), Some(isolation)) => {
-                (ApiKey::Fetch, self.fetched(fetch, isolation, connection, world))
-            }
-            _ => return,
-        };
-        if let Some(about) = about {
-            self.traffic.exchanges.push(Exchange {
-                at: world.now(),
-                instance: world.instances.of_connection(connection),
-                client_id: request.client_id,
-                broker: request.sent.broker,
-                transactional_id: None,
-                api,
-                about,
-                result: Some(Ok(())),
-            });
-        }
-    }
-
-    /// Returns the entry for a Fetch response, if it has the record.
-    fn fetched(
-        &self,
-        response: &FetchResponse,
-        isolation: IsolationLevel,
-        connection: ConnectionId,
-        world: &World,
-    ) -> Option<About> {
-        let (partition, offset) = self.traffic.followed.place?;
-        let batches = &response.partitions.iter().find(|one| one.partition == partition)?.records;
-        // The first batch may begin before the requested offset, and the consumer skips those records.
-        let first = batches
-            .first()?
-            .header
-            .base_offset
-            .max(self.connections[&connection].position.unwrap_or(Offset::ZERO));
-        let last = Offset(batches.last()?.header.next_offset().0 - 1);
-        if !(first..=last).contains(&offset) {
-            return None;
-        }
-        let was_committed = self.groups.keys().any(|group| stored(group, partition, world) > Some(offset));
-        Some(About::Fetched { first, last, isolation, was_committed })
-    }
-
-    fn note_stored_offsets(&mut self, world: &World) {
-        let Some((partition, _)) = self.traffic.followed.place else { return };
-        for (name, last) in &mut self.groups {
-            // A group has no offset while its coordinator moves, which is no change.
-            let Some(now) = stored(name, partition, world).filter(|now| Some(*now) != *last) else {
-                continue;
-            };
-            *last = Some(now);
-            let request = self.traffic.exchanges.iter().rposition(|exchange| {
-                let About::Committed { group, offset, .. } = &exchange.about else { return false };
-                group == name && *offset == now && !matches!(exchange.result, Some(Err(_)))
-            });
-            self.traffic.stored.push(StoredOffset {
-                at: world.now(),
-                group: name.clone(),
-                offset: now,
-                request,
-            });
-        }
+pub(super) fn note_faults(faults: &mut Faults, world: &World, observed: Observed<'_>) {
+    match observed {
+        Observed::Event => faults.on_event(world, world.now()),
+        Observed::Step(step) | Observed::Triggered(step) => faults.on_step(world, step, world.now()),
+        Observed::Skip { until } => faults.on_skip(world.now(), until),
+        Observed::Opened(_) | Observed::Request { .. } | Observed::Response { .. } => {}
     }
 }
 
-fn transactional_id(request: &Request) -> Option<&Arc<str>> {
-    match request {
-        Request::Produce(produce) => produce.transactional_id.as_ref(),
-        Request::InitProducerId(init) => init.transactional_id.as_ref(),
-        Request::TxnOffsetCommit(commit) => Some(&commit.transactional_id),
-        Request::EndTxn(end) => Some(&end.transactional_id),
-        _ => None,
-    }
-}
-
-/// Completes an exchange with its response. `input` is the partition of the record.
-fn add_result(exchange: &mut Exchange, response: &Response, input: Option<TopicPartition>, world: &World) {
-    let result_for = |partition| Some(response.first_error(partition).map_or(Ok(()), Err));
-    let confirmed = |session: &ShareAcknowledgeResponse| {
-        let own = input.and_then(|input| session.results.get(&shared(input, world)?).copied());
-        session.error.map(Err).or(own)
+/// Returns the first error in a response, also of a topic in Metadata or of a partition in ShareFetch.
+fn error_in(response: &Response) -> Option<ErrorCode> {
+    let topics = match response {
+        Response::Metadata(metadata) => &metadata.topics,
+        Response::CompleteMetadata(complete) => &complete.metadata.topics,
+        Response::ShareFetch(fetch) => {
+            return fetch
+                .session
+                .error
+                .or_else(|| fetch.fetched.values().find_map(|one| one.as_ref().err().copied()));
+        }
+        _ => return response.first_error(None),
     };
-    exchange.result = match (&mut exchange.about, response) {
-        (About::FetchedBeyond(_) | About::Jumped { .. }, _) => return,
-        (About::AskedForCommitted(answer), Response::OffsetFetch(fetch)) => {
-            let own = fetch.partitions.iter().find(|(partition, _)| Some(*partition) == input);
-            *answer = own.and_then(|(_, result)| Some((result.as_ref().ok()?.offset, world.now())));
-            result_for(input)
-        }
-        (About::AskedForEnd(answer), Response::ListOffsets(list)) => {
-            let own = list.partitions.iter().find(|(partition, _)| Some(*partition) == input);
-            *answer = own.and_then(|(_, result)| Some(result.as_ref().ok()?.offset));
-            result_for(input)
-        }
-        (_, Response::ShareFetch(fetch)) => confirmed(&fetch.session),
-        (_, Response::ShareAcknowledge(session)) => confirmed(session),
-        (About::Produced(produced), Response::Produce(produce)) => {
-            let own = produce.partitions.iter().find(|one| one.partition == produced.partition);
-            produced.base_offset = own.and_then(|one| one.result.ok());
-            result_for(Some(produced.partition))
-        }
-        _ => result_for(input),
-    };
+    let error = topics.iter().find_map(|topic| match &topic.partitions {
+        Ok(partitions) => partitions.iter().find_map(|partition| partition.error),
+        Err(error) => Some(*error),
+    });
+    error.map(ErrorCode::from)
 }
 
-fn acknowledged(
-    request: &ShareAcknowledgeRequest,
-    (partition, offset): Place,
-    world: &World,
-) -> Option<About> {
-    let batches = request.acknowledgements.get(&shared(partition, world)?)?;
-    let kind = batches.iter().find_map(|batch| batch.type_of(offset.0))?;
-    (kind != AcknowledgeType::Renew).then_some(About::Acknowledged(kind))
+impl Background for World {
+    fn now(&self) -> Time {
+        self.nodes.now
+    }
+
+    fn instance_of(&self, connection: ConnectionId) -> Option<InstanceId> {
+        self.programs.instances.of_connection(connection)
+    }
+
+    fn incidents(&self) -> &[Incident] {
+        &self.programs.incidents
+    }
+
+    fn committed(&self, group: &str, partition: TopicPartition) -> Option<Offset> {
+        let (_, group) = ClusterView(self).group(group)?;
+        Some(group.offsets.get(&partition)?.committed.offset)
+    }
+
+    fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+        self.nodes.control_plane().topic_id(topic)
+    }
 }
 
-fn acquired(response: &ShareFetchResponse, (partition, offset): Place, world: &World) -> Option<About> {
-    let records = response.fetched.get(&shared(partition, world)?)?.as_ref().ok()?;
-    let acquired = records.acquired.iter().find(|acquired| acquired.offsets.contains(&offset.0))?;
-    Some(About::Acquired(acquired.count))
-}
+impl FaultyNodes for World {
+    fn with_role(&self, role: &Role) -> Option<NodeId> {
+        ClusterView(self).find(role).ok()
+    }
 
-/// Returns a group's committed offset, as its coordinator knows it.
-fn stored(group: &str, partition: TopicPartition, world: &World) -> Option<Offset> {
-    let (_, group) = ClusterView(world).group(group)?;
-    Some(group.offsets.get(&partition)?.committed.offset)
-}
+    fn serves(&self, node: NodeId) -> bool {
+        let is_broker = self.nodes.broker_nodes().any(|(_, broker)| broker == node);
+        !is_broker || self.nodes.broker(node).is_some_and(|broker| broker.is_serving())
+    }
 
-/// Returns a partition as the requests of share groups name it.
-fn shared(TopicPartition { topic, partition }: TopicPartition, world: &World) -> Option<TopicIdPartition> {
-    Some((world.nodes.control_plane().topic_id(topic)?, partition))
+    fn real_clients(&self) -> Vec<NodeId> {
+        self.nodes.external().collect()
+    }
 }

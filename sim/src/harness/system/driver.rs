@@ -221,7 +221,7 @@ impl<'a> Driver<'a> {
             now: cluster.now(),
             plan: &self.plan,
             observed: cluster.observations(),
-            timeouts: cluster.timeouts(),
+            timeouts: cluster.state().programs().client_timeouts,
             gateway,
             jobs: &mut self.jobs,
             events: Vec::new(),

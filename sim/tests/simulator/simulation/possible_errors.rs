@@ -5,7 +5,7 @@ use kafka::messages::Request;
 use kafka::messages::init_producer_id::InitProducerIdRequest;
 use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::time::Micros;
-use simulator::simulation::possible_errors::could_get;
+use simulator::programs::possible_errors::could_get;
 
 fn init(transactional_id: Option<&str>) -> Request {
     let transactional_id = transactional_id.map(Into::into);

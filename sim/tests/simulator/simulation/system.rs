@@ -1,10 +1,10 @@
-//! Tests of `simulator::simulation::system`.
+//! Tests of `simulator::programs::system`.
 
 use kafka::time::Time;
 use simulator::base::facts::MessageRuleId;
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Caller, Direction, ExchangeFault, Hit, Transfer};
-use simulator::simulation::system::Waiting;
+use simulator::programs::system::Waiting;
 
 /// Returns the position of the word that a fault hits. A word is the digit of its caller and connection, `>` for a
 /// request or `<` for a reply, and `+` if it has an id. A word takes 300 ms.

@@ -7,4 +7,5 @@
 pub mod client_timeouts;
 pub mod incident;
 pub mod instance;
+pub mod log_change;
 pub mod system;

@@ -7,10 +7,11 @@ use super::Runner;
 use super::feed_records::Series;
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
 use crate::base::programs::system::Round;
+use crate::programs::Programs;
 use crate::scenarios::step::Service;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Topic, TopicPartition};
-use kafka::time::{Micros, Time};
+use kafka::time::{Micros, Time, Timestamp};
 
 /// How often the transactional producer is checked while it has work.
 const CHECK_INTERVAL: Micros = Micros(50_000);
@@ -19,6 +20,18 @@ const CHECK_INTERVAL: Micros = Micros(50_000);
 /// `--feed`, and very probably reach each of three partitions.
 const LAST_ROUND: Micros = Micros(5_000_000);
 const MOST_IN_LAST_ROUND: u64 = 10;
+
+/// The producers of a feed, which are simulated or real.
+pub trait Producers {
+    fn date(&self, producer: NodeId) -> Timestamp;
+
+    fn send_record(&mut self, producer: NodeId, topic: Topic, record: ProducerRecord);
+
+    fn call(&mut self, producer: NodeId, command: TransactionCommand);
+
+    /// Kills a producer, and starts it again.
+    fn replace(&mut self, producer: NodeId);
+}
 
 pub struct Feed {
     series: Vec<Sending>,
@@ -66,23 +79,28 @@ enum State {
 }
 
 impl Feed {
-    /// Begins the first round, which is the main one unless there is a `warm_up` of this duration.
-    pub fn new(service: &Service, warm_up: Option<Micros>, run: &Runner<'_>) -> Feed {
-        let nodes = &run.world.nodes;
+    /// Begins the first round. `find` returns the node of a producer.
+    pub fn new(
+        service: &Service,
+        programs: &Programs,
+        find: &dyn Fn(&str) -> Option<NodeId>,
+        now: Time,
+    ) -> Feed {
+        let warm_up = service.warm_up.filter(|_| !programs.system.lacks_services()).map(|span| span.0);
         let aborted = u64::from(service.aborted.unwrap_or(0));
-        let aborter = nodes.find(ABORTING_FEEDER).filter(|_| aborted > 0);
+        let aborter = find(ABORTING_FEEDER).filter(|_| aborted > 0);
         Feed {
             series: Series::all_of(service)
                 .into_iter()
                 .map(|series| Sending { series, earlier: 0, sent: 0 })
                 .collect(),
             round: if warm_up.is_some() { Round::WarmUp } else { Round::Main },
-            began: nodes.now,
+            began: now,
             span: warm_up.unwrap_or(service.span()),
             main_span: service.span(),
             paused_until: Time::ZERO,
             aborted,
-            producer: nodes.find(FEEDER),
+            producer: find(FEEDER),
             unanswered: 0,
             aborter: aborter.map(|node| Aborter { node, state: State::New, waiting: Vec::new() }),
         }
@@ -93,7 +111,7 @@ impl Feed {
     }
 
     /// Ends the current round, and begins a later one.
-    pub(in crate::scenarios) fn begin(&mut self, round: Round, now: Time) {
+    pub fn begin(&mut self, round: Round, now: Time) {
         self.round = round;
         self.began = now;
         self.span = if round == Round::Last { LAST_ROUND } else { self.main_span };
@@ -108,16 +126,22 @@ impl Feed {
     }
 
     /// Ends the feed with its current second. Returns how long it then lasts.
-    pub(super) fn end(&mut self, now: Time) -> Micros {
+    pub fn end(&mut self, now: Time) -> Micros {
         self.span = self.span.min(Micros((now.since(self.began).0 + 1).next_multiple_of(1_000_000)));
         self.span
     }
 
-    pub(super) fn pause_until(&mut self, time: Time) {
+    /// Makes the rest of the round later.
+    pub fn postpone(&mut self, span: Micros) {
+        self.began += span;
+        self.paused_until += span;
+    }
+
+    pub fn pause_until(&mut self, time: Time) {
         self.paused_until = self.paused_until.max(time);
     }
 
-    pub(super) fn has_records(&self) -> bool {
+    pub fn has_records(&self) -> bool {
         self.next_record().is_some()
     }
 
@@ -147,43 +171,56 @@ impl Feed {
     }
 
     /// Sends the records that are due.
-    pub fn proceed(&mut self, run: &mut Runner<'_>) {
+    pub fn proceed(&mut self, now: Time, producers: &mut dyn Producers) {
         while let Some((at, position)) = self.next_record()
-            && at <= run.world.now()
+            && at <= now
         {
             let producer = self.producer.expect("a fed topic has its producer");
             let Sending { series, earlier, sent } = &mut self.series[position];
             let number = *earlier + *sent;
-            let record = series.record(number, run.world.wall_clock(producer));
+            let record = series.record(number, producers.date(producer));
             let is_aborted = (number + 1) * self.aborted / 100 > number * self.aborted / 100;
             *sent += 1;
             match self.aborter.as_mut().filter(|_| is_aborted) {
                 Some(aborter) => aborter.waiting.push((series.topic, record)),
                 None => {
                     self.unanswered += 1;
-                    send(producer, series.topic, record, run);
+                    producers.send_record(producer, series.topic, record);
                 }
             }
         }
-        self.aborter.iter_mut().for_each(|aborter| aborter.proceed(run));
+        self.aborter.iter_mut().for_each(|aborter| aborter.proceed(producers));
     }
 
-    /// Notes a result that the client `node` reports.
-    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
-        let is_of_record = matches!(delivery, Delivery::Acked { .. } | Delivery::Failed { .. });
-        if Some(node) == self.producer && is_of_record {
+    /// Notes a result that the simulated client `node` reports.
+    pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
+        match delivery {
+            Delivery::Acked { .. } | Delivery::Failed { .. } => self.on_result_of_record(node),
+            Delivery::Transaction { call, result, .. } => self.on_result_of_call(node, *call, result.is_ok()),
+            _ => {}
+        }
+    }
+
+    pub fn on_result_of_record(&mut self, node: NodeId) {
+        if Some(node) == self.producer {
             self.unanswered = self.unanswered.saturating_sub(1);
         }
+        if let Some(aborter) = self.aborter.as_mut().filter(|aborter| aborter.node == node)
+            && let State::Writing(left) = &mut aborter.state
+        {
+            *left = left.saturating_sub(1);
+        }
+    }
+
+    pub fn on_result_of_call(&mut self, node: NodeId, call: TransactionCall, has_succeeded: bool) {
         let Some(aborter) = self.aborter.as_mut().filter(|aborter| aborter.node == node) else { return };
-        aborter.state = match (aborter.state, delivery) {
-            (_, Delivery::Transaction { result: Err(_), .. }) => State::Failed,
-            (
-                State::Calling,
-                Delivery::Transaction { call: TransactionCall::Init | TransactionCall::Abort, .. },
-            ) => State::Ready,
-            (State::Writing(left), _) if is_of_record => State::Writing(left.saturating_sub(1)),
-            (state, _) => state,
-        };
+        if !has_succeeded {
+            aborter.state = State::Failed;
+        } else if aborter.state == State::Calling
+            && matches!(call, TransactionCall::Init | TransactionCall::Abort)
+        {
+            aborter.state = State::Ready;
+        }
     }
 }
 
@@ -192,26 +229,25 @@ impl Aborter {
         self.state != State::Ready || !self.waiting.is_empty()
     }
 
-    fn proceed(&mut self, run: &mut Runner<'_>) {
-        let call =
-            |run: &mut Runner<'_>, command| run.world.submit(self.node, NodeCommand::Transaction(command));
+    fn proceed(&mut self, producers: &mut dyn Producers) {
         self.state = match self.state {
             State::New | State::Failed => {
                 if self.state == State::Failed {
-                    run.world.kill(self.node);
-                    run.world.restart(self.node);
+                    producers.replace(self.node);
                 }
-                call(run, TransactionCommand::Init);
+                producers.call(self.node, TransactionCommand::Init);
                 State::Calling
             }
             State::Ready if !self.waiting.is_empty() => {
-                call(run, TransactionCommand::Begin);
+                producers.call(self.node, TransactionCommand::Begin);
                 let count = self.waiting.len();
-                self.waiting.drain(..).for_each(|(topic, record)| send(self.node, topic, record, run));
+                self.waiting
+                    .drain(..)
+                    .for_each(|(topic, record)| producers.send_record(self.node, topic, record));
                 State::Writing(count)
             }
             State::Writing(0) => {
-                call(run, TransactionCommand::Abort);
+                producers.call(self.node, TransactionCommand::Abort);
                 State::Calling
             }
             state => state,
@@ -219,8 +255,26 @@ impl Aborter {
     }
 }
 
-fn send(producer: NodeId, topic: Topic, record: ProducerRecord, run: &mut Runner<'_>) {
-    let (send, partition) = (run.sends.next_id(), TopicPartition::any_of(topic.name()));
-    run.world
-        .submit(producer, NodeCommand::Produce { send, partition, records: vec![record], timestamp: None });
+impl Producers for Runner<'_> {
+    fn date(&self, producer: NodeId) -> Timestamp {
+        self.world.wall_clock(producer)
+    }
+
+    fn send_record(&mut self, producer: NodeId, topic: Topic, record: ProducerRecord) {
+        let send = self.sends.next_id();
+        let partition = TopicPartition::any_of(topic.name());
+        self.world.submit(
+            producer,
+            NodeCommand::Produce { send, partition, records: vec![record], timestamp: None },
+        );
+    }
+
+    fn call(&mut self, producer: NodeId, command: TransactionCommand) {
+        self.world.submit(producer, NodeCommand::Transaction(command));
+    }
+
+    fn replace(&mut self, producer: NodeId) {
+        self.world.kill(producer);
+        self.world.restart(producer);
+    }
 }

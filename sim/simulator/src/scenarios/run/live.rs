@@ -9,7 +9,6 @@ use super::plan::plan;
 use super::stages::Task;
 use super::step_effects::{StepEffects, StepPlace};
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
-use crate::base::nodes::CLIENT_PREFIX;
 use crate::base::programs::system::Round;
 use crate::engine::net::link::LOOPBACK_LATENCY;
 use crate::observers::trace::entry::Voice;
@@ -19,7 +18,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Path, Segment};
 use crate::scenarios::step::Step;
 use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::Role;
+use crate::scenarios::verbs::program_faults::named_client_ids;
 use crate::simulation::World;
 use kafka::collections::Collect;
 use kafka::ids::{ConnectionId, NodeId};
@@ -407,8 +406,8 @@ impl<'a> Runner<'a> {
     /// Sends the records of the feed that are due. Returns when to call this again.
     fn continue_feed(&mut self) -> Time {
         let Some(mut feed) = self.live().feed.take() else { return Time::NEVER };
-        feed.proceed(self);
         let now = self.world.now();
+        feed.proceed(now, self);
         self.live().feed.insert(feed).due(now)
     }
 
@@ -491,32 +490,8 @@ impl<'a> Runner<'a> {
 
     /// Adds the node of each real client that a step names, because the client may not have connected yet.
     fn add_named_clients(&mut self, steps: &[Step]) {
-        for step in steps {
-            let ends: Vec<&Role> = match step.bare() {
-                Step::Skip(skip) => skip.expire.0.iter().collect(),
-                Step::Cut(cut) => cut.from.0.iter().chain(&cut.to.0).collect(),
-                Step::Heal(link) => link.from.0.iter().chain(&link.to.0).collect(),
-                Step::SlowLink(link) => link.from.0.iter().chain(&link.to.0).collect(),
-                Step::Reset(reset) => reset.between.iter().collect(),
-                Step::Hold(which) | Step::Drop(which) => which.from.iter().chain(&which.to).collect(),
-                Step::Delay(which) => which.from.iter().chain(&which.to).collect(),
-                Step::Respond(respond) => respond.from.iter().collect(),
-                Step::Evict(victim) | Step::FenceProducer(victim) | Step::TimeOutTransaction(victim) => {
-                    victim.from.iter().collect()
-                }
-                Step::When(when) => {
-                    self.add_named_clients(&when.steps);
-                    continue;
-                }
-                _ => continue,
-            };
-            for end in ends.into_iter().flat_map(Role::entries) {
-                if let Role::Node(name) = end
-                    && let Some(client_id) = name.strip_prefix(CLIENT_PREFIX)
-                {
-                    self.world.external_node(client_id);
-                }
-            }
+        for client_id in named_client_ids(steps) {
+            self.world.external_node(client_id);
         }
     }
 

@@ -29,7 +29,7 @@ pub mod driven;
 mod elsewhere;
 mod entry;
 pub mod exceptions;
-pub(crate) mod feed;
+pub mod feed;
 mod feed_records;
 mod fork;
 mod groups;

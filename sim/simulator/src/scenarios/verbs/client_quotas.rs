@@ -31,7 +31,7 @@ pub struct SetQuota {
     pub client_id: Option<String>,
     /// The user whose quotas change. All clients of the user share them, unless `client_id` is given too.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) user: Option<String>,
+    pub user: Option<String>,
     /// The quotas to change: `producer_byte_rate` and `consumer_byte_rate` in bytes per second, and
     /// `request_percentage` in percent of one thread's time. `null` removes a quota.
     pub settings: Table<Option<Setting>>,

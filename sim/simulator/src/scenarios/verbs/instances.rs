@@ -1,9 +1,13 @@
 //! The steps that kill, stop, pause and add instances of the user's service.
 
+use super::program_faults::{AtRequest, ProgramFault};
 use super::requests::{Filter, of_clients};
 use super::{Step, Verb, verb};
 use crate::base::part_name::PartName;
 use crate::base::programs::instance::{InstanceFault, InstanceId, MOST_INSTANCES, RESTART_DELAY};
+use crate::programs::ServesPrograms;
+use crate::programs::instances::Instances;
+use crate::programs::request_faults::Action;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::{Problem, list};
@@ -11,7 +15,6 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::Span;
-use crate::simulation::request_faults::Action;
 use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -90,8 +93,8 @@ pub(super) fn check_span(span: Option<Span>, path: &Path) -> Result<(), Found> {
 impl InstanceStep {
     fn filter(&self) -> Filter<'_> {
         Filter {
-            before: self.before.as_ref(),
-            after: self.after.as_ref(),
+            before: self.before.as_deref(),
+            after: self.after.as_deref(),
             from: None,
             instance: None,
             topic: self.topic.as_ref(),
@@ -151,60 +154,67 @@ impl InstanceStep {
         Err((path.key("service"), problem))
     }
 
-    /// Returns the service that the step names, or else the first one.
-    fn service_in(&self, run: &Runner<'_>) -> Option<PartName> {
-        self.service.or_else(|| Some(run.ready.names.system.as_ref()?.services.first()?.name))
-    }
-
-    /// Returns the instance whose number the step has.
-    fn named(&self, run: &Runner<'_>) -> Option<InstanceId> {
-        self.instance.map(|number| InstanceId { service: self.service_in(run), number })
-    }
-
-    /// Returns the instance that the step hits or adds now.
-    fn target(&self, kind: Kind, run: &Runner<'_>) -> Option<InstanceId> {
-        let instances = &run.world.instances;
-        match (kind, self.named(run)) {
-            (Kind::Add, _) => instances.next_free(self.service_in(run)),
-            (_, Some(named)) => instances.running().find(|id| *id == named),
-            (_, None) => instances.running().find(|id| self.service.is_none() || id.service == self.service),
+    fn instance_fault(&self, kind: Kind) -> InstanceFault {
+        let span = self.span.map(|span| span.0);
+        let down_for = span.unwrap_or(RESTART_DELAY);
+        match kind {
+            Kind::Kill => InstanceFault::Kill { down_for },
+            Kind::PowerOff => InstanceFault::PowerOff { down_for },
+            Kind::Stop => InstanceFault::Stop { down_for },
+            Kind::Pause => {
+                InstanceFault::Pause { span: span.expect("a pause has a duration"), expires: self.expire }
+            }
+            Kind::Add => InstanceFault::Add { lifetime: span },
         }
     }
 
+    fn fault(&self, kind: Kind, names: &Names, instances: &Instances) -> ProgramFault<'_> {
+        let fault = self.instance_fault(kind);
+        let service = self.service.or_else(|| Some(names.system.as_ref()?.services.first()?.name));
+        let named = self.instance.map(|number| InstanceId { service, number });
+        if self.filter().moment().is_some() {
+            let filter = Filter { instance: named, ..self.filter() };
+            return ProgramFault::AtRequest(AtRequest::once(filter, Action::Instance(fault)));
+        }
+        let mut running = instances.running();
+        let target = match (kind, named) {
+            _ if instances.is_empty() => Err("the service has not started yet".to_owned()),
+            (Kind::Add, _) => instances
+                .next_free(service)
+                .ok_or_else(|| format!("the service has {MOST_INSTANCES} instances")),
+            (_, Some(named)) => running
+                .find(|id| *id == named)
+                .ok_or_else(|| format!("{named} is not running at this moment")),
+            (_, None) => running
+                .find(|id| self.service.is_none() || id.service == self.service)
+                .ok_or_else(|| "no instance is running at this moment".to_owned()),
+        };
+        target.map_or_else(ProgramFault::Missed, |target| ProgramFault::OfInstance(target, fault))
+    }
+
     fn no_effect(&self, kind: Kind, run: &Runner<'_>) -> Option<String> {
-        match (kind, self.named(run)) {
-            _ if self.filter().moment().is_some() => None,
-            _ if run.world.instances.is_empty() => Some("the service has not started yet".to_owned()),
-            _ if self.target(kind, run).is_some() => None,
-            (Kind::Add, _) => Some(format!("the service has {MOST_INSTANCES} instances")),
-            (_, Some(named)) => Some(format!("{named} is not running at this moment")),
-            (_, None) => Some("no instance is running at this moment".to_owned()),
+        match self.fault(kind, &run.ready.names, &run.world.programs.instances) {
+            ProgramFault::Missed(why) => Some(why),
+            _ => None,
         }
     }
 
     fn act(&self, kind: Kind, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let span = self.span.map(|span| span.0);
-        let down_for = span.unwrap_or(RESTART_DELAY);
-        let (verb, fault) = match kind {
-            Kind::Kill => ("kill", InstanceFault::Kill { down_for }),
-            Kind::PowerOff => ("power off", InstanceFault::PowerOff { down_for }),
-            Kind::Stop => ("stop", InstanceFault::Stop { down_for }),
-            Kind::Pause => (
-                "pause",
-                InstanceFault::Pause { span: span.expect("a pause has a duration"), expires: self.expire },
-            ),
-            Kind::Add => ("add", InstanceFault::Add { lifetime: span }),
-        };
-        if self.filter().moment().is_some() {
-            let instance = self.named(run);
-            let whom =
-                instance.filter(|_| kind != Kind::Add).map_or("an instance".to_owned(), |id| id.to_string());
-            let filter = Filter { instance, ..self.filter() };
-            return filter.wait((&format!("{verb} {whom}"), Action::Instance(fault)), Some(1), run, at);
-        }
-        if self.no_effect(kind, run).is_none() {
-            let target = self.target(kind, run).expect("the step has an effect");
-            run.world.hit_instance(target, fault, None);
+        match self.fault(kind, &run.ready.names, &run.world.programs.instances) {
+            ProgramFault::AtRequest(waiting) => {
+                let verb = match kind {
+                    Kind::Kill => "kill",
+                    Kind::PowerOff => "power off",
+                    Kind::Stop => "stop",
+                    Kind::Pause => "pause",
+                    Kind::Add => "add",
+                };
+                let named = waiting.filter.instance.filter(|_| kind != Kind::Add);
+                let whom = named.map_or("an instance".to_owned(), |id| id.to_string());
+                waiting.wait(&format!("{verb} {whom}"), run, at)?;
+            }
+            ProgramFault::OfInstance(target, fault) => run.world.hit_instance(target, fault, None),
+            _ => {}
         }
         Ok(())
     }
@@ -212,8 +222,15 @@ impl InstanceStep {
 
 /// Implements the verbs that differ only in their [`Kind`].
 macro_rules! instance_faults {
-    ($($verb:ident: $kind:ident),*) => {$(
-        impl Verb<InstanceStep> for verb::$verb {
+    ($($verb:ident: $kind:ident),*) => {
+        pub(super) fn fault_of<'a>(step: &'a Step, names: &Names, instances: &Instances) -> Option<ProgramFault<'a>> {
+            match step {
+                $(Step::$verb(step) => Some(step.fault(Kind::$kind, names, instances)),)*
+                _ => None,
+            }
+        }
+
+        $(impl Verb<InstanceStep> for verb::$verb {
             fn names(step: &InstanceStep, names: &mut Names, path: &Path) -> Result<(), Found> {
                 names.message_rule(step.name.as_ref(), path)
             }
@@ -237,8 +254,8 @@ macro_rules! instance_faults {
             fn needs(step: &InstanceStep, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
                 step.filter().needs(run)
             }
-        }
-    )*};
+        })*
+    };
 }
 
 instance_faults!(

@@ -12,17 +12,14 @@ use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Micros;
 
 /// How long the controller may take to apply a reassignment that moves no data.
-const LONGEST_REASSIGNMENT: Micros = Micros(30_000_000);
+pub const LONGEST_REASSIGNMENT: Micros = Micros(30_000_000);
 
 /// Returns the replicas of a partition, beginning with the next in-sync one after the leader, if there is one.
-fn rotated(partition: TopicPartition, run: &Runner<'_>) -> Option<Vec<BrokerId>> {
-    let view = run.observed();
-    let (state, _) = view.state(partition)?;
-    let leader = view.leader(partition)?;
-    let mut replicas = view.assigned(partition).to_vec();
+pub fn rotated(replicas: &[BrokerId], leader: BrokerId, isr: &[BrokerId]) -> Option<Vec<BrokerId>> {
+    let mut replicas = replicas.to_vec();
     let place = replicas.iter().position(|replica| *replica == leader)?;
     replicas.rotate_left(place);
-    let next = replicas.iter().position(|replica| *replica != leader && state.isr.contains(replica))?;
+    let next = replicas.iter().position(|replica| *replica != leader && isr.contains(replica))?;
     replicas.rotate_left(next);
     Some(replicas)
 }
@@ -32,10 +29,14 @@ fn targets(topic: &str, run: &Runner<'_>) -> Vec<(TopicPartition, Vec<BrokerId>)
     let mut partitions = run.world.nodes.control_plane().partitions();
     partitions.retain(|partition| partition.topic.name() == topic);
     partitions.sort_unstable();
-    partitions.into_iter().filter_map(|partition| Some((partition, rotated(partition, run)?))).collect()
+    let target = |partition| {
+        let (state, _) = run.observed().state(partition)?;
+        Some((partition, rotated(run.observed().assigned(partition), state.leader, &state.isr)?))
+    };
+    partitions.into_iter().filter_map(target).collect()
 }
 
-const NO_TARGET: &str = "no partition of the topic has a leader and another in-sync replica";
+pub const NO_TARGET: &str = "no partition of the topic has a leader and another in-sync replica";
 
 impl Verb<String> for verb::MoveLeaders {
     const WAITS: bool = true;

@@ -2,12 +2,15 @@
 //! `fence_producer` and `time_out_transaction`.
 
 use super::instances::check_span;
-use super::{Verb, verb};
+use super::program_faults::{AtRequest, ProgramFault};
+use super::{Step, Verb, verb};
 use crate::base::facts::Side;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name, is_external_name};
 use crate::base::programs::incident::Moment;
 use crate::base::programs::instance::InstanceId;
+use crate::programs::ServesPrograms;
+use crate::programs::request_faults::{Action, ClientFault, Identity, RequestFault};
 use crate::scenarios::check::mentions;
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::condition::transactional_id;
@@ -17,9 +20,8 @@ use crate::scenarios::run::{At, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Role, Span};
-use crate::simulation::request_faults::{Action, ClientFault, Identity, RequestFault};
 use kafka::error::ErrorCode;
-use kafka::ids::Topic;
+use kafka::ids::{NodeId, Topic};
 use kafka::messages::ApiKey;
 use kafka::messages::error_response::REFUSABLE;
 use kafka::messages::partition_errors::BY_PARTITION;
@@ -87,9 +89,9 @@ objects!(Respond, Victim);
 
 /// The keys with which a step selects the requests that it waits for.
 #[derive(Default)]
-pub(super) struct Filter<'a> {
-    pub before: Option<&'a String>,
-    pub after: Option<&'a String>,
+pub struct Filter<'a> {
+    pub before: Option<&'a str>,
+    pub after: Option<&'a str>,
     pub from: Option<&'a Role>,
     pub instance: Option<InstanceId>,
     pub topic: Option<&'a String>,
@@ -135,7 +137,7 @@ impl Filter<'_> {
     }
 
     /// Validates the keys of a step that can wait for the requests of `apis`.
-    pub fn check(&self, apis: &[ApiKey], names: &Names, path: &Path) -> Result<(), Found> {
+    pub(super) fn check(&self, apis: &[ApiKey], names: &Names, path: &Path) -> Result<(), Found> {
         let fail = |key: &str, what: String| Err((path.key(key), Problem::new(what)));
         let api = match (self.before, self.after) {
             (Some(_), Some(_)) => return fail("after", "a step has either `before` or `after`".to_owned()),
@@ -172,7 +174,7 @@ impl Filter<'_> {
     }
 
     /// Checks that the release has the API that the step waits for.
-    pub fn exists(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
+    pub(super) fn exists(&self, cluster: &Cluster<'_>) -> Result<(), Problem> {
         let release = cluster.era.release;
         match self.moment().filter(|moment| moment.api.newest_version(release).is_none()) {
             Some(moment) => Err(Problem::new(format!("Kafka {release} has no {} API", moment.api.name()))),
@@ -180,37 +182,8 @@ impl Filter<'_> {
         }
     }
 
-    /// Lets `action` wait for `count` matching requests. `what` describes the action for the story.
-    pub fn wait(
-        &self,
-        (what, action): (&str, Action),
-        count: Option<u32>,
-        run: &mut Runner<'_>,
-        at: &At<'_>,
-    ) -> Result<(), Stop> {
-        let moment = self.moment().expect("the step waits for a request");
-        let from = self.from.map(|role| run.find(role, &at.argument.key("from"))).transpose()?;
-        let api = moment.api.name_in(run.era);
-        let mut heading = match (&action, moment.side, count) {
-            (Action::Respond { .. }, _, None) => format!("{what} to {api} requests"),
-            (Action::Respond { .. }, _, Some(1)) => format!("{what} to the next {api} request"),
-            (Action::Respond { .. }, _, Some(count)) => format!("{what} to the next {count} {api} requests"),
-            (Action::Reject(_), ..) => what.to_owned(),
-            (_, Side::Request, _) => format!("{what} before the next {api} request"),
-            (_, Side::Response, _) => format!("{what} after the next {api} request"),
-        };
-        heading.extend(self.topic.map(|topic| format!(" for {topic}")));
-        heading.extend(from.as_ref().map(|(_, client)| format!(" from {client}")));
-        heading.extend(self.name.map(|name| format!(" (step name: {name})")));
-        run.heading(&heading);
-        let (from, topic) = (from.map(|(node, _)| node), self.topic.map(|name| Topic::new(name)));
-        let fault = RequestFault { moment, from, instance: self.instance, topic, count, action };
-        run.message_rules.push((self.name.cloned(), run.world.add_request_fault(fault)));
-        Ok(())
-    }
-
     /// Returns what a step with these keys needs for an effect.
-    pub fn needs(&self, run: &Runner<'_>) -> Option<Needs> {
+    pub(super) fn needs(&self, run: &Runner<'_>) -> Option<Needs> {
         match self.moment() {
             Some(_) => run.message_rules.last().map(|(_, rule)| Needs::Message(*rule)),
             None => Some(Needs::Time),
@@ -218,7 +191,73 @@ impl Filter<'_> {
     }
 }
 
+impl AtRequest<'_> {
+    /// `from` is the node of the filter's client.
+    pub fn fault(&self, from: Option<NodeId>) -> RequestFault {
+        RequestFault {
+            moment: self.filter.moment().expect("the step waits for a request"),
+            from,
+            instance: self.filter.instance,
+            topic: self.filter.topic.map(|name| Topic::new(name)),
+            count: self.count,
+            action: self.action.clone(),
+        }
+    }
+
+    /// Lets the fault wait for its requests. `what` describes its action for the story.
+    pub(super) fn wait(&self, what: &str, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let filter = &self.filter;
+        let moment = filter.moment().expect("the step waits for a request");
+        let from = filter.from.map(|role| run.find(role, &at.argument.key("from"))).transpose()?;
+        let api = moment.api.name_in(run.era);
+        let mut heading = match (&self.action, moment.side, self.count) {
+            (Action::Respond { .. }, _, None) => format!("{what} to {api} requests"),
+            (Action::Respond { .. }, _, Some(1)) => format!("{what} to the next {api} request"),
+            (Action::Respond { .. }, _, Some(count)) => format!("{what} to the next {count} {api} requests"),
+            (Action::Reject(_), ..) => what.to_owned(),
+            (_, Side::Request, _) => format!("{what} before the next {api} request"),
+            (_, Side::Response, _) => format!("{what} after the next {api} request"),
+        };
+        heading.extend(filter.topic.map(|topic| format!(" for {topic}")));
+        heading.extend(from.as_ref().map(|(_, client)| format!(" from {client}")));
+        heading.extend(filter.name.map(|name| format!(" (step name: {name})")));
+        run.heading(&heading);
+        let rule = run.world.add_request_fault(self.fault(from.map(|(node, _)| node)));
+        if self.is_selective {
+            run.world.programs.request_faults.make_selective(rule);
+        }
+        run.message_rules.push((filter.name.cloned(), rule));
+        Ok(())
+    }
+}
+
+pub(super) fn fault_of(step: &Step) -> Option<ProgramFault<'_>> {
+    Some(match step {
+        Step::Respond(respond) => ProgramFault::AtRequest(respond.at_request()),
+        Step::RejectRecord(topic) => ProgramFault::AtRequest(rejection(topic)),
+        Step::Evict(victim) => victim.fault(ClientFault::Evict),
+        Step::FenceProducer(victim) => victim.fault(ClientFault::Fence),
+        Step::TimeOutTransaction(victim) => victim.fault(ClientFault::TimeOut),
+        _ => return None,
+    })
+}
+
+fn rejection(topic: &String) -> AtRequest<'_> {
+    let filter = Filter { before: Some(ApiKey::Produce.name()), topic: Some(topic), ..Filter::default() };
+    AtRequest { filter, action: Action::Reject(None), count: None, is_selective: false }
+}
+
 impl Respond {
+    fn at_request(&self) -> AtRequest<'_> {
+        let action = Action::Respond {
+            error: error_named(&self.error).expect("error names were validated"),
+            is_executed: self.executed,
+            partition: self.partition.map(i32::from),
+            span: self.span.map(|span| span.0),
+        };
+        AtRequest { filter: self.filter(), action, count: self.count, is_selective: self.if_possible }
+    }
+
     fn filter(&self) -> Filter<'_> {
         let (from, topic, name) = (self.from.as_ref(), self.topic.as_ref(), self.name.as_ref());
         Filter { before: Some(&self.api), from, topic, name, ..Filter::default() }
@@ -280,18 +319,7 @@ impl Verb<Respond> for verb::Respond {
         what.extend(respond.partition.map(|number| format!(" in partition {number}")));
         what.extend(respond.span.map(|span| format!(" for {span}")));
         what += executed;
-        let action = Action::Respond {
-            error,
-            is_executed: respond.executed,
-            partition: respond.partition.map(i32::from),
-            span: respond.span.map(|span| span.0),
-        };
-        respond.filter().wait((&what, action), respond.count, run, at)?;
-        if respond.if_possible {
-            let (_, rule) = run.message_rules.last().expect("the step has added its rule");
-            run.world.request_faults.make_selective(*rule);
-        }
-        Ok(())
+        respond.at_request().wait(&what, run, at)
     }
 
     fn needs(respond: &Respond, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
@@ -306,9 +334,7 @@ impl Verb<String> for verb::RejectRecord {
     }
 
     fn act(topic: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let api = ApiKey::Produce.name().to_owned();
-        let filter = Filter { before: Some(&api), topic: Some(topic), ..Filter::default() };
-        filter.wait(("always reject the next record", Action::Reject(None)), None, run, at)
+        rejection(topic).wait("always reject the next record", run, at)
     }
 
     fn needs(_: &String, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
@@ -317,8 +343,16 @@ impl Verb<String> for verb::RejectRecord {
 }
 
 impl Victim {
+    fn fault(&self, fault: ClientFault) -> ProgramFault<'_> {
+        if self.filter().moment().is_none() {
+            return ProgramFault::OfClient(fault, self);
+        }
+        let action = Action::Client(fault, self.of.as_deref().map(Into::into));
+        ProgramFault::AtRequest(AtRequest::once(self.filter(), action))
+    }
+
     fn filter(&self) -> Filter<'_> {
-        let (before, after) = (self.before.as_ref(), self.after.as_ref());
+        let (before, after) = (self.before.as_deref(), self.after.as_deref());
         Filter { before, after, from: self.from.as_ref(), name: self.name.as_ref(), ..Filter::default() }
     }
 
@@ -390,12 +424,12 @@ impl Victim {
     }
 
     fn act(&self, fault: ClientFault, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        if self.filter().moment().is_none() {
+        let ProgramFault::AtRequest(waiting) = self.fault(fault) else {
             if let Some((victim, client)) = self.find(fault, run) {
-                run.world.hit_client(fault, (&victim, &client), None);
+                run.world.hit_client(fault, &victim, &client, None);
             }
             return Ok(());
-        }
+        };
         let mut what = match fault {
             ClientFault::Evict => "evict a member",
             ClientFault::Fence => "fence the producer",
@@ -403,12 +437,7 @@ impl Victim {
         }
         .to_owned();
         what.extend(self.of.as_ref().map(|name| format!(" of {name}")));
-        self.filter().wait(
-            (&what, Action::Client(fault, self.of.as_deref().map(Into::into))),
-            Some(1),
-            run,
-            at,
-        )
+        waiting.wait(&what, run, at)
     }
 }
 

@@ -25,9 +25,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How long a node is down by default, which stands for the start of its JVM.
-const DOWN_FOR: Micros = Micros(5_000_000);
+pub const DOWN_FOR: Micros = Micros(5_000_000);
 /// How long a rolling restart waits by default for one node to stop or to catch up.
-const WITHIN: Micros = Micros(600_000_000);
+pub const WITHIN: Micros = Micros(600_000_000);
 
 /// The argument of the scenario step `restart_with`, which starts a node with another release or other settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -194,7 +194,7 @@ impl RollingRestart {
     }
 
     /// Returns the nodes that `of` can mean, if it is a word for all nodes of one kind.
-    fn all_of_a_kind(&self, names: &Names) -> Option<Vec<Role>> {
+    pub fn all_of_a_kind(&self, names: &Names) -> Option<Vec<Role>> {
         let in_group = names.clients.iter().filter(|client| client.spec.settings.get("group.id").is_some());
         let all: Vec<&String> = match self.of.to_string().as_str() {
             "brokers" => names.all_brokers().map(|broker| &broker.name).collect(),

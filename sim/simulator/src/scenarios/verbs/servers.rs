@@ -1,10 +1,13 @@
 //! The steps that disturb the exchanges between the services of a system and its servers, or those servers.
 
 use super::instances::check_span;
+use super::program_faults::ProgramFault;
 use super::{Step, Verb, verb};
 use crate::base::part_name::PartName;
 use crate::base::programs::instance::{InstanceFault, RESTART_DELAY};
 use crate::base::programs::system::{Direction, ExchangeFault, Hit, Outage, Stage};
+use crate::programs::ServesPrograms;
+use crate::programs::system::System;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, Needs, Runner, Stop};
@@ -105,24 +108,51 @@ impl ServerStep {
         }
     }
 
-    fn act(&self, kind: Kind, run: &mut Runner<'_>) {
-        let server = self.server;
+    fn fault(&self, kind: Kind, system: &System) -> ProgramFault<'_> {
         let span = self.span.map_or(RESTART_DELAY, |span| span.0);
         let delayed = if self.reply { Direction::Reply } else { Direction::Request };
-        let (what, hit) = match kind {
-            Kind::LoseRequest => ("lose the request", Hit::Exchange(ExchangeFault::Lose(Direction::Request))),
-            Kind::LoseReply => ("lose the reply", Hit::Exchange(ExchangeFault::Lose(Direction::Reply))),
-            Kind::Answer503 => ("answer with 503", Hit::Exchange(ExchangeFault::Answer503)),
-            Kind::DelayConnection => {
-                ("delay the connection", Hit::Exchange(ExchangeFault::Delay(delayed, span)))
-            }
-            Kind::KillCaller => ("kill the caller", Hit::Caller(InstanceFault::Kill { down_for: span })),
-            Kind::PauseCaller => {
-                ("pause the caller", Hit::Caller(InstanceFault::Pause { span, expires: self.expire }))
+        let hit = match kind {
+            Kind::LoseRequest => Hit::Exchange(ExchangeFault::Lose(Direction::Request)),
+            Kind::LoseReply => Hit::Exchange(ExchangeFault::Lose(Direction::Reply)),
+            Kind::Answer503 => Hit::Exchange(ExchangeFault::Answer503),
+            Kind::DelayConnection => Hit::Exchange(ExchangeFault::Delay(delayed, span)),
+            Kind::KillCaller => Hit::Caller(InstanceFault::Kill { down_for: span }),
+            Kind::PauseCaller => Hit::Caller(InstanceFault::Pause { span, expires: self.expire }),
+            Kind::RefuseConnections | Kind::KillServer if system.stage < Stage::Prepared => {
+                return ProgramFault::Missed("the system has not started yet".to_owned());
             }
             Kind::RefuseConnections | Kind::KillServer => {
-                return run.world.begin_outage(server, kind.outage().expect("the kind is an outage"), span);
+                return ProgramFault::Outage(
+                    self.server,
+                    kind.outage().expect("the kind is an outage"),
+                    span,
+                );
             }
+        };
+        ProgramFault::AtExchange(hit, self)
+    }
+
+    fn act(&self, kind: Kind, run: &mut Runner<'_>) {
+        match self.fault(kind, &run.world.programs.system) {
+            ProgramFault::AtExchange(hit, _) => self.wait(hit, run),
+            ProgramFault::Outage(server, outage, span) => {
+                run.world.kernel.hash.put_bytes(format!("{server} {outage:?} {}", span.0).as_bytes());
+                run.world.begin_outage(server, outage, span);
+            }
+            _ => {}
+        }
+    }
+
+    /// Lets a fault wait for its exchange.
+    fn wait(&self, hit: Hit, run: &mut Runner<'_>) {
+        let server = self.server;
+        let what = match hit {
+            Hit::Exchange(ExchangeFault::Lose(Direction::Request)) => "lose the request",
+            Hit::Exchange(ExchangeFault::Lose(Direction::Reply)) => "lose the reply",
+            Hit::Exchange(ExchangeFault::Answer503) => "answer with 503",
+            Hit::Exchange(ExchangeFault::Delay(..)) => "delay the connection",
+            Hit::Caller(InstanceFault::Pause { .. }) => "pause the caller",
+            Hit::Caller(_) => "kill the caller",
         };
         let exchange = match self.after_id {
             None => format!("the next exchange with {server}"),
@@ -148,6 +178,13 @@ macro_rules! server_faults {
             }
         }
 
+        pub(super) fn fault_of<'a>(step: &'a Step, system: &System) -> Option<ProgramFault<'a>> {
+            match step {
+                $(Step::$verb(step) => Some(step.fault(Kind::$verb, system)),)*
+                _ => None,
+            }
+        }
+
         $(impl Verb<ServerStep> for verb::$verb {
             fn names(step: &ServerStep, names: &mut Names, path: &Path) -> Result<(), Found> {
                 names.message_rule(step.name.as_ref(), path)
@@ -157,15 +194,15 @@ macro_rules! server_faults {
                 step.check(Kind::$verb, names, path)
             }
 
-            fn no_effect(_: &ServerStep, run: &Runner<'_>) -> Option<String> {
-                let is_early = Kind::$verb.outage().is_some() && run.world.system.stage < Stage::Prepared;
-                is_early.then(|| "the system has not started yet".to_owned())
+            fn no_effect(step: &ServerStep, run: &Runner<'_>) -> Option<String> {
+                match step.fault(Kind::$verb, &run.world.programs.system) {
+                    ProgramFault::Missed(why) => Some(why),
+                    _ => None,
+                }
             }
 
             fn act(step: &ServerStep, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
-                if Self::no_effect(step, run).is_none() {
-                    step.act(Kind::$verb, run);
-                }
+                step.act(Kind::$verb, run);
                 Ok(())
             }
 

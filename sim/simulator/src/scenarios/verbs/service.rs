@@ -9,6 +9,8 @@ use crate::base::programs::instance::{InstanceId, MOST_INSTANCES};
 use crate::base::programs::system::{Round, Stage, SystemOrder};
 use crate::observers::checkers::external::{RecordId, SystemIds, field_of};
 use crate::observers::trace::entry::Voice;
+use crate::programs::instances::Expiring;
+use crate::programs::{Programs, ServesPrograms};
 use crate::scenarios::check::worlds::Cluster;
 use crate::scenarios::cluster::{ClientSpec, TopicSpec};
 use crate::scenarios::eras;
@@ -21,11 +23,10 @@ use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::words::{Many, Setting, Span, Table};
-use crate::simulation::instances::Expiring;
 use kafka::era::Era;
-use kafka::ids::Topic;
+use kafka::ids::{Topic, TopicPartition};
 use kafka::messages::ApiKey;
-use kafka::time::Micros;
+use kafka::time::{Micros, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -412,29 +413,49 @@ impl Service {
         self.check_ids_in_values().map_err(|what| ("values", what))
     }
 
+    /// Does what precedes the start of the instances.
+    pub fn prepare(&self, programs: &mut Programs) {
+        programs.instances.expires_on_exit = match (self.expire_on_exit, self.spare_timeouts) {
+            (false, _) => Expiring::Nothing,
+            (true, true) => Expiring::Dispensable,
+            (true, false) => Expiring::All,
+        };
+        if let Some(system) = &self.system {
+            let listening = system.services.iter().filter(|service| service.listens);
+            programs.instances.listening = listening.map(|service| service.name).collect();
+            programs.system.may_start_silently =
+                !programs.instances.listening.is_empty() || self.fed().is_empty();
+            programs.system.order(SystemOrder::Prepare);
+        }
+    }
+
     /// Returns whether the faults and the feed can begin: every instance has connected, and every fed partition is
     /// being fetched. Once one instance has connected, the rest is awaited only for a limited time.
-    fn has_connected(&self, run: &Runner<'_>) -> bool {
-        if run.world.system.lacks_services() {
+    /// `unshared` returns the partitions that no share group reads.
+    pub fn has_connected(
+        &self,
+        programs: &Programs,
+        unshared: &dyn Fn() -> Vec<TopicPartition>,
+        now: Time,
+    ) -> bool {
+        if programs.system.lacks_services() {
             return true;
         }
-        let Some(first_request) = run.world.instances.first_request else { return false };
-        if self.system.is_some() && run.world.system.stage < Stage::Listening {
+        let Some(first_request) = programs.instances.first_request else { return false };
+        if self.system.is_some() && programs.system.stage < Stage::Listening {
             return false;
         }
         // A member that begins at `latest` would miss what is fed before its assignment, however short `catch_up` is.
-        let least = if run.world.client_timeouts.has_member { TIME_TO_JOIN } else { Micros::ZERO };
-        self.missing(run).is_none() || run.world.now() >= first_request + self.patience().max(least)
+        let least = if programs.client_timeouts.has_member { TIME_TO_JOIN } else { Micros::ZERO };
+        self.missing(programs, &unshared()).is_none() || now >= first_request + self.patience().max(least)
     }
 
     /// Returns what the service has not done yet although it has connected.
-    fn missing(&self, run: &Runner<'_>) -> Option<String> {
-        let instances = &run.world.instances;
-        let mut partitions = run.world.nodes.control_plane().partitions().into_iter();
-        let is_shared = |of| run.world.checks.shared_partitions().any(|(shared, _)| shared == of);
-        let is_read = |of| instances.fetch_offset(of).is_some() || is_shared(of);
+    fn missing(&self, programs: &Programs, unshared: &[TopicPartition]) -> Option<String> {
+        let instances = &programs.instances;
         let fed = self.fed();
-        let unread = partitions.find(|of| fed.contains(&of.topic) && !is_read(*of));
+        let unread =
+            unshared.iter().find(|of| fed.contains(&of.topic) && instances.fetch_offset(**of).is_none());
         let unconnected = instances.unconnected().next().filter(|_| !self.is_test());
         let unconnected = unconnected.map(|instance| format!("{instance} has not connected"));
         unconnected.or(unread.map(|partition| format!("no instance has fetched {partition}")))
@@ -442,8 +463,7 @@ impl Service {
 
     /// Begins the first round of the feed.
     fn begin_feed(&self, run: &mut Runner<'_>) {
-        let warm_up = self.warm_up.filter(|_| !run.world.system.lacks_services());
-        let feed = Feed::new(self, warm_up.map(|span| span.0), run);
+        let feed = Feed::new(self, &run.world.programs, &|name| run.world.nodes.find(name), run.world.now());
         self.announce(feed.round(), run);
         *run.feed_mut() = Some(feed);
     }
@@ -470,9 +490,16 @@ impl Service {
         };
         run.heading(&format!("feed {whom} {how_long}"));
         if self.system.is_some() {
-            run.world.system.order(SystemOrder::Feed(round));
+            run.world.programs.system.order(SystemOrder::Feed(round));
         }
     }
+}
+
+fn unshared_partitions(run: &Runner<'_>) -> Vec<TopicPartition> {
+    let mut partitions = run.world.nodes.control_plane().partitions();
+    partitions
+        .retain(|partition| run.world.checks.shared_partitions().all(|(shared, _)| shared != *partition));
+    partitions
 }
 
 impl Verb<Box<Service>> for verb::Service {
@@ -493,8 +520,8 @@ impl Verb<Box<Service>> for verb::Service {
             let problem = Problem::new("this scenario tests a program of your own");
             let what = if service.system.is_some() { "--system SYSTEM" } else { "-- COMMAND" };
             let help = format!(
-                "run it with `trial test FILE {what}`. `trial view` and `trial why` take the `.session` file that \
-                 `trial test` has saved beside it"
+                "run it with `trial test FILE {what}`, or `trial confirm FILE {what}`. `trial view` and `trial why` \
+                 take the `.session` file that `trial test` has saved beside it"
             );
             return Err((path.clone(), problem.help(help)));
         }
@@ -519,27 +546,16 @@ impl Verb<Box<Service>> for verb::Service {
     }
 
     fn act(service: &Box<Service>, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
-        run.world.instances.expires_on_exit = match (service.expire_on_exit, service.spare_timeouts) {
-            (false, _) => Expiring::Nothing,
-            (true, true) => Expiring::Dispensable,
-            (true, false) => Expiring::All,
-        };
+        service.prepare(&mut run.world.programs);
         // The server ends a run whose system never starts, and a test may connect as late as it likes.
         let without_limit = Micros(u64::MAX / 4);
         let instances = service.instance_ids();
-        if let Some(system) = &service.system {
-            let listening = system.services.iter().filter(|service| service.listens);
-            run.world.instances.listening = listening.map(|service| service.name).collect();
-            run.world.system.may_start_silently =
-                !run.world.instances.listening.is_empty() || service.fed().is_empty();
-            run.world.system.order(SystemOrder::Prepare);
+        if service.system.is_some() {
             run.then_check_until("the servers are ready".to_owned(), without_limit, |run| {
-                run.world.system.stage >= Stage::Prepared
+                run.world.programs.system.stage >= Stage::Prepared
             });
             run.then(move |run, _| {
-                if !run.world.system.lacks_services() {
-                    run.world.start_instances(instances);
-                }
+                run.world.start_instances(instances);
                 Ok(())
             });
         } else {
@@ -547,12 +563,12 @@ impl Verb<Box<Service>> for verb::Service {
         }
         let own = Service::clone(service);
         run.then_check_until("the service has connected".to_owned(), without_limit, move |run| {
-            own.has_connected(run)
+            own.has_connected(&run.world.programs, &|| unshared_partitions(run), run.world.now())
         });
         let has_warm_up = service.warm_up.is_some();
         let service = Service::clone(service);
         run.then(move |run, _| {
-            if let Some(missing) = service.missing(run) {
+            if let Some(missing) = service.missing(&run.world.programs, &unshared_partitions(run)) {
                 let text = format!("Trial waits no longer, although {missing}.");
                 run.world.recorder.say(Voice::Says, &text);
             }

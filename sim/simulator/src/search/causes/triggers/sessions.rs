@@ -98,7 +98,7 @@ impl Members {
             if let Some(group) = GroupView::of(broker.groups(), name).filter(|group| group.has(member)) {
                 return session_timeout(group, member).is_some();
             }
-            let mut faults = world.incidents.iter().map(|incident| &incident.what);
+            let mut faults = world.programs.incidents.iter().map(|incident| &incident.what);
             if !faults.any(|fault| matches!(fault, What::Evicted { group } if group == name)) {
                 let sentence = format!(
                     "{coordinator} removes {member} from group {name}, although its session lasts until {millis} ms.",

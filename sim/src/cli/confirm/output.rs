@@ -1,0 +1,64 @@
+//! What the output of `trial confirm` has for both a scenario and a service.
+
+use crate::harness::confirm::Row;
+use kafka::era::Release;
+use simulator::observers::trace::layout::{abbreviated, table};
+use simulator::scenarios::problem::Problem;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+/// The directory in which `--keep` saves each run.
+const KEPT: &str = "found";
+
+/// The most characters of a cell in the table. JSON has all.
+const LONGEST_CELL: usize = 400;
+
+pub(super) const NOT_REPEATABLE: &str =
+    "NOT REPEATABLE: the results agree, but a second run of real Kafka had another hash";
+
+/// `kafka` is the name of the installation.
+pub(super) fn table_of(rows: &[Row], kafka: &str) -> String {
+    let mut cells = vec![vec![String::new(), "Trial".to_owned(), format!("Kafka {kafka}")]];
+    for row in rows {
+        let mark = if row.agrees == Some(false) { "DIFFERS" } else { "" };
+        cells.push(
+            [&*row.subject, &row.trial, &row.kafka, mark]
+                .map(|cell| abbreviated(cell, LONGEST_CELL).into_owned())
+                .into(),
+        );
+    }
+    table(&cells, &[2, 1])
+}
+
+/// Says whether a real run repeats. `repeats` is the result of `--twice`.
+pub(super) fn repetition(repeats: Option<bool>, doubts: &[String], seed: u64) -> String {
+    match (repeats, doubts.first()) {
+        (Some(false), _) => "the real run does not repeat".to_owned(),
+        (Some(true), _) => format!("repeats exactly with --seed {seed}, as a second run has shown"),
+        (None, Some(doubt)) => format!("may not repeat: {doubt}"),
+        (None, None) => format!("repeats exactly with --seed {seed}"),
+    }
+}
+
+/// Creates the directory in which `--keep` saves a run of `file`, and never uses an existing one.
+pub(super) fn new_directory(file: &str, release: Release) -> Result<PathBuf, Problem> {
+    let failed = |error| Problem::new(format!("`{KEPT}` cannot be written: {error}"));
+    std::fs::create_dir_all(KEPT).map_err(failed)?;
+    let stem = Path::new(file).file_stem().unwrap_or_default().to_string_lossy();
+    let mut number = 1;
+    loop {
+        let directory = Path::new(KEPT).join(format!("{stem}-kafka-{release}-{number}"));
+        match std::fs::create_dir(&directory) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => number += 1,
+            result => return result.map(|()| directory).map_err(failed),
+        }
+    }
+}
+
+/// Adds to the error of a real run where its logs are.
+pub(super) fn with_logs(problem: Problem, file: &str, kept: Option<&Path>) -> Problem {
+    match kept {
+        Some(kept) => problem.help(format!("the logs of {file} are in {}", kept.display())),
+        None => problem.help(format!("--keep saves the logs of {file}")),
+    }
+}

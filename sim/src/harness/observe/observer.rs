@@ -1,0 +1,266 @@
+//! Collects the [`Observations`] of a service during a session. A replay collects the same.
+
+use super::system_observer::SystemObserver;
+use super::tail::Tail;
+use crate::harness::cluster::{ClusterState, ServiceEvent, SystemEvent};
+use crate::harness::history::baseline::add_part;
+use crate::harness::history::conduct::{Conduct, TopicUse, Trouble};
+use crate::harness::history::controls::LastRound;
+use crate::harness::history::printed_errors::is_error;
+use crate::harness::history::sequences::Item;
+use crate::harness::history::{Log, Observations};
+use crate::harness::plan::ServicePlan;
+use crate::harness::processes::PRINTS;
+use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
+use kafka::messages::offset_commit::OffsetCommitPartition;
+use kafka::messages::{ApiKey, Request, Response};
+use kafka::time::{Micros, Time};
+use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::log_change::LogChange;
+use simulator::base::programs::system::{Hit, Round};
+use simulator::observers::checkers::external::ApplicationReport;
+use simulator::scenarios::verbs::expectation::Dataset;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// How the refusal of a request begins if Kafka would have served that request.
+const UNSERVED: &str = "Trial does not serve";
+
+/// The most topics, and the most client ids, whose use is noted.
+const MOST_NAMES: usize = 10_000;
+
+/// How long a client must have waited for a response before it closes its connection, for that to count as an outage.
+pub(crate) const LONG_WAIT: Micros = Micros(5_000_000);
+
+/// How long a response must have taken to be slow, unless its request asks the broker to wait.
+const SLOW: Micros = Micros(1_000_000);
+
+pub(crate) struct ServiceObserver {
+    /// A history shares this for as long as it is needed.
+    pub observed: Arc<Observations>,
+    /// The latest end of a throttle time that a response has given to an instance.
+    pub throttled_until: Time,
+    tail: Tail,
+    system: SystemObserver,
+    reported: BTreeSet<Box<str>>,
+}
+
+/// Returns the topics whose records are observed.
+pub(crate) fn topics_of(service: &ServicePlan) -> BTreeSet<Topic> {
+    service.inputs().into_iter().chain(service.outputs()).collect()
+}
+
+fn note_commit(
+    instance: InstanceId,
+    group: &Arc<str>,
+    partitions: &[OffsetCommitPartition],
+    conduct: &mut Conduct,
+) {
+    for one in partitions {
+        conduct.add_commit(instance, group, (one.partition, one.offset));
+    }
+}
+
+fn note_topics(request: &Request, conduct: &mut Conduct) {
+    let mut note = |topic: Topic, change: fn(&mut TopicUse)| {
+        if conduct.topics.len() < MOST_NAMES || conduct.topics.contains_key(&topic) {
+            change(conduct.topics.entry(topic).or_default());
+        }
+    };
+    match request {
+        Request::CompleteMetadata(metadata) => {
+            for topic in metadata.by_name.topics.iter().flatten() {
+                note(*topic, |usage| usage.requests += 1);
+            }
+        }
+        Request::Produce(produce) => {
+            for (partition, _) in &produce.partitions {
+                note(partition.topic, |usage| {
+                    usage.requests += 1;
+                    usage.is_written = true;
+                });
+            }
+        }
+        _ => {
+            for one in request.as_fetch().into_iter().flat_map(|fetch| &fetch.partitions) {
+                note(one.partition.topic, |usage| usage.is_fetched = true);
+            }
+        }
+    }
+}
+
+impl ServiceObserver {
+    pub fn new(service: &ServicePlan) -> ServiceObserver {
+        let logs = service.observed().into_iter().map(|dataset| (dataset, Log::default())).collect();
+        ServiceObserver {
+            observed: Arc::new(Observations { logs, ..Observations::default() }),
+            throttled_until: Time::ZERO,
+            tail: Tail::new(service.clone()),
+            system: SystemObserver::default(),
+            reported: BTreeSet::new(),
+        }
+    }
+
+    fn observed(&mut self) -> &mut Observations {
+        Arc::make_mut(&mut self.observed)
+    }
+
+    /// `compacted_from` returns the offsets of the records that compaction has removed, from an offset on.
+    pub fn on_log_change(
+        &mut self,
+        at: Time,
+        partition: TopicPartition,
+        change: LogChange,
+        state: &dyn ClusterState,
+        compacted_from: &dyn Fn(Offset) -> Vec<Offset>,
+    ) {
+        let logs = &mut Arc::make_mut(&mut self.observed).logs;
+        self.tail.on_change(at, partition, change, logs, state, compacted_from);
+    }
+
+    /// `ends` has the client id and the broker of the request's connection.
+    pub fn on_request(
+        &mut self,
+        instance: InstanceId,
+        ends: (&Arc<str>, NodeId),
+        request: &Request,
+        now: Time,
+    ) {
+        let (client_id, _) = ends;
+        let Observations { conduct, sequences, throughput, .. } = self.observed();
+        sequences.add(instance, Item::Request(request.api()), now);
+        if let Request::Produce(produce) = request {
+            throughput.add(ApiKey::Produce, ends, produce.wire_size(), now);
+        }
+        if conduct.client_ids.len() < MOST_NAMES && !conduct.client_ids.contains(client_id) {
+            conduct.client_ids.insert(Arc::clone(client_id));
+        }
+        note_topics(request, conduct);
+        let work = conduct.work.entry(instance).or_default();
+        match request {
+            // The workers of Kafka Connect form a group that has no offsets.
+            Request::JoinGroup(join) => work.is_member |= &*join.protocol_type == "consumer",
+            Request::ConsumerGroupHeartbeat(_) => work.is_member = true,
+            Request::OffsetCommit(commit) => {
+                note_commit(instance, &commit.group, &commit.partitions, conduct)
+            }
+            Request::TxnOffsetCommit(commit) => {
+                note_commit(instance, &commit.group.group, &commit.partitions, conduct)
+            }
+            Request::Produce(_) => work.has_produced = true,
+            _ => work.has_fetched |= request.as_fetch().is_some(),
+        }
+    }
+
+    /// Notes why Trial has closed a connection instead of answering a request.
+    pub fn on_refusal(&mut self, refusal: &str) {
+        let Conduct { unserved, refused, .. } = &mut self.observed().conduct;
+        let first = if refusal.starts_with(UNSERVED) { unserved } else { refused };
+        first.get_or_insert_with(|| refusal.to_owned());
+    }
+
+    /// Notes what an event says about the controls of the run.
+    pub fn on_event(&mut self, event: &ServiceEvent, now: Time) {
+        let Observations { controls, conduct, logs, baselines, .. } = self.observed();
+        match event {
+            ServiceEvent::Remark { instance, text } => {
+                if let Some(line) = text.strip_prefix(PRINTS).filter(|line| is_error(line)) {
+                    conduct.printed_error = Some((*instance, line.to_owned()));
+                }
+            }
+            ServiceEvent::Baseline { expectation, part } => {
+                add_part(baselines, expectation.clone(), part.clone())
+            }
+            ServiceEvent::WithoutServices(passed) => controls.without_services = passed.clone(),
+            ServiceEvent::Feeds(Round::Main) => controls.has_warmed_up = true,
+            ServiceEvent::Feeds(Round::Last) => {
+                let calls = logs.iter().filter(|(dataset, _)| matches!(dataset, Dataset::Calls(_)));
+                let earlier_calls = calls.map(|(feed, log)| (*feed, log.entries.len())).collect();
+                controls.last_round = Some(LastRound { began: now, earlier_calls });
+            }
+            ServiceEvent::Hindered(is_hindered) => controls.calm.set_hindered(*is_hindered, now),
+            ServiceEvent::LongestStall { millis } => {
+                controls.longest_stall = Some(Micros(millis.saturating_mul(1000)))
+            }
+            ServiceEvent::Advanced(stall) => controls.stall = Some(stall.clone()),
+            _ => {}
+        }
+    }
+
+    /// `waited` is the time since the connection's last message.
+    pub fn on_response(
+        &mut self,
+        instance: InstanceId,
+        ends: (&Arc<str>, NodeId),
+        response: &Response,
+        waited: Micros,
+        now: Time,
+    ) {
+        let may_wait =
+            matches!(response, Response::Fetch(_) | Response::ShareFetch(_) | Response::JoinGroup(_));
+        if waited >= SLOW && !may_wait {
+            self.on_trouble(instance, Trouble::SlowResponse, now);
+        }
+        if let Response::Fetch(fetch) = response {
+            self.observed().throughput.add(ApiKey::Fetch, ends, fetch.wire_size(), now);
+        }
+        let has_records = match response {
+            Response::Fetch(fetch) => fetch.partitions.iter().any(|one| !one.records.is_empty()),
+            Response::ShareFetch(fetch) => {
+                fetch.fetched.values().flatten().any(|one| !one.acquired.is_empty())
+            }
+            _ => false,
+        };
+        if has_records {
+            let work = self.observed().conduct.work.entry(instance).or_default();
+            let first = work.received.map_or(now, |(first, _)| first);
+            work.received = Some((first, now));
+        }
+        if let Some((api, span)) = throttle_time(response) {
+            self.throttled_until = self.throttled_until.max(now + span);
+            self.observed().throughput.throttled.insert(api);
+            if span >= SLOW {
+                let trouble = if span >= LONG_WAIT { Trouble::Outage } else { Trouble::SlowResponse };
+                self.on_trouble(instance, trouble, now);
+            }
+        }
+    }
+
+    pub fn on_trouble(&mut self, instance: InstanceId, trouble: Trouble, now: Time) {
+        self.observed().conduct.add_trouble(instance, trouble, now);
+        self.observed().sequences.add(instance, Item::Trouble(trouble), now);
+    }
+
+    /// Notes a report that the checkers have accepted.
+    pub fn on_report(&mut self, json: &str) {
+        let report = ApplicationReport::parse(json).expect("the checkers have read the report");
+        for id in report.processed.into_iter().flatten() {
+            if self.reported.insert(id.clone()) {
+                self.observed().reported.push(id);
+            }
+        }
+    }
+
+    /// `hit` is the fault that a transfer has got.
+    pub fn on_system_event(&mut self, event: SystemEvent, hit: Option<Hit>, now: Time) {
+        self.system.on_event(event, hit, now, Arc::make_mut(&mut self.observed));
+    }
+
+    pub fn on_shortened_feed(&mut self, span: Option<Micros>) {
+        self.observed().shortened_feed = span;
+    }
+
+    pub fn on_memory_full(&mut self) {
+        self.observed().was_memory_full = true;
+    }
+}
+
+/// Returns the API and the throttle time of a response that has one.
+fn throttle_time(response: &Response) -> Option<(ApiKey, Micros)> {
+    let (api, span) = match response {
+        Response::Produce(produce) => (ApiKey::Produce, produce.throttle_time),
+        Response::Fetch(fetch) => (ApiKey::Fetch, fetch.throttle_time),
+        _ => return None,
+    };
+    (span > Micros::ZERO).then_some((api, span))
+}

@@ -1,0 +1,277 @@
+//! The steps of producers and consumers, as commands for their drivers.
+
+use super::player::{Application, Player, Stop};
+use super::traffic::{Source, Style};
+use crate::harness::real::layout::{NodeId, NodeKind, all_steps};
+use kafka::command::StartAt;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+use serde_json::{Map, Value, json};
+use simulator::scenarios::condition::CallWord;
+use simulator::scenarios::groups::CommitsWord;
+use simulator::scenarios::source::Path;
+use simulator::scenarios::step::{Produce, SIZE, SendOffsets, ShareSubscribe, StartWord, Step, Workload};
+use simulator::scenarios::words::{Many, Partition, Role, Span};
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+fn nanos(span: Span) -> u64 {
+    span.0.0 * 1000
+}
+
+impl Player<'_> {
+    fn application(&mut self, node: NodeId) -> &mut Application {
+        self.applications.entry(node).or_default()
+    }
+
+    fn client(&self, name: &str) -> Result<NodeId, Stop> {
+        self.running(&Role::Node(name.to_owned()))
+    }
+
+    fn clients(&self, names: &Many<String>) -> Result<Vec<NodeId>, Stop> {
+        names.0.iter().map(|name| self.client(name)).collect()
+    }
+
+    fn tell(&mut self, names: &Many<String>, command: &Value) -> Result<(), Stop> {
+        for node in self.clients(names)? {
+            self.cluster.command(node, command);
+        }
+        Ok(())
+    }
+
+    /// Gives the consumers what their entries in `clients` say.
+    pub(super) fn begin_applications(&mut self) -> Result<(), Stop> {
+        for client in &self.ready.names.clients {
+            let node = self.client(&client.name)?;
+            if self.cluster.layout.kind(node) != NodeKind::Consumer {
+                continue;
+            }
+            self.set_processing(node, client.spec.processing, client.spec.commits);
+            if let Some(topics) = &client.spec.subscribe {
+                self.subscribe(node, json!({ "do": "subscribe", "topics": topics.0 }));
+            }
+            if let Some(partitions) = &client.spec.assign {
+                self.assign(node, partitions, client.spec.from);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn restart_application(&mut self, node: NodeId) {
+        if let Some(application) = self.applications.get(&node) {
+            for command in application.processing.iter().chain(&application.subscription) {
+                self.cluster.command(node, command);
+            }
+        }
+    }
+
+    pub(super) fn use_client(&mut self, step: &Step, path: &Path) -> Result<(), Stop> {
+        let doer = || self.client(self.ready.names.doers.of(&path.key(step.verb())));
+        match step {
+            Step::Produce(produce) => self.produce(doer()?, produce),
+            Step::Workload(workload) => self.begin_workload(doer()?, workload),
+            Step::StopWorkload(by) => {
+                let layout = self.cluster.layout;
+                self.sources.retain(|source| {
+                    !source.is_stoppable || by.0.iter().all(|name| name != layout.name(source.producer))
+                });
+            }
+            Step::Records(records) => {
+                let layout = self.cluster.layout;
+                for node in layout.select(|kind| kind == NodeKind::Producer) {
+                    if records.by.as_ref().is_none_or(|by| by.0.iter().any(|name| name == layout.name(node)))
+                    {
+                        self.application(node).style =
+                            Some(Rc::new(Style { records: records.clone(), keyed: Cell::new(0) }));
+                    }
+                }
+            }
+            Step::Init(by) => self.call_all(by, CallWord::Init, "initTransactions")?,
+            Step::Begin(by) => self.call_all(by, CallWord::Begin, "beginTransaction")?,
+            Step::Commit(by) => self.call_all(by, CallWord::Commit, "commitTransaction")?,
+            Step::Abort(by) => self.call_all(by, CallWord::Abort, "abortTransaction")?,
+            Step::SendOffsets(sent) => self.send_offsets(sent)?,
+            Step::Consume(consume) => self.assign(doer()?, &consume.from, consume.start),
+            Step::Subscribe(subscribe) => {
+                let topics = subscribe.to.as_ref().map(|topics| &topics.0);
+                for node in self.clients(&subscribe.by)? {
+                    self.subscribe(
+                        node,
+                        json!({ "do": "subscribe", "topics": topics, "pattern": subscribe.pattern }),
+                    );
+                }
+            }
+            Step::ShareSubscribe(share) => {
+                for node in self.clients(&share.by)? {
+                    self.subscribe(node, share_command(share));
+                }
+            }
+            Step::Process(process) => {
+                for node in self.clients(&process.by)? {
+                    self.set_processing(node, process.each, process.commits);
+                }
+            }
+            Step::StopPolling(by) => self.tell(by, &json!({ "do": "poll", "polls": false }))?,
+            Step::PollAgain(by) => self.tell(by, &json!({ "do": "poll", "polls": true }))?,
+            Step::PauseReading(which) => {
+                self.tell(&which.by, &json!({ "do": "pause", "partitions": which.of.0 }))?
+            }
+            Step::ReadOn(which) => {
+                self.tell(&which.by, &json!({ "do": "resume", "partitions": which.of.0 }))?
+            }
+            Step::Seek(seek) => {
+                let command =
+                    json!({ "do": "seek", "partitions": [seek.of], "start": self.position(seek.to.0) });
+                self.cluster.command(self.client(&seek.by)?, &command);
+            }
+            Step::Close(by) | Step::Unsubscribe(by) => {
+                for node in self.clients(by)? {
+                    self.application(node).subscription = None;
+                    self.cluster.command(node, &json!({ "do": step.verb() }));
+                }
+            }
+            _ => unreachable!("`{}` was refused before the run", step.verb()),
+        }
+        Ok(())
+    }
+
+    /// Returns a source that sends one generated record at once.
+    fn source(&mut self, producer: NodeId, destinations: VecDeque<TopicPartition>) -> Source {
+        Source {
+            producer,
+            style: self.application(producer).style.clone(),
+            destinations,
+            key: None,
+            names: VecDeque::new(),
+            size: SIZE,
+            records_per_turn: 1,
+            turns_left: 1,
+            next: self.cluster.now(),
+            every: Micros::ZERO,
+            is_stoppable: false,
+        }
+    }
+
+    fn produce(&mut self, producer: NodeId, produce: &Produce) {
+        let names = VecDeque::from_iter(produce.named().cloned());
+        let (count, size) = produce.nameless().unwrap_or((names.len() as u64, 0));
+        let source =
+            Source { key: produce.key.clone(), names, size, ..self.source(producer, [produce.to.0].into()) };
+        self.sources.push(match produce.every {
+            Some(every) => Source { turns_left: count, every: every.0, ..source },
+            None => Source { records_per_turn: count, ..source },
+        });
+        self.send_due_records();
+    }
+
+    fn begin_workload(&mut self, producer: NodeId, workload: &Workload) {
+        let source = Source {
+            size: workload.size.unwrap_or(SIZE),
+            records_per_turn: workload.records.unwrap_or(1).into(),
+            turns_left: workload.sends().0,
+            every: workload.every.0,
+            is_stoppable: workload.count.is_none(),
+            ..self.source(producer, workload.to.0.iter().map(|to| to.0).collect())
+        };
+        self.sources.push(source);
+    }
+
+    fn call_all(&mut self, producers: &Many<String>, call: CallWord, method: &str) -> Result<(), Stop> {
+        for node in self.clients(producers)? {
+            self.begin_call(node, call, method, json!({}));
+        }
+        Ok(())
+    }
+
+    fn begin_call(&mut self, producer: NodeId, call: CallWord, method: &str, mut arguments: Value) {
+        arguments["do"] = "call".into();
+        arguments["method"] = method.into();
+        let id = self.begin_command(producer, arguments);
+        self.application(producer).calls.push((call, id));
+    }
+
+    fn send_offsets(&mut self, sent: &SendOffsets) -> Result<(), Stop> {
+        let arguments = match &sent.of {
+            Some(consumer) => self.positions(self.client(consumer)?)?,
+            None => json!({ "group": sent.group, "offsets": sent.offsets }),
+        };
+        self.begin_call(self.client(&sent.by)?, CallWord::SendOffsets, "sendOffsetsToTransaction", arguments);
+        Ok(())
+    }
+
+    fn positions(&mut self, consumer: NodeId) -> Result<Value, Stop> {
+        if self.cluster.is_paused(consumer) {
+            return Ok(self.application(consumer).positions_at_pause.clone());
+        }
+        Ok(self.await_command(consumer, json!({ "do": "positions" }))?.result)
+    }
+
+    /// A paused consumer cannot answer, so it is asked before the pause if any step sends its offsets.
+    pub(super) fn remember_positions(&mut self, node: NodeId) -> Result<(), Stop> {
+        let name = self.cluster.layout.name(node);
+        let needs_them =
+            |step: &Step| matches!(step, Step::SendOffsets(sent) if sent.of.as_deref() == Some(name));
+        if all_steps(self.ready).iter().any(|(_, step)| needs_them(step)) {
+            self.application(node).positions_at_pause = self.positions(node)?;
+        }
+        Ok(())
+    }
+
+    fn subscribe(&mut self, consumer: NodeId, command: Value) {
+        self.cluster.command(consumer, &command);
+        self.application(consumer).subscription = Some(command);
+    }
+
+    fn assign(&mut self, consumer: NodeId, partitions: &Many<Partition>, start: Option<StartWord>) {
+        let start = self.position(start.map_or(StartAt::Reset, |word| word.0));
+        let mut command = json!({ "do": "assign", "partitions": partitions.0, "start": start });
+        if self.client_setting(consumer, "group.id").is_some() {
+            return self.subscribe(consumer, command);
+        }
+        // Before 2.2, a consumer without a position would ask for the offsets of the group with the empty name.
+        if start.is_null() {
+            command["start"] = self.client_setting(consumer, "auto.offset.reset").unwrap_or("latest").into();
+        }
+        self.cluster.command(consumer, &command);
+    }
+
+    fn position(&self, start: StartAt) -> Value {
+        match start {
+            StartAt::Reset => Value::Null,
+            StartAt::Earliest => "earliest".into(),
+            StartAt::Latest => "latest".into(),
+            StartAt::Offset(offset) => offset.0.into(),
+            StartAt::Ago(span) => json!({ "timestamp": self.cluster.host.date() - span.millis() as i64 }),
+        }
+    }
+
+    /// What is not given stays as it is.
+    fn set_processing(&mut self, consumer: NodeId, each: Option<Span>, commits: Option<CommitsWord>) {
+        let application = self.applications.entry(consumer).or_default();
+        let command = application
+            .processing
+            .get_or_insert_with(|| json!({ "do": "process", "nanos": 0, "commits": "never" }));
+        if let Some(each) = each {
+            command["nanos"] = nanos(each).into();
+        }
+        if let Some(commits) = commits {
+            command["commits"] = json!(commits);
+        }
+        self.cluster.command(consumer, command);
+    }
+}
+
+fn share_command(share: &ShareSubscribe) -> Value {
+    let slow =
+        share.slow.iter().flat_map(|table| &table.0).map(|(name, span)| (name.clone(), nanos(*span).into()));
+    json!({
+        "do": "subscribe",
+        "topics": share.to.0,
+        "nanos": share.processing.map_or(0, nanos),
+        "slow": Map::from_iter(slow),
+        "releases": share.releases.as_ref().map(|names| &names.0),
+        "rejects": share.rejects.as_ref().map(|names| &names.0),
+        "commits": share.commits,
+    })
+}

@@ -1,0 +1,20 @@
+//! Plays the steps of a scenario on a real cluster.
+//!
+//! `lists` lets time pass, and gives each step to `applications`, `operator`, `faults`, `restarts` or `service`. `boot`
+//! comes before the first step, and `outcome` after the last.
+
+mod applications;
+mod boot;
+mod client_faults;
+mod conditions;
+mod faults;
+mod lists;
+mod operator;
+mod outcome;
+pub(super) mod player;
+mod quiet;
+mod replica_conditions;
+mod restarts;
+mod service;
+pub(super) mod service_state;
+mod traffic;

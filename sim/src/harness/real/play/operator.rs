@@ -1,0 +1,312 @@
+//! The admin steps, as commands for the operator's driver. As in the simulation, a tool that has had the option
+//! `--zookeeper` writes znodes if the cluster has them.
+
+use super::player::{BackgroundCommand, DRIVER_PATIENCE, Player, Stop, not_reached};
+use crate::harness::real::layout::{NodeKind, OPERATOR, ZOOKEEPER_PORT, address, bootstrap_servers};
+use crate::harness::real::running::clients::{Returned, SendResult};
+use crate::harness::real::settings::checked_value;
+use kafka::ids::{Topic, TopicPartition};
+use serde_json::{Map, Value, json};
+use simulator::scenarios::cluster::TopicSpec;
+use simulator::scenarios::step::{AddPartitions, DeleteRecords, Sentence, SetQuota, SetTopic, Step};
+use simulator::scenarios::verbs::leaders::{LONGEST_REASSIGNMENT, NO_TARGET, rotated};
+use simulator::scenarios::words::{Many, Partition, Role, Setting, Table};
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// Returns the changed settings, with null for one that is removed.
+fn changes(settings: &Table<Option<Setting>>) -> Map<String, Value> {
+    let value =
+        |name, value: &Option<Setting>| json!(value.as_ref().map(|value| checked_value(name, &value.0)));
+    settings.0.iter().map(|(name, given)| (name.clone(), value(name, given))).collect()
+}
+
+fn set_command(resource: &str, name: &str, settings: &Table<Option<Setting>>) -> Value {
+    json!({ "do": "set", "type": resource, "name": name, "settings": changes(settings) })
+}
+
+fn create(path: &str, data: &Value) -> Value {
+    json!({ "do": "create", "path": path, "data": data })
+}
+
+/// Returns a partition as the znodes below `/admin` list it.
+fn listed(partition: TopicPartition) -> Value {
+    json!({ "topic": partition.topic.name(), "partition": partition.partition })
+}
+
+impl Player<'_> {
+    pub(super) fn operate(&mut self, step: &Step) -> Result<(), Stop> {
+        let era = self.era;
+        let text = |refused: &Option<Sentence>| refused.as_ref()?.text(era).map(str::to_owned);
+        let has_quorum = self.cluster.layout.has_quorum;
+        match step {
+            Step::CreateTopic(create) => self.create_topic(
+                &create.topic,
+                &self.ready.names.with_defaults(&create.spec),
+                text(&create.refused),
+            ),
+            Step::AddPartitions(add) => self.add_partitions(add),
+            Step::DeleteTopic(delete) => self.delete_topic(&delete.topic, text(&delete.refused)),
+            Step::DeleteRecords(delete) => self.delete_records(delete, text(&delete.refused)),
+            Step::Set(set) if has_quorum => {
+                self.request(set_command("TOPIC", &set.topic, &set.settings), None)
+            }
+            Step::Set(set) => self.set_in_zookeeper(set),
+            Step::SetGroup(set) => self.request(set_command("GROUP", &set.group, &set.settings), None),
+            Step::SetBroker(set) => {
+                let node =
+                    set.broker.as_ref().map(|role| self.find(role)).transpose().map_err(not_reached)?;
+                let name = node
+                    .and_then(|node| self.cluster.layout.kind(node).id())
+                    .map_or(String::new(), |id| id.to_string());
+                self.request(set_command("BROKER", &name, &set.settings), text(&set.refused))
+            }
+            Step::ElectUnclean(of) => {
+                self.request(json!({ "do": "elect", "type": "UNCLEAN", "partitions": of.0 }), None)
+            }
+            Step::ElectPreferred(of) if has_quorum => {
+                self.request(json!({ "do": "elect", "type": "PREFERRED", "partitions": of.0 }), None)
+            }
+            Step::ElectPreferred(of) => {
+                let partitions = Vec::from_iter(of.0.iter().map(|partition| listed(partition.0)));
+                self.write_znodes(&[create(
+                    "/admin/preferred_replica_election",
+                    &json!({ "version": 1, "partitions": partitions }),
+                )])
+            }
+            Step::Reassign(targets) if has_quorum => {
+                self.request(json!({ "do": "reassign", "targets": targets }), None)
+            }
+            Step::Reassign(targets) => self.reassign_in_zookeeper(targets),
+            Step::CancelReassignment(of) => {
+                let targets =
+                    Map::from_iter(of.0.iter().map(|partition| (partition.to_string(), Value::Null)));
+                self.request(json!({ "do": "reassign", "targets": targets }), None)
+            }
+            Step::ListReassignments(expected) => self.list_reassignments(expected),
+            Step::MoveLeaders(topic) => self.move_leaders(topic),
+            Step::SetQuota(set) => self.set_quota(set),
+            Step::DeleteZnode(path) => self.write_znodes(&[json!({ "do": "delete", "path": path })]),
+            _ => unreachable!("`{}` was refused before the run", step.verb()),
+        }
+    }
+
+    /// Runs a tool, and lets the step wait for it. Returns the id of its command. Inside `when`, the tool runs in the
+    /// background.
+    fn run_tool(&mut self, command: Value, refused: Option<String>) -> Result<u64, Stop> {
+        let operator = self.running(&Role::Node(OPERATOR.to_owned()))?;
+        let id = self.begin_command(operator, command);
+        if let Some(origin) = self.firing.clone() {
+            self.background_commands.push(BackgroundCommand { id, refused, origin });
+            return Ok(id);
+        }
+        self.then_wait_until("the admin command returns", DRIVER_PATIENCE, move |player| {
+            player.cluster.clients.returned.contains_key(&id)
+        });
+        self.then(move |player| {
+            let complaint = player.cluster.clients.returned[&id].complaint(refused.as_deref());
+            complaint.map_or(Ok(()), |complaint| Err(not_reached(complaint)))
+        });
+        Ok(id)
+    }
+
+    fn for_admin_client(&self, mut command: Value) -> Value {
+        let all = self.cluster.layout.select(NodeKind::is_broker);
+        let mut answering = all.clone();
+        answering.retain(|node| self.cluster.is_listening(*node) && !self.cluster.is_paused(*node));
+        command["tool"] = "AdminTool".into();
+        command["servers"] = bootstrap_servers(if answering.is_empty() { &all } else { &answering }).into();
+        command
+    }
+
+    fn request(&mut self, command: Value, refused: Option<String>) -> Result<(), Stop> {
+        self.run_tool(self.for_admin_client(command), refused).map(drop)
+    }
+
+    fn write_znodes(&mut self, changes: &[Value]) -> Result<(), Stop> {
+        let command =
+            json!({ "tool": "ZooKeeperTool", "servers": address(ZOOKEEPER_PORT), "changes": changes });
+        self.run_tool(command, None).map(drop)
+    }
+
+    /// Returns where the simulation has placed these new partitions, unless it has not created them.
+    fn placement(&mut self, topic: &str, numbers: Range<i32>) -> Option<Vec<Vec<i32>>> {
+        numbers
+            .map(|number| self.placements.get_mut(&TopicPartition::new(topic, number))?.pop_front())
+            .collect()
+    }
+
+    pub(super) fn create_topic(
+        &mut self,
+        topic: &str,
+        spec: &TopicSpec,
+        refused: Option<String>,
+    ) -> Result<(), Stop> {
+        let placed = if refused.is_none() { self.placement(topic, 0..spec.partition_count()) } else { None };
+        let assignment = spec.assignment.clone().or(placed);
+        let settings = Map::from_iter(
+            spec.settings.0.iter().map(|(name, value)| (name.clone(), checked_value(name, &value.0).into())),
+        );
+        if self.cluster.layout.has_quorum {
+            let command = json!({
+                "do": "create_topic",
+                "topic": topic,
+                "assignment": assignment,
+                "partitions": spec.partition_count(),
+                "replicas": spec.replication_factor.unwrap_or(1),
+                "settings": settings,
+            });
+            return self.request(command, refused);
+        }
+        let path = format!("/brokers/topics/{topic}");
+        let Some(assignment) = assignment.filter(|_| self.cluster.metadata.znode(&path).is_none()) else {
+            return Err(not_reached(format!("the topic {topic} exists, or its replicas cannot be placed")));
+        };
+        let partitions = Map::from_iter(
+            assignment.iter().enumerate().map(|(number, replicas)| (number.to_string(), json!(replicas))),
+        );
+        self.write_znodes(&[
+            self.store_settings(topic, &settings),
+            create(&path, &json!({ "version": 1, "partitions": partitions })),
+        ])
+    }
+
+    fn store_settings(&self, topic: &str, settings: &Map<String, Value>) -> Value {
+        let path = format!("/config/topics/{topic}");
+        let change = if self.cluster.metadata.znode(&path).is_some() { "set" } else { "create" };
+        json!({ "do": change, "path": path, "data": { "version": 1, "config": settings } })
+    }
+
+    fn set_in_zookeeper(&mut self, set: &SetTopic) -> Result<(), Stop> {
+        let stored = self.cluster.metadata.znode(&format!("/config/topics/{}", set.topic));
+        let mut settings = stored.and_then(|data| data["config"].as_object()).cloned().unwrap_or_default();
+        settings.extend(changes(&set.settings));
+        settings.retain(|_, value| !value.is_null());
+        let notice = json!({ "version": 2, "entity_path": format!("topics/{}", set.topic) });
+        self.write_znodes(&[
+            self.store_settings(&set.topic, &settings),
+            json!({ "do": "append", "path": "/config/changes/config_change_", "data": notice }),
+        ])
+    }
+
+    fn add_partitions(&mut self, add: &AddPartitions) -> Result<(), Stop> {
+        let numbers = self.cluster.metadata.partition_count(&add.topic)..add.partitions;
+        let placed = if add.refused.is_none() { self.placement(&add.topic, numbers.clone()) } else { None };
+        let assignment = add.assignment.clone().or(placed);
+        if self.cluster.layout.has_quorum {
+            let command = json!({ "do": "add_partitions", "topic": add.topic, "partitions": add.partitions, "assignment": assignment });
+            return self.request(command, add.refused.clone());
+        }
+        let path = format!("/brokers/topics/{}", add.topic);
+        let (Some(mut data), Some(assignment)) = (self.cluster.metadata.znode(&path).cloned(), assignment)
+        else {
+            return Err(not_reached(format!("the topic {} cannot get these partitions", add.topic)));
+        };
+        for (number, replicas) in numbers.zip(assignment) {
+            data["partitions"][number.to_string()] = json!(replicas);
+        }
+        self.write_znodes(&[json!({ "do": "set", "path": path, "data": data })])
+    }
+
+    fn delete_topic(&mut self, topic: &str, refused: Option<String>) -> Result<(), Stop> {
+        let is_deleted = refused.is_none();
+        if self.cluster.layout.has_quorum {
+            self.request(json!({ "do": "delete_topic", "topic": topic }), refused)?;
+        } else {
+            self.write_znodes(&[json!({ "do": "create", "path": format!("/admin/delete_topics/{topic}") })])?;
+        }
+        let topic = Topic::new(topic);
+        self.then(move |player| {
+            for sent in player.cluster.clients.sent.iter_mut().filter(|sent| sent.partition.topic == topic) {
+                sent.is_deleted |= is_deleted;
+            }
+            Ok(())
+        });
+        Ok(())
+    }
+
+    fn delete_records(&mut self, delete: &DeleteRecords, refused: Option<String>) -> Result<(), Stop> {
+        // A record that is lost already stays so, although its offset is deleted now.
+        let lost = self.lost_records();
+        let is_deleted = refused.is_none();
+        self.request(
+            json!({ "do": "delete_records", "partition": delete.of, "before": delete.before }),
+            refused,
+        )?;
+        let delete = delete.clone();
+        self.then(move |player| {
+        for (id, sent) in player.cluster.clients.sent.iter_mut().enumerate() {
+            let is_below = matches!(sent.result, SendResult::Acked(Some(offset)) if delete.before == -1 || offset < delete.before);
+            sent.is_deleted |= is_deleted && is_below && sent.partition == delete.of.0 && !lost.contains(&id);
+        }
+Ok(())});
+        Ok(())
+    }
+
+    fn reassign_in_zookeeper(&mut self, targets: &Table<Vec<i32>>) -> Result<(), Stop> {
+        let mut partitions = Vec::new();
+        for (name, replicas) in &targets.0 {
+            let mut entry = listed(TopicPartition::parse(name).expect("the partition was validated"));
+            entry["replicas"] = json!(replicas);
+            partitions.push(entry);
+        }
+        self.write_znodes(&[create(
+            "/admin/reassign_partitions",
+            &json!({ "version": 1, "partitions": partitions }),
+        )])
+    }
+
+    fn list_reassignments(&mut self, expected: &[Partition]) -> Result<(), Stop> {
+        let id = self.run_tool(self.for_admin_client(json!({ "do": "list_reassignments" })), None)?;
+        let expected = BTreeSet::from_iter(expected.iter().map(Partition::to_string));
+        self.then(move |player| {
+            let Some(Returned { result, .. }) = player.cluster.clients.returned.get(&id) else {
+                return Ok(());
+            };
+            let ongoing: BTreeSet<String> =
+                serde_json::from_value(result.clone()).expect("the driver lists names");
+            if ongoing != expected {
+                return Err(not_reached(format!("the ongoing reassignments are {result}")));
+            }
+            Ok(())
+        });
+        Ok(())
+    }
+
+    fn move_leaders(&mut self, topic: &str) -> Result<(), Stop> {
+        let mut targets = Vec::new();
+        let mut changes = Table::default();
+        for partition in
+            self.cluster.metadata.partitions().into_iter().filter(|one| one.topic.name() == topic)
+        {
+            let state = self.state(partition).map_err(not_reached)?;
+            let Some(replicas) = rotated(&state.replicas, state.leader, &state.isr) else { continue };
+            if replicas != state.replicas {
+                changes.0.push((partition.to_string(), replicas.iter().map(|broker| broker.0).collect()));
+            }
+            targets.push((partition, replicas));
+        }
+        if targets.is_empty() {
+            return Err(not_reached(NO_TARGET.to_owned()));
+        }
+        if !changes.0.is_empty() {
+            self.operate(&Step::Reassign(changes))?;
+        }
+        let election =
+            Step::ElectPreferred(Many(targets.iter().map(|(partition, _)| Partition(*partition)).collect()));
+        self.then_wait_until("the replicas have their new order", LONGEST_REASSIGNMENT, move |player| {
+            targets.iter().all(|(partition, replicas)| {
+                player.state(*partition).is_ok_and(|it| it.replicas == *replicas)
+            })
+        });
+        self.then(move |player| player.operate(&election));
+        Ok(())
+    }
+
+    fn set_quota(&mut self, set: &SetQuota) -> Result<(), Stop> {
+        let command = json!({ "client": set.client_id, "settings": changes(&set.settings) });
+        let mut command = self.for_admin_client(command);
+        command["tool"] = "QuotaTool".into();
+        self.run_tool(command, None).map(drop)
+    }
+}

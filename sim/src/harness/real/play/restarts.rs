@@ -1,0 +1,104 @@
+//! The steps that wait for a server: `rolling_restart`, `fence` and `expire_session`.
+
+use super::player::{Player, Stop, not_reached};
+use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::running::network::{Fate, Rule};
+use crate::host::Signal;
+use kafka::messages::ApiKey;
+use kafka::time::Time;
+use simulator::scenarios::step::RollingRestart;
+use simulator::scenarios::verbs::restarts::{DOWN_FOR, WITHIN};
+use simulator::scenarios::words::Role;
+
+const WAITS_FOR_SESSION: &str = "Trial ends a broker's session at once; on real Kafka, its heartbeats were held until the session had timed out";
+
+impl Player<'_> {
+    /// Holds the heartbeats of a broker until ZooKeeper or the controller has ended its session.
+    pub(super) fn end_session(&mut self, role: &Role) -> Result<(), Stop> {
+        let node = self.node(role)?;
+        let id = self.id(role).map_err(not_reached)?;
+        let layout = self.cluster.layout;
+        let rule = self.cluster.network.add_rule(Rule {
+            api: layout.has_quorum.then_some(ApiKey::BrokerHeartbeat),
+            clients: Some(vec![node]),
+            server: layout.select(|kind| kind == NodeKind::ZooKeeper).pop(),
+            is_for_responses: false,
+            left: u32::MAX,
+            fate: Fate::Hold,
+        });
+        self.delays.insert(WAITS_FOR_SESSION);
+        let what = format!("the session of {} ends", layout.name(node));
+        self.then_wait_until(&what, WITHIN, move |player| !player.cluster.metadata.is_registered(id));
+        self.then(move |player| {
+            player.cluster.network.release(rule, player.cluster.now());
+            Ok(())
+        });
+        Ok(())
+    }
+
+    pub(super) fn begin_rolling_restart(&mut self, roll: &RollingRestart) -> Result<(), Stop> {
+        let nodes = match roll.all_of_a_kind(&self.ready.names) {
+            Some(all) => all.iter().filter_map(|role| self.running(role).ok()).collect(),
+            None => {
+                self.each_node(&roll.of)?.iter().map(|role| self.running(role)).collect::<Result<_, _>>()?
+            }
+        };
+        self.restart_next(roll.clone(), nodes);
+        Ok(())
+    }
+
+    /// Restarts the nodes in turn, the controller last.
+    fn restart_next(&mut self, roll: RollingRestart, mut left: Vec<NodeId>) {
+        if left.is_empty() {
+            return;
+        }
+        let controller = self.cluster.controller();
+        let node = left.remove(left.iter().position(|node| Some(*node) != controller).unwrap_or(0));
+        let name = self.cluster.layout.name(node);
+        let within = roll.within.map_or(WITHIN, |span| span.0);
+        if self.cluster.layout.kind(node).is_client() {
+            self.cluster.command(node, &serde_json::json!({ "do": "close" }));
+        } else {
+            self.cluster.signal(node, Signal::Terminate);
+        }
+        self.then_wait_until(&format!("{name} has stopped"), within, move |player| {
+            !player.cluster.is_running(node)
+        });
+        self.then_sleep(roll.down_for.map_or(DOWN_FOR, |span| span.0));
+        self.then(move |player| {
+            player.restart(node)?;
+            let since = player.cluster.now();
+            let what = format!("{} has caught up", player.cluster.layout.name(node));
+            match roll.wait {
+                Some(span) => player.then_sleep(span.0),
+                None => player.then_wait_until(&what, within, move |player| player.is_back(node, since)),
+            }
+            player.then(move |player| {
+                player.restart_next(roll, left);
+                Ok(())
+            });
+            Ok(())
+        });
+    }
+
+    /// Returns whether a node that was restarted at the time `since` has taken up its work again.
+    fn is_back(&mut self, node: NodeId, since: Time) -> bool {
+        let kind = self.cluster.layout.kind(node);
+        let Some(id) = kind.id() else {
+            let is_assigned =
+                self.cluster.clients.consumers.get(&node).is_some_and(|it| it.assigned_at >= Some(since));
+            let group = self.client_setting(node, "group.id").unwrap_or_default();
+            return is_assigned
+                && self.cluster.describe_group(group).is_some_and(|group| group.state == "Stable");
+        };
+        let metadata = &self.cluster.metadata;
+        if !kind.is_broker() {
+            return self.cluster.is_listening(node)
+                && self.cluster.controller().is_some()
+                && metadata.is_complete_at(id);
+        }
+        let mut states = metadata.partitions().into_iter().filter_map(|partition| metadata.state(partition));
+        self.cluster.is_serving(node)
+            && states.all(|state| !state.replicas.contains(&id) || state.isr.contains(&id))
+    }
+}
