@@ -1,23 +1,27 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collection;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.InvalidOffsetException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.WakeupException;
@@ -44,6 +48,17 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     private boolean mustClose;
     private Duration processing = Duration.ZERO;
     private String commits = "never";
+    private boolean mustExit;
+    private final Behaviour behaviour = new Behaviour();
+    /** The offset after the last record of each partition that was processed since the last {@code poll}. */
+    private final Map<TopicPartition, OffsetAndMetadata> processed = new HashMap<>();
+    /** Is null unless the application writes a result for each record. */
+    private Transform transform;
+
+    /** Ends the work of a {@code transform} that a command has stopped or replaced. */
+    private static final class Abandoned extends RuntimeException {
+        private static final long serialVersionUID = 1;
+    }
 
     @Override
     void onCommand(JsonNode command) {
@@ -58,14 +73,52 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     void run(Properties given) throws Exception {
         settings = given;
         open();
-        while (true) {
-            if (mustClose) {
-                close();
-            } else if (commands.isEmpty() && polls && (isSubscribed || isAssigned)) {
-                pollAndProcess();
-            } else {
-                executeWithoutWakeup(commands.take());
+        while (!mustExit) {
+            try {
+                takeTurn();
+            } catch (Abandoned abandoned) {
+                unprocessed.clear();
             }
+        }
+        close();
+    }
+
+    private void takeTurn() throws ReflectiveOperationException, InterruptedException {
+        if (mustClose) {
+            close();
+        } else if (transform != null && !isSubscribed) {
+            beginTransform();
+        } else if (commands.isEmpty() && polls && (isSubscribed || isAssigned)) {
+            pollAndProcess();
+        } else {
+            executeWithoutWakeup(commands.take());
+        }
+    }
+
+    private void beginTransform() throws ReflectiveOperationException, InterruptedException {
+        if (transform.isTransactional && !transform.call("initTransactions")) {
+            transform = null;
+            return;
+        }
+        consumer.subscribe(List.of(transform.input), this);
+        isSubscribed = true;
+    }
+
+    private String awaitResultOfProducer() throws ReflectiveOperationException, InterruptedException {
+        while (true) {
+            JsonNode command = commands.take();
+            if (command.get("do").asText().equals("return")) {
+                return command.get("error").textValue();
+            }
+            executeMeanwhile(command);
+        }
+    }
+
+    private void executeMeanwhile(JsonNode command) throws ReflectiveOperationException {
+        Transform before = transform;
+        executeWithoutWakeup(command);
+        if (transform != before) {
+            throw new Abandoned();
         }
     }
 
@@ -89,7 +142,14 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     private void forgetPartitions() {
         isSubscribed = false;
         isAssigned = false;
-        onPartitionsRevoked(Set.copyOf(owned));
+        transform = null;
+        owned.clear();
+        reportOwned(false);
+    }
+
+    private void unsubscribe() {
+        consumer.unsubscribe();
+        forgetPartitions();
     }
 
     /** A wake-up that was meant for {@code poll} can come too late, and then ends the next call that waits. */
@@ -110,7 +170,9 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
                 seek(command);
             }
             case "subscribe" -> {
-                if (command.hasNonNull("pattern")) {
+                if (command.hasNonNull("pattern") && behaviour.matchesAtBroker()) {
+                    subscribeAtBroker(command.get("pattern").asText());
+                } else if (command.hasNonNull("pattern")) {
                     consumer.subscribe(Pattern.compile(command.get("pattern").asText()), this);
                 } else {
                     consumer.subscribe(texts(command.get("topics")), this);
@@ -127,13 +189,24 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
             case "resume" -> consumer.resume(ownPartitionsOf(command));
             case "seek" -> seek(command);
             case "positions" -> reportPositions(command.get("id").asLong());
-            case "unsubscribe" -> {
-                consumer.unsubscribe();
-                forgetPartitions();
+            case "unsubscribe" -> unsubscribe();
+            case "behave" -> behaviour.change(command);
+            case "transform" -> {
+                unsubscribe();
+                transform = new Transform(command, this::awaitResultOfProducer);
             }
+            // This is the result of a call whose transform was abandoned.
+            case "return" -> {}
+            case "exit" -> mustExit = true;
             case "close" -> mustClose = true;
             default -> throw new IllegalArgumentException("a consumer has no command " + command);
         }
+    }
+
+    private void subscribeAtBroker(String text) throws ReflectiveOperationException {
+        Object pattern = create("org.apache.kafka.clients.consumer.SubscriptionPattern", text);
+        var subscribe = method(KafkaConsumer.class, "subscribe", pattern.getClass(), ConsumerRebalanceListener.class);
+        call(subscribe, consumer, pattern, this);
     }
 
     private List<TopicPartition> ownPartitionsOf(JsonNode command) {
@@ -171,22 +244,98 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         if (unprocessed.isEmpty()) {
             return;
         }
+        processed.clear();
+        if (transform != null && transform.isTransactional) {
+            processInTransaction();
+            return;
+        }
         if (commits.equals("before-work")) {
             commit();
         }
-        while (!unprocessed.isEmpty()) {
-            work(processing);
-            ConsumerRecord<?, ?> record = unprocessed.remove();
-            String value = name((byte[]) record.value());
-            if (value != null) {
-                report(event("processed").put("key", record.key() == null ? value : name((byte[]) record.key())));
-            }
+        if (processAll()) {
+            commitAfterWork();
         }
+    }
+
+    private void commitAfterWork() throws ReflectiveOperationException, InterruptedException {
+        boolean hasAutoCommit = Boolean.parseBoolean(settings.getProperty("enable.auto.commit", "true"));
         if (commits.equals("after-work")) {
             commit();
+        } else if (commits.equals("after-work-async") && behaviour.commitsLastRecord()) {
+            consumer.commitAsync(Map.copyOf(processed), null);
         } else if (commits.equals("after-work-async")) {
             consumer.commitAsync();
+        } else if (transform != null && commits.equals("never") && !hasAutoCommit) {
+            if (transform.flush()) {
+                commit();
+            } else {
+                unsubscribe();
+            }
         }
+    }
+
+    private void processInTransaction() throws ReflectiveOperationException, InterruptedException {
+        List<ConsumerRecord<?, ?>> polled = List.copyOf(unprocessed);
+        if (transform.call("beginTransaction") && processAll() && transform.commit(positions(processed.keySet()))) {
+            return;
+        }
+        unprocessed.clear();
+        if (transform.call("abortTransaction")) {
+            seekBack(polled);
+        } else {
+            unsubscribe();
+        }
+    }
+
+    /** Returns false if an exception has ended the processing of the polled records. */
+    private boolean processAll() throws ReflectiveOperationException, InterruptedException {
+        while (!unprocessed.isEmpty()) {
+            work(behaviour.processing(processing));
+            ConsumerRecord<?, ?> record = unprocessed.element();
+            if (!behaviour.fails(record)) {
+                onProcessed(record);
+            } else if (!skipsAfterException(record)) {
+                unprocessed.clear();
+                return false;
+            }
+            processed.put(partitionOf(unprocessed.remove()), new OffsetAndMetadata(record.offset() + 1));
+        }
+        return true;
+    }
+
+    private void onProcessed(ConsumerRecord<?, ?> record) {
+        String value = name((byte[]) record.value());
+        if (value != null) {
+            report(event("processed").put("key", record.key() == null ? value : name((byte[]) record.key())));
+        }
+        if (transform != null) {
+            transform.send(record);
+        }
+    }
+
+    /** Reacts to the exception of a record, and returns whether the application continues with the next one. */
+    private boolean skipsAfterException(ConsumerRecord<?, ?> record) {
+        String reaction = behaviour.afterException();
+        if (reaction.equals("retry") && behaviour.hasAttemptsLeft(record)) {
+            seekBack(unprocessed);
+            return false;
+        }
+        mustClose |= reaction.equals("close");
+        return reaction.equals("retry") || reaction.equals("skip-record");
+    }
+
+    /** Makes the next {@code poll} return these records again. */
+    private void seekBack(Collection<ConsumerRecord<?, ?>> records) {
+        Set<TopicPartition> left = new HashSet<>(consumer.assignment());
+        for (ConsumerRecord<?, ?> record : records) {
+            if (left.remove(partitionOf(record))) {
+                consumer.seek(partitionOf(record), record.offset());
+            }
+        }
+    }
+
+    private static TopicPartition partitionOf(ConsumerRecord<?, ?> record) {
+        return new TopicPartition(record.topic(), record.partition());
     }
 
     private ConsumerRecords<?, ?> poll() throws ReflectiveOperationException, InterruptedException {
@@ -206,7 +355,8 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
             isInPoll = false;
             error.printStackTrace();
             // An exception ends the loop of a group member, unless a `seek` can correct its cause.
-            if (isSubscribed && !(error instanceof InvalidOffsetException)) {
+            boolean closes = behaviour.afterException().equals("close");
+            if (isSubscribed && closes && !(error instanceof InvalidOffsetException)) {
                 mustClose = true;
             } else {
                 work(Duration.ofMillis(100));
@@ -223,14 +373,18 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         while (System.nanoTime() < end) {
             JsonNode command = commands.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS);
             if (command != null) {
-                executeWithoutWakeup(command);
+                executeMeanwhile(command);
             }
         }
     }
 
     private void commit() {
         try {
-            consumer.commitSync();
+            if (behaviour.commitsLastRecord()) {
+                consumer.commitSync(Map.copyOf(processed));
+            } else {
+                consumer.commitSync();
+            }
         } catch (WakeupException late) {
             commit();
         } catch (KafkaException error) {
@@ -238,10 +392,15 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         }
     }
 
-    /** Reports the arguments for {@code sendOffsetsToTransaction}. */
     private void reportPositions(long id) throws ReflectiveOperationException {
         ObjectNode event = event("returned").put("id", id);
-        ObjectNode result = event.putObject("result").put("group", settings.getProperty("group.id"));
+        event.set("result", positions(consumer.assignment()));
+        report(event);
+    }
+
+    /** Returns the arguments for {@code sendOffsetsToTransaction}. */
+    private ObjectNode positions(Set<TopicPartition> partitions) throws ReflectiveOperationException {
+        ObjectNode result = JsonNodeFactory.instance.objectNode().put("group", settings.getProperty("group.id"));
         if (GROUP_METADATA != null) {
             Object group = call(GROUP_METADATA, consumer);
             result.put("generation", (Integer) call(group.getClass().getMethod("generationId"), group));
@@ -249,16 +408,16 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
             result.put("instance", settings.getProperty("group.instance.id"));
         }
         ObjectNode offsets = result.putObject("offsets");
-        for (TopicPartition partition : consumer.assignment()) {
+        for (TopicPartition partition : partitions) {
             long position = consumer.position(partition);
             for (ConsumerRecord<?, ?> record : unprocessed) {
-                if (partition.equals(new TopicPartition(record.topic(), record.partition()))) {
+                if (partition.equals(partitionOf(record))) {
                     position = Math.min(position, record.offset());
                 }
             }
             offsets.put(partition.toString(), position);
         }
-        report(event);
+        return result;
     }
 
     @Override
@@ -269,6 +428,15 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
 
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+        long end = System.nanoTime() + behaviour.revocation().toNanos();
+        while (isInPoll && System.nanoTime() < end) {
+            LockSupport.parkNanos(end - System.nanoTime());
+        }
+        onPartitionsLost(partitions);
+    }
+
+    /** The interface has this method from 2.4 on. */
+    public void onPartitionsLost(Collection<TopicPartition> partitions) {
         owned.removeAll(partitions);
         reportOwned(false);
     }

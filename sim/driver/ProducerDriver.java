@@ -31,6 +31,7 @@ final class ProducerDriver extends Driver {
                     }
                 }
                 case "call" -> transact(command);
+                case "flush" -> producer.flush();
                 case "close" -> {
                     producer.close();
                     return;

@@ -248,6 +248,9 @@ pub(crate) trait Host {
         Ok(())
     }
 
+    /// Sets how far the wall clock of a container is ahead of [`Host::date`]. It has an effect only in virtual time.
+    fn set_clock_offset(&mut self, _: Container, _millis: i64) {}
+
     /// Makes all writes to the disk of a container durable.
     fn sync_disk(&mut self, _: Container) {}
 

@@ -168,6 +168,10 @@ impl Host for OnOtherThread<'_> {
         self.call(move |host| host.set_disk(container, &directory, write_back))
     }
 
+    fn set_clock_offset(&mut self, container: Container, millis: i64) {
+        self.call(move |host| host.set_clock_offset(container, millis));
+    }
+
     fn sync_disk(&mut self, container: Container) {
         self.call(move |host| host.sync_disk(container));
     }

@@ -247,6 +247,10 @@ impl Host for SupervisedHost<'_> {
         self.supervisor.set_disk(ContainerId(container.number), directory, write_back)
     }
 
+    fn set_clock_offset(&mut self, container: Container, millis: i64) {
+        self.supervisor.set_wall_clock_offset(ContainerId(container.number), millis);
+    }
+
     fn sync_disk(&mut self, container: Container) {
         self.supervisor.sync_disk(ContainerId(container.number));
     }

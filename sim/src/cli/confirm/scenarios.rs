@@ -8,7 +8,7 @@ use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::harness::confirm::{ConfirmedCase, RealRun, Row, prepare};
-use crate::harness::real::{Build, Installation, RealKafka};
+use crate::harness::real::{Build, Installations, RealKafka};
 use crate::scenarios::text::parse;
 use crate::search::jobs;
 use kafka::era::Era;
@@ -16,8 +16,6 @@ use serde_json::{Value, json};
 use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{first_era, seed_of};
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
@@ -57,25 +55,20 @@ pub(super) fn confirm(arguments: &ConfirmArguments, out: &mut Out) -> Result<Com
 
     let stop = interrupt::flag()?;
     let is_cancelled = || stop.load(Ordering::Relaxed);
-    let mut installations = BTreeMap::new();
+    let mut installations = Installations::new();
     for case in &cases {
-        if let Entry::Vacant(entry) = installations.entry(case.era.release) {
-            let prepared = prepare(
-                case.era.release,
-                build.as_ref(),
-                &|line| out.error(&format!("{line}\n")),
-                &is_cancelled,
-            );
-            if is_cancelled() {
-                return Ok(CommandOutcome::Interrupted);
-            }
-            entry.insert(prepared?);
+        let progress = |line: &str| out.error(&format!("{line}\n"));
+        let prepared =
+            prepare(&mut installations, (&case.ready, &case.era), build.as_ref(), &progress, &is_cancelled);
+        if is_cancelled() {
+            return Ok(CommandOutcome::Interrupted);
         }
+        prepared?;
     }
     let mut has_differed = false;
     let run = |index: usize| {
         let case = &cases[index];
-        (case, run_case(case, &installations[&case.era.release], arguments, &is_cancelled))
+        (case, run_case(case, &installations, arguments, &is_cancelled))
     };
     jobs::in_order_on(arguments.workers.jobs, cases.len(), run, |(case, result)| {
         match result {
@@ -111,18 +104,24 @@ fn name_of(case: &ConfirmedCase) -> &str {
 
 fn run_case(
     case: &ConfirmedCase,
-    installation: &Installation,
+    installations: &Installations,
     arguments: &ConfirmArguments,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Confirmation, Problem> {
     let kept = arguments.keep.then(|| new_directory(name_of(case), case.era.release)).transpose()?;
-    let kafka = RealKafka { installation, keep: kept.as_deref(), is_cancelled };
+    let kafka = RealKafka { installations, keep: kept.as_deref(), is_cancelled };
     let real = case.run(kafka).map_err(|problem| with_logs(problem, name_of(case), kafka.keep))?;
     let mut repeats = None;
     if arguments.twice {
         repeats = Some(case.run(RealKafka { keep: None, ..kafka })?.facts.hash == real.facts.hash);
     }
-    Ok(Confirmation { kafka: installation.name.clone(), rows: case.compare(&real), real, repeats, kept })
+    Ok(Confirmation {
+        kafka: installations[&case.era.release].name.clone(),
+        rows: case.compare(&real),
+        real,
+        repeats,
+        kept,
+    })
 }
 
 fn json_of_case(case: &ConfirmedCase) -> Value {

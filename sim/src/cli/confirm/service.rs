@@ -8,7 +8,7 @@ use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::cli::test::{TestArguments, plan_search};
 use crate::harness::confirm::{Agreement, ServiceCase, ServiceComparison, prepare};
-use crate::harness::real::{Build, RealKafka};
+use crate::harness::real::{Build, Installations, RealKafka};
 use crate::harness::search::SeedSearch;
 use kafka::era::Era;
 use serde_json::{Value, json};
@@ -92,7 +92,10 @@ fn try_seeds(
     let release = search.plan.setup.era.release;
     let progress = |line: &str| out.error(&format!("{line}\n"));
     let is_cancelled = &|| search.is_interrupted();
-    let installation = &prepare(release, build, &progress, is_cancelled)?;
+    let setup = &search.plan.setup;
+    let mut installations = Installations::new();
+    prepare(&mut installations, (&setup.validate()?, &setup.era), build, &progress, is_cancelled)?;
+    let installation = &installations[&release];
     let Some(case) = ServiceCase::new(search)? else { return Ok(None) };
     if let Some(why) = case.why_not_judged() {
         let problem = Problem::new(format!("the run in Trial leaves nothing to compare: {why}"));
@@ -105,7 +108,7 @@ fn try_seeds(
         progress(&format!("running seed {seed} on Kafka {}", installation.name));
         tried.push(seed);
         let kept = arguments.keep.then(|| new_directory(&file, release)).transpose()?;
-        let kafka = RealKafka { installation, keep: kept.as_deref(), is_cancelled };
+        let kafka = RealKafka { installations: &installations, keep: kept.as_deref(), is_cancelled };
         let compared = case.compare(seed, kafka).map_err(|problem| with_logs(problem, &file, kafka.keep))?;
         let Some(last) = compared else { return Ok(None) };
         if !is_final(&last.agreement, case.fails_in_trial()) && (tried.len() as u64) < most {

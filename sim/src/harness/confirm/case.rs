@@ -2,11 +2,12 @@
 
 use super::comparison::{Row, compare, has_workload};
 use crate::harness::history::facts::Facts;
-use crate::harness::real::{Account, Build, Installation, RealKafka, Start, support};
+use crate::harness::real::layout::releases_of;
+use crate::harness::real::{Account, Build, Installation, Installations, RealKafka, Start, support};
 use crate::harness::simulated::facts::Simulation;
 use crate::host::{Date, supervised};
 use crate::scenarios::text::parse::parse;
-use kafka::era::{Era, Release};
+use kafka::era::Era;
 use kafka::time::{Micros, Time};
 use simulator::scenarios::plan::plan;
 use simulator::scenarios::problem::Problem;
@@ -14,6 +15,7 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::{ValidScenario, validate};
 use simulator::scenarios::words::Span;
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 /// Both runs continue this long after the last step, so that a message in flight decides nothing.
@@ -38,27 +40,33 @@ pub(crate) struct RealRun {
     pub account: Account,
 }
 
-/// Makes a release ready to run. The first time, that takes a download and a short run.
+/// Makes the releases of a scenario ready to run. The first time, each takes a download and a short run. A `build` stands
+/// for the release of `era`.
 pub(crate) fn prepare(
-    release: Release,
+    installations: &mut Installations,
+    (ready, era): (&ValidScenario, &Era),
     build: Option<&Build>,
     progress: &dyn Fn(&str),
     is_cancelled: &dyn Fn() -> bool,
-) -> Result<Installation, Problem> {
-    supervised::check()
-        .map_err(|error| Problem::new(format!("real Kafka cannot run in virtual time here: {error}")))?;
-    let installation = Installation::open(release, build, progress)?;
-    installation.ensure_archive(|| {
-        progress(&format!("making a class archive for Kafka {release}, once"));
-        let era = Era::of(release);
-        let training =
-            validate(parse(Source::of("training.json", include_str!("training.json")))?, Some(&era), &[])?;
-        Ok(ConfirmedCase::new(training, era, 0)?
-            .run(RealKafka { installation: &installation, keep: None, is_cancelled })?
-            .account
-            .loaded_classes)
-    })?;
-    Ok(installation)
+) -> Result<(), Problem> {
+    for release in releases_of(ready, era) {
+        let Entry::Vacant(entry) = installations.entry(release) else { continue };
+        supervised::check()
+            .map_err(|error| Problem::new(format!("real Kafka cannot run in virtual time here: {error}")))?;
+        entry.insert(Installation::open(release, build.filter(|_| release == era.release), progress)?);
+        installations[&release].ensure_archive(|| {
+            progress(&format!("making a class archive for Kafka {release}, once"));
+            let era = Era::of(release);
+            let training = validate(
+                parse(Source::of("training.json", include_str!("training.json")))?,
+                Some(&era),
+                &[],
+            )?;
+            let kafka = RealKafka { installations, keep: None, is_cancelled };
+            Ok(ConfirmedCase::new(training, era, 0)?.run(kafka)?.account.loaded_classes)
+        })?;
+    }
+    Ok(())
 }
 
 impl ConfirmedCase {

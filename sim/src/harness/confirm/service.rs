@@ -10,12 +10,14 @@ use crate::harness::real::{Account, RealKafka, support};
 use crate::harness::run::{Calls, Control, FinishedRun, run, run_on_real_kafka};
 use crate::harness::search::{SeedSearch, WithoutFaults};
 use crate::host::Concern;
-use simulator::base::programs::incident::What;
+use kafka::era::Era;
+use simulator::base::facts;
+use simulator::base::programs::incident::{Incident, Moment, What};
 use simulator::scenarios::problem::Problem;
 use std::path::Path;
 
-/// The most faults of one run that a row lists.
-const MOST_FAULTS: usize = 6;
+/// The most faults of one run that are listed.
+const MOST_FAULTS: usize = 10;
 
 /// One run, as it is compared.
 struct Side {
@@ -150,7 +152,7 @@ impl<'a> ServiceCase<'a> {
             kafka: cell(real),
             agrees,
         };
-        let mut rows = vec![row("fault".to_owned(), &Side::faults, None)];
+        let mut rows = rows_of_faults(&self.simulated.faults(), &real.faults());
         let mut kinds = Vec::new();
         for kind in [self.simulated.kinds(), real.kinds()].concat() {
             if !kinds.contains(&kind) {
@@ -164,7 +166,7 @@ impl<'a> ServiceCase<'a> {
             }
         }
         if kinds.is_empty() {
-            rows.push(row("result".to_owned(), &|side| side.report().headline, agrees));
+            rows.push(row("result".to_owned(), &Side::result, agrees));
         }
         rows
     }
@@ -203,6 +205,10 @@ impl Side {
 
     fn report(&self) -> FailureReport {
         FailureReport::of(&self.run.history, &self.judged, false)
+    }
+
+    fn result(&self) -> String {
+        if self.why_not_judged().is_some() { "not judged".to_owned() } else { "passed".to_owned() }
     }
 
     fn failures(&self) -> impl Iterator<Item = &ServiceFailure> {
@@ -246,7 +252,7 @@ impl Side {
     }
 
     /// Returns the faults that have happened, in their order.
-    fn faults(&self) -> String {
+    fn faults(&self) -> Vec<String> {
         let cluster = self.cluster();
         let mut all = Vec::new();
         for incident in &cluster.incidents {
@@ -258,7 +264,7 @@ impl Side {
                 .filter(|it| (it.at, it.instance) == (incident.at, incident.instance));
             let follows_exit = is_timeout && together.any(|other| other.what.is_ending());
             if incident.what.is_fault() && !is_end_of_fault && !follows_exit {
-                all.push((incident.at, incident.text("a client", &cluster.era)));
+                all.push((incident.at, in_few_words(incident, &cluster.era)));
             }
         }
         let steps = cluster.recording.iter().flat_map(|recording| recording.faults());
@@ -270,7 +276,7 @@ impl Side {
         if all.len() > MOST_FAULTS {
             texts.push(format!("and {} more", all.len() - MOST_FAULTS));
         }
-        if texts.is_empty() { "none".to_owned() } else { texts.join("; ") }
+        texts
     }
 
     fn injected(&self) -> Vec<String> {
@@ -295,4 +301,42 @@ fn save_output(run: &FinishedRun, directory: &Path) -> Result<(), Problem> {
         copied.map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))?;
     }
     Ok(())
+}
+
+/// The faults are only shown, because real Kafka needs a pause for some, and their order may differ.
+fn rows_of_faults(trial: &[String], kafka: &[String]) -> Vec<Row> {
+    let cell = |all: &[String], index: usize| match all.get(index) {
+        Some(fault) => fault.clone(),
+        None if index == 0 => "none".to_owned(),
+        None => String::new(),
+    };
+    let row = |index| Row {
+        subject: "fault".to_owned(),
+        trial: cell(trial, index),
+        kafka: cell(kafka, index),
+        agrees: None,
+    };
+    (0..trial.len().max(kafka.len()).max(1)).map(row).collect()
+}
+
+fn in_few_words(incident: &Incident, era: &Era) -> String {
+    let fault = match &incident.what {
+        What::Killed | What::KilledAfterGrace => "kill",
+        What::LostPower => "power failure",
+        What::Terminated => "SIGTERM",
+        What::Paused => "pause",
+        What::Added => "new instance",
+        What::Evicted { .. } => "eviction",
+        What::Fenced { .. } => "fencing",
+        What::TimedOut { .. } => "transaction timeout",
+        What::Refused { api, error, .. } => {
+            return format!("injected: {} for {}", error.name(era), api.name_in(era));
+        }
+        _ => return incident.text("a client", era),
+    };
+    match incident.moment {
+        None => fault.to_owned(),
+        Some(Moment { side: facts::Side::Request, api }) => format!("{fault} before {}", api.name_in(era)),
+        Some(Moment { side: facts::Side::Response, api }) => format!("{fault} after {}", api.name_in(era)),
+    }
 }

@@ -1,17 +1,18 @@
 //! The processes of a real run, with their ports.
 
 use crate::host::Container;
-use kafka::era::Era;
+use kafka::era::{Era, Release};
 use kafka::ids::BrokerId;
 use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
 use simulator::scenarios::cluster::Controllers;
-use simulator::scenarios::eras::has_quorum;
+use simulator::scenarios::eras::{self, has_quorum};
 use simulator::scenarios::names::ClientKind;
 use simulator::scenarios::source::Path;
 use simulator::scenarios::step::{Cut, Kind, SlowLink, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::program_faults::named_client_ids;
 use simulator::scenarios::words::Role;
+use std::collections::BTreeSet;
 
 /// A run has a network of its own, so all ports are free.
 pub(super) const DRIVER_PORT: u16 = 7000;
@@ -101,6 +102,7 @@ impl Layout {
         let has_quorum = has_quorum(ready.scenario(), era);
         let has_fewer_controllers = has_quorum
             && cluster.controllers.is_none()
+            && cluster.eras.0.iter().all(|(name, _)| Controllers::id(name).is_none())
             && cluster.controller_settings.0.is_empty()
             && !all_steps(ready).iter().any(|(_, step)| may_concern_controllers(step));
         let mut nodes = Vec::new();
@@ -184,6 +186,14 @@ impl Layout {
         self.all().find(|node| self.kind(*node).id() == Some(id))
     }
 
+    /// ZooKeeper and the operator's tools are those of the cluster's release.
+    pub fn first_release(&self, node: NodeId, ready: &ValidScenario, era: &Era) -> Release {
+        match self.kind(node) {
+            NodeKind::ZooKeeper | NodeKind::Operator | NodeKind::Outside => era.release,
+            _ => eras::of_node(ready.scenario(), era, self.name(node)).release,
+        }
+    }
+
     pub fn ports(&self, node: NodeId) -> Vec<u16> {
         match self.kind(node) {
             NodeKind::ZooKeeper => vec![ZOOKEEPER_PORT],
@@ -243,4 +253,21 @@ fn may_concern_controllers(step: &Step) -> bool {
     };
     let text = serde_json::to_string(step).expect("a step can be written");
     !only_prints(step) && (hits_voters || text.contains("controller") || text.contains("quorum"))
+}
+
+/// Returns every release that a node of a scenario ever runs.
+pub(crate) fn releases_of(ready: &ValidScenario, era: &Era) -> BTreeSet<Release> {
+    let layout = Layout::of(ready, era);
+    let mut all = BTreeSet::from_iter(layout.all().map(|node| layout.first_release(node, ready, era)));
+    for (_, step) in all_steps(ready) {
+        let release = match step {
+            Step::RestartWith(restart) => &restart.release,
+            Step::RollingRestart(roll) => &roll.release,
+            _ => continue,
+        };
+        all.extend(
+            release.as_deref().map(|text| eras::read(text).expect("the release was validated").release),
+        );
+    }
+    all
 }

@@ -15,7 +15,7 @@ mod settings;
 mod start;
 pub(super) mod support;
 
-pub(crate) use java::installation::Installation;
+pub(crate) use java::installation::{Installation, Installations};
 pub(crate) use java::jars::Build;
 pub(super) use served::RealSession;
 pub(crate) use start::RealKafka;

@@ -1,6 +1,6 @@
 //! Starts a real cluster in a temporary directory, and saves its files afterwards.
 
-use super::java::installation::Installation;
+use super::java::installation::Installations;
 use super::java::launcher::Launcher;
 use super::layout::Layout;
 use super::play::player::Player;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 #[derive(Copy, Clone)]
 pub(crate) struct RealKafka<'a> {
-    pub installation: &'a Installation,
+    pub installations: &'a Installations,
     /// The directory that gets the files of all nodes, also if the run fails.
     pub keep: Option<&'a Path>,
     pub is_cancelled: &'a dyn Fn() -> bool,
@@ -57,7 +57,7 @@ impl RealKafka<'_> {
         let layout = Layout::of(ready, era);
         let directory = RunDirectory::create(seed).map_err(failed)?;
         let root = directory.path().join(RunDirectory::SHARED);
-        let launcher = Launcher::new(self.installation, ready, era, &layout, root)?;
+        let launcher = Launcher::new(self.installations, ready, era, &layout, root)?;
         let spec = plan(ready, era).spec;
         let options = VirtualTime {
             seed,
@@ -72,7 +72,8 @@ impl RealKafka<'_> {
             is_cancelled: self.is_cancelled,
         };
         // The user's programs need this thread for their own supervisor.
-        let start = if ready.scenario().service().is_some() { other_thread::start } else { supervised::start };
+        let start =
+            if ready.scenario().service().is_some() { other_thread::start } else { supervised::start };
         let host = start(options).map_err(failed)?;
         let seen_root = host.alias_of_directory().unwrap_or(directory.path()).join(RunDirectory::SHARED);
         let network = Network::new(spec.network, seed);

@@ -73,9 +73,7 @@ impl Support<'_> {
         let path = Path::default().key("cluster");
         let has_dynamic_quorum = cluster.features.get("kraft.version").is_some_and(|level| level.0 != "0");
         for (key, what, is_present) in [
-            ("eras", "the key `eras`", !cluster.eras.is_empty()),
             ("machines", "the key `machines`", !cluster.machines.0.is_empty()),
-            ("application", "the key `application`", !cluster.application.0.is_empty()),
             ("acls", "the key `acls`", !cluster.acls.0.is_empty()),
             ("features", "`kraft.version` 1", has_dynamic_quorum),
             ("disks", "the journal `strict`", cluster.disks.journal == JournalWord::Strict),
@@ -146,6 +144,7 @@ impl Support<'_> {
             | Abort(_) => Ok(()),
             Consume(_) | Subscribe(_) | Process(_) | PauseReading(_) | ReadOn(_) | Seek(_) | Close(_)
             | Unsubscribe(_) => Ok(()),
+            Application(_) | Transform(_) => Ok(()),
             StopPolling(by) | PollAgain(by) => {
                 let is_shared = |name: &String| {
                     self.layout
@@ -183,6 +182,7 @@ impl Support<'_> {
                 changes(&set.settings)
             }
             SetBroker(set) => needs_admin_client().and(changes(&set.settings)),
+            SetFeature(set) => refuse_any(&[("a change of `kraft.version`", set.feature == "kraft.version")]),
             SetQuota(set) => refuse_any(&[
                 ("before 2.6, the step `set_quota`", !can_alter_quotas(self.era.release)),
                 ("the quota of a user", set.user.is_some()),
@@ -195,10 +195,12 @@ impl Support<'_> {
 
             Kill(_) | Restart(_) | Pause(_) | Resume(_) | Shutdown(_) => Ok(()),
             Fence(_) | ExpireSession(_) | LoseBroker(_) => Ok(()),
-            RollingRestart(roll) => refuse_any(&[
-                ("the key `release`", roll.release.is_some()),
-                ("the key `settings` of a restart", !roll.settings.0.is_empty()),
-            ]),
+            RollingRestart(roll) => changes(&roll.settings),
+            RestartWith(restart) => changes(&restart.settings),
+            StepClock(_) | SkewClock(_) => Ok(()),
+            Age(_) => {
+                refuse_any(&[("with a service, the step `age`", self.ready.scenario().service().is_some())])
+            }
             Cut(_) | Heal(_) | Reset(_) | SlowLink(_) | Release(_) => Ok(()),
             Hold(messages) | Drop(messages) => api(messages.api.as_deref()),
             Delay(delay) => api(delay.api.as_deref()),

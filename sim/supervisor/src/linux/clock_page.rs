@@ -89,8 +89,12 @@ impl ClockPage {
         // SAFETY: the kernel chooses an address, so no memory of this process is replaced.
         let mapped = unsafe { mmap(None, SIZE, rights, MapFlags::MAP_SHARED, file, 0) }?;
         let page = ClockPage { mapped, address, call_site, credit: Cell::new(MOST_CREDIT) };
-        page.word(DATE).store(date_at_zero, Relaxed);
+        page.set_date(date_at_zero);
         Ok(page)
+    }
+
+    pub fn set_date(&self, date_at_zero: u64) {
+        self.word(DATE).store(date_at_zero, Relaxed);
     }
 
     fn word(&self, offset: usize) -> &AtomicU64 {

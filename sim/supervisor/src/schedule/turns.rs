@@ -95,6 +95,7 @@ impl Supervisor {
         cause: Cause,
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<Turn, Gone> {
+        self.use_wall_clock_of(thread);
         if let Next::Loose = thread.next {
             thread.wake_at = self.now + LOOSE_INTERVAL;
             let Some(stop) = self.waiter.poll(thread.tracee) else { return Ok(Turn::Ends) };

@@ -1,11 +1,13 @@
 //! The clocks that programs see, and the forms in which they pass times.
 
+use crate::ContainerId;
 use crate::linux::clock_page::{MONOTONIC_CLOCKS, WALL_CLOCKS};
 use crate::linux::raw::Address;
 use crate::linux::tracee::Tracee;
 use crate::state::{CpuTime, Thread};
 use crate::{NEVER, Supervisor, Time};
 use nix::errno::Errno;
+use std::collections::BTreeMap;
 
 pub const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
@@ -96,7 +98,29 @@ impl Timeout {
     }
 }
 
+/// The nanoseconds by which wall clocks differ from the date of the run.
+#[derive(Default)]
+pub struct WallClocks {
+    offsets: BTreeMap<ContainerId, i64>,
+    /// The offset of the container whose thread has had the last turn.
+    current: i64,
+}
+
 impl Supervisor {
+    /// Sets how far the wall clock of a container is ahead. A wait that has begun keeps its length. Once any container
+    /// has an offset, no program may use a POSIX timer or a timerfd on the wall clock.
+    pub fn set_wall_clock_offset(&mut self, container: ContainerId, millis: i64) {
+        self.wall_clocks.offsets.insert(container, millis.saturating_mul(1_000_000));
+    }
+
+    /// Makes the wall clock that of a thread whose turn begins.
+    pub(crate) fn use_wall_clock_of(&mut self, thread: &Thread) {
+        if !self.wall_clocks.offsets.is_empty() {
+            self.wall_clocks.current = self.wall_clocks.offsets.get(&thread.container).copied().unwrap_or(0);
+            thread.page.set_date(self.date_at_zero());
+        }
+    }
+
     /// Returns the clock that has this id for a thread.
     pub(crate) fn clock(&self, thread: &Thread, id: i32) -> Result<Clock, Errno> {
         match id {
@@ -127,7 +151,7 @@ impl Supervisor {
 
     /// Returns what must be added to a monotonic reading to get the date, in nanoseconds.
     pub(crate) fn date_at_zero(&self) -> u64 {
-        self.config.date * NANOS_PER_SECOND - UPTIME
+        (self.config.date * NANOS_PER_SECOND - UPTIME).saturating_add_signed(self.wall_clocks.current)
     }
 
     /// Returns the reading of a clock, in nanoseconds.

@@ -2,11 +2,11 @@
 //! storage. Each is made under another name and then renamed, so an interrupted command leaves nothing half done.
 
 use super::jars::{Build, fetched};
-use super::releases::{can_alter_quotas, has_admin_client, has_share_consumer};
+use super::releases::{can_alter_quotas, can_update_features, has_admin_client, has_share_consumer};
 use super::tools::{Jdk, of_file, run};
 use kafka::era::Release;
 use simulator::scenarios::problem::Problem;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -47,6 +47,8 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
         source!("Driver.java"),
         source!("ProducerDriver.java"),
         source!("ConsumerDriver.java"),
+        source!("Behaviour.java"),
+        source!("Transform.java"),
         source!("OperatorDriver.java"),
     ];
     if has_admin_client(release) {
@@ -54,6 +56,9 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
     }
     if can_alter_quotas(release) {
         all.push(source!("QuotaTool.java"));
+    }
+    if can_update_features(release) {
+        all.push(source!("FeatureTool.java"));
     }
     if release.has_zookeeper() {
         all.push(source!("ZooKeeperTool.java"));
@@ -63,6 +68,8 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
     }
     all
 }
+
+pub(crate) type Installations = BTreeMap<Release, Installation>;
 
 pub(crate) struct Installation {
     /// The version, with its directory if it is the user's own build.

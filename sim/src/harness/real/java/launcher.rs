@@ -2,13 +2,13 @@
 //!
 //! A node's directory has its settings, what it prints, and its disk in `disk/`.
 
-use super::installation::Installation;
+use super::installation::{Installation, Installations};
 use super::tools::{entries, failure, of_file};
 use crate::harness::real::layout::{
     DRIVER_PORT, Layout, NodeId, NodeKind, ZOOKEEPER_PORT, address, bootstrap_servers,
 };
 use crate::harness::real::settings::{DIRECTORIES, checked_value, properties};
-use kafka::era::Era;
+use kafka::era::{Era, Release};
 use kafka::ids::DirectoryId;
 use kafka::metadata::{features, version::MetadataVersion};
 use serde_json::{Value, json};
@@ -16,6 +16,8 @@ use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::internal_topics::initial_topics;
 use simulator::scenarios::settings::of_broker;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::{Setting, Table};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
@@ -51,10 +53,31 @@ const PARTITION_COUNTS: [(&str, &str); 3] = [
 
 type Settings = BTreeMap<String, String>;
 
+/// The release of a node, and the settings that the scenario gives it.
+struct Deployment {
+    release: Release,
+    settings: Settings,
+}
+
+impl Deployment {
+    fn first(ready: &ValidScenario, era: &Era, layout: &Layout, node: NodeId) -> Deployment {
+        let name = layout.name(node);
+        let settings = match ready.names.client(name) {
+            Some(client) => {
+                client.spec.settings.0.iter().map(|(name, value)| (name.clone(), value.0.clone())).collect()
+            }
+            None => of_broker(ready.scenario(), era, name).into_iter().collect(),
+        };
+        Deployment { release: layout.first_release(node, ready, era), settings }
+    }
+}
+
 pub(crate) struct Launcher<'a> {
-    installation: &'a Installation,
+    installations: &'a Installations,
+    /// Steps change these while the cluster has the launcher.
+    deployments: RefCell<BTreeMap<NodeId, Deployment>>,
     ready: &'a ValidScenario,
-    pub era: &'a Era,
+    era: &'a Era,
     pub layout: &'a Layout,
     /// The directory that has those of the nodes.
     pub root: PathBuf,
@@ -65,19 +88,30 @@ pub(crate) struct Launcher<'a> {
 impl<'a> Launcher<'a> {
     /// Creates the directories of all nodes. It may run Java, so this thread must not have a supervisor yet.
     pub fn new(
-        installation: &'a Installation,
+        installations: &'a Installations,
         ready: &'a ValidScenario,
         era: &'a Era,
         layout: &'a Layout,
         root: PathBuf,
     ) -> Result<Launcher<'a>, Problem> {
-        let mut launcher = Launcher { installation, ready, era, layout, root, storage: BTreeMap::new() };
+        let deployments = RefCell::new(
+            layout
+                .processes()
+                .into_iter()
+                .map(|node| (node, Deployment::first(ready, era, layout, node)))
+                .collect(),
+        );
+        let mut launcher =
+            Launcher { installations, deployments, ready, era, layout, root, storage: BTreeMap::new() };
         for node in layout.processes() {
             let kind = layout.kind(node);
             if layout.has_quorum && kind.id().is_some() {
                 launcher.storage.insert(node, launcher.format(kind)?);
             }
-            launcher.create_directory(node).map_err(of_file(&launcher.root))?;
+            launcher
+                .write_settings(node)
+                .and_then(|()| launcher.replace_disk(node, 0))
+                .map_err(of_file(&launcher.root))?;
         }
         Ok(launcher)
     }
@@ -100,15 +134,46 @@ impl<'a> Launcher<'a> {
                 None => options.push(format!("--feature={feature}={level}")),
             }
         }
-        self.installation.formatted(&format!("{own}\n{common}\n"), &options)
+        // The oldest server must be able to read the metadata.
+        let servers = self.layout.select(|kind| kind.id().is_some());
+        let oldest =
+            servers.into_iter().min_by_key(|node| self.release(*node)).expect("a cluster has a broker");
+        self.installation(oldest).formatted(&format!("{own}\n{common}\n"), &options)
     }
 
-    fn create_directory(&self, node: NodeId) -> io::Result<()> {
+    pub fn release(&self, node: NodeId) -> Release {
+        self.deployments.borrow()[&node].release
+    }
+
+    fn installation(&self, node: NodeId) -> &'a Installation {
+        &self.installations[&self.release(node)]
+    }
+
+    /// Changes the release and the settings with which a node starts next.
+    pub fn deploy(
+        &self,
+        node: NodeId,
+        release: Option<Release>,
+        changes: &Table<Option<Setting>>,
+    ) -> io::Result<()> {
+        let mut settings = self.given_settings(node);
+        for (name, value) in &changes.0 {
+            match value {
+                Some(Setting(value)) => settings.insert(name.clone(), value.clone()),
+                None => settings.remove(name),
+            };
+        }
+        let release = release.unwrap_or(self.release(node));
+        self.deployments.borrow_mut().insert(node, Deployment { release, settings });
+        self.write_settings(node)
+    }
+
+    fn write_settings(&self, node: NodeId) -> io::Result<()> {
         let directory = self.directory(node);
         fs::create_dir_all(self.disk(node))?;
         fs::write(
             directory.join("logging.properties"),
-            if self.era.has_zookeeper() { LOG4J } else { LOG4J_2 },
+            if self.release(node).has_zookeeper() { LOG4J } else { LOG4J_2 },
         )?;
         // Java looks up the name of its machine, and must not ask a name server.
         let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
@@ -116,7 +181,7 @@ impl<'a> Launcher<'a> {
         if !self.layout.kind(node).is_client() {
             fs::write(directory.join("server.properties"), properties(&self.server_settings(node)))?;
         }
-        self.replace_disk(node, 0)
+        Ok(())
     }
 
     /// Gives a node an empty disk, formatted if it needs that. `generation` makes the ids of its directories new.
@@ -165,7 +230,7 @@ impl<'a> Launcher<'a> {
     }
 
     pub fn given_settings(&self, node: NodeId) -> Settings {
-        of_broker(self.ready.scenario(), self.era, self.layout.name(node)).into_iter().collect()
+        self.deployments.borrow()[&node].settings.clone()
     }
 
     /// Returns as many directories as the scenario's `log.dirs` has, relative to the node's directory.
@@ -240,10 +305,10 @@ impl<'a> Launcher<'a> {
     pub fn first_command(&self, node: NodeId) -> Value {
         let kind = self.layout.kind(node);
         let mut settings = Settings::new();
-        if let Some(client) = self.ready.names.client(self.layout.name(node)) {
+        if kind != NodeKind::Operator {
             settings.insert("client.id".to_owned(), self.folder(node));
-            for (name, value) in &client.spec.settings.0 {
-                settings.insert(name.clone(), checked_value(name, &value.0));
+            for (name, value) in &self.given_settings(node) {
+                settings.insert(name.clone(), checked_value(name, value));
             }
             settings.insert(
                 "bootstrap.servers".to_owned(),
@@ -266,7 +331,7 @@ impl<'a> Launcher<'a> {
 
     /// Returns the command of a node, and the file for its output. The processes see [`Launcher::root`] as `seen_root`.
     pub fn command(&self, node: NodeId, seen_root: &Path) -> io::Result<(Command, File)> {
-        let mut command = self.installation.java();
+        let mut command = self.installation(node).java();
         // The environment of the user must not change the run.
         for (name, _) in std::env::vars_os() {
             command.env_remove(name);
@@ -279,10 +344,10 @@ impl<'a> Launcher<'a> {
             "-Dzookeeper.jmx.log4j.disable=true",
             "-Dzookeeper.preAllocSize=16",
         ]);
-        if self.era.has_zookeeper() {
+        if self.release(node).has_zookeeper() {
             command.arg("-Dlog4j.configuration=file:logging.properties");
         }
-        if !self.installation.has_archive() {
+        if !self.installation(node).has_archive() {
             command.arg(format!("-XX:DumpLoadedClassList={CLASS_LIST}"));
         }
         match self.layout.kind(node) {

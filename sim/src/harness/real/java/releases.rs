@@ -15,6 +15,10 @@ pub(crate) fn can_alter_quotas(release: Release) -> bool {
     is_from(release, Release::new(2, 6, 0))
 }
 
+pub(crate) fn can_update_features(release: Release) -> bool {
+    is_from(release, Release::new(3, 3, 0))
+}
+
 pub(crate) fn has_share_consumer(release: Release) -> bool {
     is_from(release, Release::new(4, 2, 0))
 }

@@ -105,8 +105,9 @@ pub(super) fn of_file(path: &Path) -> impl Fn(io::Error) -> Problem {
 
 /// Returns the entries of a directory in order, and none if it does not exist.
 pub(crate) fn entries(directory: &Path) -> Vec<PathBuf> {
-    let mut all =
-        Vec::from_iter(std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()));
+    let mut all = Vec::from_iter(
+        std::fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()),
+    );
     all.sort();
     all
 }

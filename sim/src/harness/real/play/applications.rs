@@ -10,7 +10,9 @@ use serde_json::{Map, Value, json};
 use simulator::scenarios::condition::CallWord;
 use simulator::scenarios::groups::CommitsWord;
 use simulator::scenarios::source::Path;
-use simulator::scenarios::step::{Produce, SIZE, SendOffsets, ShareSubscribe, StartWord, Step, Workload};
+use simulator::scenarios::step::{
+    self, Produce, SIZE, SendOffsets, ShareSubscribe, StartWord, Step, Workload,
+};
 use simulator::scenarios::words::{Many, Partition, Role, Span};
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -21,11 +23,11 @@ fn nanos(span: Span) -> u64 {
 }
 
 impl Player<'_> {
-    fn application(&mut self, node: NodeId) -> &mut Application {
+    pub(super) fn application(&mut self, node: NodeId) -> &mut Application {
         self.applications.entry(node).or_default()
     }
 
-    fn client(&self, name: &str) -> Result<NodeId, Stop> {
+    pub(super) fn client(&self, name: &str) -> Result<NodeId, Stop> {
         self.running(&Role::Node(name.to_owned()))
     }
 
@@ -42,6 +44,9 @@ impl Player<'_> {
 
     /// Gives the consumers what their entries in `clients` say.
     pub(super) fn begin_applications(&mut self) -> Result<(), Stop> {
+        for application in &self.ready.scenario().cluster.application.0 {
+            self.set_behaviour(application)?;
+        }
         for client in &self.ready.names.clients {
             let node = self.client(&client.name)?;
             if self.cluster.layout.kind(node) != NodeKind::Consumer {
@@ -60,7 +65,9 @@ impl Player<'_> {
 
     pub(super) fn restart_application(&mut self, node: NodeId) {
         if let Some(application) = self.applications.get(&node) {
-            for command in application.processing.iter().chain(&application.subscription) {
+            for command in
+                application.processing.iter().chain(&application.behaviours).chain(&application.subscription)
+            {
                 self.cluster.command(node, command);
             }
         }
@@ -112,6 +119,8 @@ impl Player<'_> {
                     self.set_processing(node, process.each, process.commits);
                 }
             }
+            Step::Application(application) => self.set_behaviour(application)?,
+            Step::Transform(transform) => self.begin_transform(transform)?,
             Step::StopPolling(by) => self.tell(by, &json!({ "do": "poll", "polls": false }))?,
             Step::PollAgain(by) => self.tell(by, &json!({ "do": "poll", "polls": true }))?,
             Step::PauseReading(which) => {
@@ -121,8 +130,7 @@ impl Player<'_> {
                 self.tell(&which.by, &json!({ "do": "resume", "partitions": which.of.0 }))?
             }
             Step::Seek(seek) => {
-                let command =
-                    json!({ "do": "seek", "partitions": [seek.of], "start": self.position(seek.to.0) });
+                let command = json!({ "do": "seek", "partitions": [seek.of], "start": self.position(self.client(&seek.by)?, seek.to.0) });
                 self.cluster.command(self.client(&seek.by)?, &command);
             }
             Step::Close(by) | Step::Unsubscribe(by) => {
@@ -137,7 +145,7 @@ impl Player<'_> {
     }
 
     /// Returns a source that sends one generated record at once.
-    fn source(&mut self, producer: NodeId, destinations: VecDeque<TopicPartition>) -> Source {
+    pub(super) fn source(&mut self, producer: NodeId, destinations: VecDeque<TopicPartition>) -> Source {
         Source {
             producer,
             style: self.application(producer).style.clone(),
@@ -184,11 +192,19 @@ impl Player<'_> {
         Ok(())
     }
 
-    fn begin_call(&mut self, producer: NodeId, call: CallWord, method: &str, mut arguments: Value) {
+    /// Returns the id of the command.
+    pub(super) fn begin_call(
+        &mut self,
+        producer: NodeId,
+        call: CallWord,
+        method: &str,
+        mut arguments: Value,
+    ) -> u64 {
         arguments["do"] = "call".into();
         arguments["method"] = method.into();
         let id = self.begin_command(producer, arguments);
         self.application(producer).calls.push((call, id));
+        id
     }
 
     fn send_offsets(&mut self, sent: &SendOffsets) -> Result<(), Stop> {
@@ -224,7 +240,7 @@ impl Player<'_> {
     }
 
     fn assign(&mut self, consumer: NodeId, partitions: &Many<Partition>, start: Option<StartWord>) {
-        let start = self.position(start.map_or(StartAt::Reset, |word| word.0));
+        let start = self.position(consumer, start.map_or(StartAt::Reset, |word| word.0));
         let mut command = json!({ "do": "assign", "partitions": partitions.0, "start": start });
         if self.client_setting(consumer, "group.id").is_some() {
             return self.subscribe(consumer, command);
@@ -236,14 +252,36 @@ impl Player<'_> {
         self.cluster.command(consumer, &command);
     }
 
-    fn position(&self, start: StartAt) -> Value {
+    fn position(&self, consumer: NodeId, start: StartAt) -> Value {
         match start {
             StartAt::Reset => Value::Null,
             StartAt::Earliest => "earliest".into(),
             StartAt::Latest => "latest".into(),
             StartAt::Offset(offset) => offset.0.into(),
-            StartAt::Ago(span) => json!({ "timestamp": self.cluster.host.date() - span.millis() as i64 }),
+            StartAt::Ago(span) => {
+                json!({ "timestamp": self.cluster.date_of(consumer) - span.millis() as i64 })
+            }
         }
+    }
+
+    fn set_behaviour(&mut self, step: &step::Application) -> Result<(), Stop> {
+        let command = json!({
+            "do": "behave",
+            "longest_nanos": step.processing_up_to.map(nanos),
+            "throws_on": step.throws_on.as_ref().map(|values| &values.0),
+            "throws_every": step.throws_every,
+            "throws_times": step.throws_times,
+            "after_exception": step.after_exception,
+            "attempts": step.attempts,
+            "commits_last_record": step.commits_last_record,
+            "revocation_nanos": step.revocation_takes.map(nanos),
+            "matches_at_broker": step.matches_at_broker,
+        });
+        for node in self.clients(&step.by)? {
+            self.cluster.command(node, &command);
+            self.application(node).behaviours.push(command.clone());
+        }
+        Ok(())
     }
 
     /// What is not given stays as it is.

@@ -84,6 +84,20 @@ impl Player<'_> {
                     }
                 }
             }
+            Step::Age(jump) => {
+                for node in self.cluster.layout.processes() {
+                    self.cluster.clocks.entry(node).or_default().jump(jump.millis);
+                }
+            }
+            Step::StepClock(step) => {
+                self.cluster.clocks.entry(self.node(&step.node)?).or_default().jump(step.by.millis)
+            }
+            Step::SkewClock(step) => self
+                .cluster
+                .clocks
+                .entry(self.node(&step.node)?)
+                .or_default()
+                .set_drift(step.parts_per_million, now),
             Step::Disk(disk) => self.change_disk(self.node(&disk.at)?, &disk.fault)?,
             _ => unreachable!("`{}` was refused before the run", step.verb()),
         }
@@ -100,7 +114,7 @@ impl Player<'_> {
         }
         self.cluster.start(node)?;
         self.restart_application(node);
-        Ok(())
+        self.start_transforms_of(node)
     }
 
     /// Returns the directions between two sides, each as its sender and its receiver.

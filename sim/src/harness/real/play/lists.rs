@@ -213,6 +213,9 @@ impl Player<'_> {
             Step::Service(service) => self.start_service(service),
             Step::PauseFeed(span) => self.pause_feed(span.0)?,
             Step::CloseIdle(span) => self.service.notices.push_back(Notice::CloseIdle(span.0)),
+            Step::RestartWith(restart) => {
+                self.restart_with(self.node(&restart.node)?, restart.release.as_deref(), &restart.settings)?
+            }
             Step::RollingRestart(roll) => self.begin_rolling_restart(roll)?,
             Step::Fence(role) | Step::ExpireSession(role) => self.end_session(role)?,
             StopPolling(_) | PollAgain(_) | PauseReading(_) | ReadOn(_) | Close(_) | Unsubscribe(_) => {
@@ -256,6 +259,7 @@ impl Player<'_> {
     /// Lets time pass until a condition may have changed or a wait ends, but at most until `until`.
     pub fn pass_time(&mut self, until: Time) -> Result<(), Problem> {
         self.send_due_records();
+        self.continue_transforms();
         let now = self.cluster.now();
         let timers =
             self.sources.iter().map(|source| source.next).chain(self.triggers.iter().map(|it| it.due));

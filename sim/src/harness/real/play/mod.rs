@@ -18,3 +18,4 @@ mod restarts;
 mod service;
 pub(super) mod service_state;
 mod traffic;
+mod transforms;

@@ -6,6 +6,7 @@ use crate::harness::real::layout::{NodeKind, OPERATOR, ZOOKEEPER_PORT, address, 
 use crate::harness::real::running::clients::{Returned, SendResult};
 use crate::harness::real::settings::checked_value;
 use kafka::ids::{Topic, TopicPartition};
+use kafka::metadata::features;
 use serde_json::{Map, Value, json};
 use simulator::scenarios::cluster::TopicSpec;
 use simulator::scenarios::step::{AddPartitions, DeleteRecords, Sentence, SetQuota, SetTopic, Step};
@@ -85,6 +86,13 @@ impl Player<'_> {
             }
             Step::ListReassignments(expected) => self.list_reassignments(expected),
             Step::MoveLeaders(topic) => self.move_leaders(topic),
+            Step::SetFeature(set) => {
+                let level = features::parse(&set.feature, &set.level.0).expect("the level was validated");
+                let mut command =
+                    self.for_admin_client(json!({ "feature": set.feature, "level": level, "way": set.way }));
+                command["tool"] = "FeatureTool".into();
+                self.run_tool(command, text(&set.refused)).map(drop)
+            }
             Step::SetQuota(set) => self.set_quota(set),
             Step::DeleteZnode(path) => self.write_znodes(&[json!({ "do": "delete", "path": path })]),
             _ => unreachable!("`{}` was refused before the run", step.verb()),

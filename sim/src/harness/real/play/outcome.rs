@@ -49,13 +49,16 @@ impl Player<'_> {
         let mut facts = Facts { ended, ..Facts::default() };
         let lost = self.lost_records();
         for (id, sent) in self.cluster.clients.sent.iter().enumerate() {
+            // As in Trial's audit, the output of a `transform` counts as generated.
+            let name =
+                sent.name.as_deref().filter(|name| self.transforms.is_empty() || !name.ends_with('\''));
             match sent.result {
-                SendResult::Acked(_) => facts.acknowledged.add(sent.name.as_deref()),
-                SendResult::Failed(_) => facts.failed.add(sent.name.as_deref()),
+                SendResult::Acked(_) => facts.acknowledged.add(name),
+                SendResult::Failed(_) => facts.failed.add(name),
                 SendResult::Open => {}
             }
             if lost.contains(&id) {
-                facts.lost.add(sent.name.as_deref());
+                facts.lost.add(name);
             }
             facts.longest_wait = facts.longest_wait.max(Some(sent.wait(ended)));
         }

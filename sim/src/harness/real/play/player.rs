@@ -10,6 +10,7 @@ use crate::harness::real::running::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use serde_json::Value;
@@ -133,11 +134,34 @@ pub(super) struct Application {
     /// The last commands that say how a consumer processes and what it reads. A restarted one gets them again.
     pub processing: Option<Value>,
     pub subscription: Option<Value>,
+    /// The commands of all its `application` steps.
+    pub behaviours: Vec<Value>,
     /// The arguments for `sendOffsetsToTransaction` that a consumer had when it was last paused.
     pub positions_at_pause: Value,
     pub style: Option<Rc<Style>>,
     /// The transactional calls of a producer, each with the id of its command.
     pub calls: Vec<(CallWord, u64)>,
+}
+
+/// One instance of a `transform` step.
+#[derive(Clone)]
+pub(super) struct Transformer {
+    pub consumer: NodeId,
+    pub producer: NodeId,
+    pub from: String,
+    pub to: TopicPartition,
+    pub is_running: bool,
+    /// The first record of the run that the instance has not flushed.
+    pub unflushed_from: usize,
+    pub awaits: Option<Awaits>,
+}
+
+/// What the consumer of a `transform` waits for.
+#[derive(Copy, Clone)]
+pub(super) enum Awaits {
+    /// The producer's command with this id.
+    Call(u64),
+    Flush,
 }
 
 pub(crate) struct Player<'a> {
@@ -148,6 +172,7 @@ pub(crate) struct Player<'a> {
     /// Those of the simulation that no step has used yet.
     pub(super) placements: Placements,
     pub(super) applications: BTreeMap<NodeId, Application>,
+    pub(super) transforms: Vec<Transformer>,
     pub(super) sources: Vec<Source>,
     pub(super) message_steps: Vec<MessageStep>,
     pub(super) triggers: Vec<Trigger>,
@@ -190,6 +215,7 @@ impl<'a> Player<'a> {
             simulation,
             placements: simulation.placements.clone(),
             applications: BTreeMap::new(),
+            transforms: Vec::new(),
             sources: Vec::new(),
             message_steps: Vec::new(),
             triggers: Vec::new(),

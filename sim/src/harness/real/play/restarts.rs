@@ -1,4 +1,4 @@
-//! The steps that wait for a server: `rolling_restart`, `fence` and `expire_session`.
+//! The steps that restart a node or end its session: `restart_with`, `rolling_restart`, `fence` and `expire_session`.
 
 use super::player::{Player, Stop, not_reached};
 use crate::harness::real::layout::{NodeId, NodeKind};
@@ -6,9 +6,10 @@ use crate::harness::real::running::network::{Fate, Rule};
 use crate::host::Signal;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
+use simulator::scenarios::eras;
 use simulator::scenarios::step::RollingRestart;
 use simulator::scenarios::verbs::restarts::{DOWN_FOR, WITHIN};
-use simulator::scenarios::words::Role;
+use simulator::scenarios::words::{Role, Setting, Table};
 
 const WAITS_FOR_SESSION: &str = "Trial ends a broker's session at once; on real Kafka, its heartbeats were held until the session had timed out";
 
@@ -36,9 +37,32 @@ impl Player<'_> {
         Ok(())
     }
 
+    pub(super) fn restart_with(
+        &mut self,
+        node: NodeId,
+        release: Option<&str>,
+        settings: &Table<Option<Setting>>,
+    ) -> Result<(), Stop> {
+        if !self.cluster.is_running(node) {
+            self.cluster.launcher.deploy(
+                node,
+                release.map(eras::read).transpose()?.map(|era| era.release),
+                settings,
+            )?;
+        }
+        self.restart(node)
+    }
+
     pub(super) fn begin_rolling_restart(&mut self, roll: &RollingRestart) -> Result<(), Stop> {
+        let is_active = |node: &NodeId| match self.cluster.layout.kind(*node) {
+            NodeKind::Consumer => {
+                self.applications.get(node).is_some_and(|it| it.subscription.is_some())
+                    || self.transforms.iter().any(|it| it.consumer == *node)
+            }
+            kind => kind.id().is_some(),
+        };
         let nodes = match roll.all_of_a_kind(&self.ready.names) {
-            Some(all) => all.iter().filter_map(|role| self.running(role).ok()).collect(),
+            Some(all) => all.iter().filter_map(|role| self.running(role).ok()).filter(is_active).collect(),
             None => {
                 self.each_node(&roll.of)?.iter().map(|role| self.running(role)).collect::<Result<_, _>>()?
             }
@@ -57,7 +81,7 @@ impl Player<'_> {
         let name = self.cluster.layout.name(node);
         let within = roll.within.map_or(WITHIN, |span| span.0);
         if self.cluster.layout.kind(node).is_client() {
-            self.cluster.command(node, &serde_json::json!({ "do": "close" }));
+            self.cluster.command(node, &serde_json::json!({ "do": "exit" }));
         } else {
             self.cluster.signal(node, Signal::Terminate);
         }
@@ -66,7 +90,7 @@ impl Player<'_> {
         });
         self.then_sleep(roll.down_for.map_or(DOWN_FOR, |span| span.0));
         self.then(move |player| {
-            player.restart(node)?;
+            player.restart_with(node, roll.release.as_deref(), &roll.settings)?;
             let since = player.cluster.now();
             let what = format!("{} has caught up", player.cluster.layout.name(node));
             match roll.wait {

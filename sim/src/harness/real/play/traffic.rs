@@ -75,7 +75,7 @@ impl Source {
             "do": "send",
             "topic": destination.topic.name(),
             "partition": destination.is_known().then_some(destination.partition),
-            "timestamp": self.timestamp(cluster.host.date()),
+            "timestamp": self.timestamp(cluster.date_of(self.producer)),
             "records": records,
         });
         cluster.command(self.producer, &command);

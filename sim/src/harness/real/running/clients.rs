@@ -41,9 +41,23 @@ pub(super) enum DriverEvent {
         offset: i64,
         is_rejected: bool,
     },
+    /// A consumer uses the producer of its `transform`.
+    Uses(Usage),
     Crashed {
         message: String,
     },
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "method", rename_all = "camelCase")]
+pub(crate) enum Usage {
+    Send { key: Option<String>, value: String },
+    Flush,
+    InitTransactions,
+    BeginTransaction,
+    SendOffsetsToTransaction { arguments: Value },
+    CommitTransaction,
+    AbortTransaction,
 }
 
 /// The end of a transactional call, an admin command, or a question to a consumer.
@@ -115,6 +129,8 @@ pub(crate) struct Clients {
     /// The consumer of each time that a named record was processed, by its key or else its value.
     pub processed: BTreeMap<String, Vec<NodeId>>,
     pub deliveries: Vec<Delivery>,
+    /// What consumers have asked of their producers, and those have not got yet.
+    pub usages: Vec<(NodeId, Usage)>,
 }
 
 impl Clients {
@@ -170,6 +186,7 @@ impl Clients {
                     is_rejected,
                 });
             }
+            DriverEvent::Uses(usage) => self.usages.push((node, usage)),
             DriverEvent::Crashed { message } => return Err(message),
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! The processes of a real run: starts and ends them, and passes their bytes on as virtual time advances.
 
 use super::clients::Clients;
+use super::clocks::WallClock;
 use super::log_files::LogFiles;
 use super::metadata::Metadata;
 use super::network::{Message, Network, Packet, take_frame, with_size};
@@ -12,7 +13,6 @@ use crate::harness::real::java::launcher::Launcher;
 use crate::harness::real::layout::{DRIVER_PORT, Layout, NodeId, NodeKind, ZOOKEEPER_PORT};
 use crate::host::{ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use bytes::{Bytes, BytesMut};
-use kafka::era::Release;
 use kafka::ids::{TopicId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
@@ -71,7 +71,8 @@ pub(crate) struct RealCluster<'a> {
     pub host: Box<dyn Host + 'a>,
     pub launcher: &'a Launcher<'a>,
     pub layout: &'a Layout,
-    pub release: Release,
+    /// The clocks that a step has changed.
+    pub clocks: BTreeMap<NodeId, WallClock>,
     /// The path at which the processes see the launcher's directory.
     seen_root: PathBuf,
     pub(super) processes: BTreeMap<NodeId, Process>,
@@ -128,7 +129,7 @@ impl<'a> RealCluster<'a> {
             host,
             launcher,
             layout,
-            release: launcher.era.release,
+            clocks: BTreeMap::new(),
             seen_root,
             processes: BTreeMap::new(),
             network,
@@ -147,6 +148,11 @@ impl<'a> RealCluster<'a> {
 
     pub fn now(&self) -> Time {
         Time(self.host.now().as_micros() as u64)
+    }
+
+    /// Returns the date that a node sees, in milliseconds since 1970.
+    pub fn date_of(&self, node: NodeId) -> i64 {
+        self.host.date() + self.clocks.get(&node).map_or(0, |clock| clock.offset(self.now()))
     }
 
     pub fn log(&mut self, text: impl Display) {
@@ -306,6 +312,9 @@ impl<'a> RealCluster<'a> {
     /// until `until`.
     pub fn advance(&mut self, until: Time) -> Result<(), Problem> {
         let mut until = until.min(self.now() + TICK);
+        for (node, clock) in &self.clocks {
+            self.host.set_clock_offset(node.container(), clock.offset(self.now()));
+        }
         while let Some((connection, node, packet)) = self.network.take_arrived(self.now()) {
             self.note_message(node);
             until = until.min(self.now() + REACTION);

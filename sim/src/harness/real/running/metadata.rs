@@ -135,8 +135,7 @@ impl Metadata {
         match self {
             Metadata::Quorum(log) => {
                 let of_all = log.image.configs.iter().filter(|((_, resource), _)| resource.is_empty());
-                let mut places =
-                    log.image.topic_settings(topic).into_iter().chain(of_all.map(|(_, it)| it));
+                let mut places = log.image.topic_settings(topic).into_iter().chain(of_all.map(|(_, it)| it));
                 places.find_map(|settings| settings.get(name)).map(|value| &**value)
             }
             Metadata::ZooKeeper(_) => {

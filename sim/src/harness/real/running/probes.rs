@@ -82,7 +82,7 @@ impl RealCluster<'_> {
 
     /// A paused broker gives its answers from before the pause.
     fn exchange(&mut self, broker: NodeId, api: ApiKey, highest: i16, body: &Struct) -> Option<Struct> {
-        let version = api.newest_version(self.release)?.min(highest);
+        let version = api.newest_version(self.launcher.release(broker))?.min(highest);
         let request = write_request(api, version, "trial-probe", body).ok()?;
         let now = self.now();
         let process = self.processes.get_mut(&broker).filter(|_| self.layout.kind(broker).is_broker())?;
@@ -206,8 +206,8 @@ impl RealCluster<'_> {
         }
         let body = fields([("GroupIds", vec![group].into())]);
         for (api, version, exists) in [
-            (ApiKey::ConsumerGroupDescribe, 0, has_consumer_protocol(self.release)),
-            (ApiKey::ShareGroupDescribe, 1, has_share_consumer(self.release)),
+            (ApiKey::ConsumerGroupDescribe, 0, has_consumer_protocol(self.launcher.release(coordinator))),
+            (ApiKey::ShareGroupDescribe, 1, has_share_consumer(self.launcher.release(coordinator))),
         ] {
             if exists
                 && let Some(entry) =
