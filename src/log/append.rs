@@ -192,10 +192,11 @@ impl PartitionLog {
                     let (first, entries) = (batch.header.base_offset, std::slice::from_ref(batch));
                     self.enter_epoch(batch.header.partition_leader_epoch, first, disk)?;
                     let added = Added::of(first, entries);
+                    let flushed = self.recovery_point;
                     if count == 0 || !self.active.fits(added.last_offset) {
                         self.roll_if_full(batch, &Added::of(first, &whole[count..]), now, disk)?;
                     }
-                    self.write(entries, &added, now, disk)
+                    self.write(entries, &added, flushed, now, disk)
                 }),
             };
             if appended.is_err() {
@@ -260,8 +261,9 @@ impl PartitionLog {
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
         self.enter_epoch(entries[0].header.partition_leader_epoch, added.first_offset, disk)?;
+        let flushed = self.recovery_point;
         self.roll_if_full(&entries[0], added, now, disk)?;
-        self.write(entries, added, now, disk)
+        self.write(entries, added, flushed, now, disk)
     }
 
     /// Rolls the active segment before an append, if a limit on its size, age or indexes requires it. `first` is the
@@ -288,10 +290,14 @@ impl PartitionLog {
     }
 
     /// Writes batches or entries to the active segment, and updates the log's state.
+    ///
+    /// `flushed` is the recovery point from before a roll for this append. Kafka flushes a rolled segment in another
+    /// thread, which needs the lock that the append holds, so its records still count towards `flush.messages`.
     fn write(
         &mut self,
         entries: &[RecordBatch],
         added: &Added,
+        flushed: Offset,
         now: Time,
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
@@ -330,7 +336,7 @@ impl PartitionLog {
             "the batch index of {} must end at the same byte position as the active segment",
             self.partition
         );
-        let unflushed = u64::try_from(self.end - self.recovery_point).unwrap_or(0);
+        let unflushed = u64::try_from(self.end - flushed).unwrap_or(0);
         if unflushed >= self.config.flush_messages {
             self.flush(now, disk)?;
         }
@@ -391,7 +397,7 @@ mod tests {
         let mut config = BrokerConfig::new(&era, BrokerId(0), &[]).unwrap().topic_defaults;
         config.segment_bytes = entries[0].size() - missing;
         let mut log = PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, disk).unwrap();
-        log.write(&entries, &Added::of(Offset::ZERO, &entries), Time::ZERO, disk).unwrap();
+        log.write(&entries, &Added::of(Offset::ZERO, &entries), Offset::ZERO, Time::ZERO, disk).unwrap();
     }
 
     #[test]
