@@ -3,8 +3,8 @@
 //! A read looks up the batches in the log's in-memory batch index. The simulated disk then returns references to the
 //! buffers that were appended, so the read does not copy the batches. It does not validate them either.
 //!
-//! Left out: Kafka fills a fetch response up to the size limit, if necessary with a partial batch, which the consumer
-//! discards.
+//! Kafka fills a fetch response up to the size limit, if necessary with a partial batch, which the reader discards.
+//! Only the size of that batch is simulated.
 
 use super::batch::{BatchHeader, RecordBatch};
 use super::partition_log::{LogError, PartitionLog};

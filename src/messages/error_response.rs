@@ -186,6 +186,7 @@ fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchRespo
         throttle_time: Micros::ZERO,
         codes: ErrorCodes::NONE,
         withheld: Vec::new(),
+        incomplete_batches: Vec::new(),
     };
     (is_of_session || !response.partitions.is_empty()).then_some(response)
 }

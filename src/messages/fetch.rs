@@ -148,8 +148,13 @@ pub struct FetchResponse {
     pub partitions: Vec<FetchedPartition>,
     /// The total size in bytes of the incomplete batches in a fetch response. A Kafka broker fills a response up to its
     /// size limits, so a partition's last batch may be truncated, and the client discards it. The simulator omits these
-    /// batches but adds their bytes to the size of the response, for consumers only.
+    /// batches but adds their bytes to the size of the response.
     pub cut_off: u64,
+    /// The share of each partition in `cut_off`, for the replication throttles. It is empty for a consumer.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub incomplete_batches: Vec<(TopicPartition, u64)>,
     /// How long the broker delays the consumer because it is above a quota.
     pub throttle_time: Micros,
     /// The error codes that the fields `error` of the response and of its partitions cannot hold.
@@ -303,6 +308,7 @@ impl FetchResponse {
             throttle_time: Micros::ZERO,
             codes: ErrorCodes::NONE,
             withheld: Vec::new(),
+            incomplete_batches: Vec::new(),
         }
     }
 
@@ -320,6 +326,11 @@ impl FetchResponse {
     #[inline]
     pub fn error_code(&self) -> Option<ErrorCode> {
         self.error.map(|error| self.codes.code(ErrorField::TopLevel, error))
+    }
+
+    /// Returns the size of the incomplete batch that follows a partition's records in a response to a follower.
+    pub(crate) fn incomplete_bytes(&self, partition: TopicPartition) -> u64 {
+        self.incomplete_batches.iter().find(|(own, _)| *own == partition).map_or(0, |(_, bytes)| *bytes)
     }
 
     /// Returns the error of one of this response's partitions.

@@ -89,10 +89,10 @@ fn each_side_alone_limits_a_new_replica_to_the_rate() {
             (FOLLOWER_REPLICAS, "*", FOLLOWER_RATE, "broker-1"),
         ] {
             let steps = [set(replicas, list), set_rate(broker, rate, 5000), reassign(), wait("40s")];
-            // A throttle of 5000 bytes per second allows about 200 records in 40 s. The leader also allows an initial
-            // burst.
+            // Each response of 5000 bytes has one whole batch of four records, so 5000 bytes per second allow about 160
+            // records in 40 s. The leader also allows an initial burst.
             let records = copied(&passes(release, &steps));
-            assert!((180..=250).contains(&records), "{rate} in {release}: {records} records");
+            assert!((150..=205).contains(&records), "{rate} in {release}: {records} records");
         }
     }
 }
@@ -231,4 +231,31 @@ fn invalid_throttles_are_rejected_before_the_run() {
         let problem = scenario("2.8", json!({}), &[step]).expect_err("an error").render(false);
         assert!(problem.contains(expected), "{problem}");
     }
+}
+
+/// Real Kafka 4.4.0 has copied 130 such records in 130 s: each response has 10,000 bytes, but only one whole batch.
+#[test]
+fn the_incomplete_batch_of_a_response_counts_towards_the_rate() {
+    let file = json!({
+        "format": 3,
+        "title": "large batches",
+        "cluster": {
+            "brokers": 2,
+            "controllers": 1,
+            "settings": { "replica.fetch.max.bytes": 10_000 },
+            "topics": { "t": { "assignment": [[0]] } },
+        },
+        "steps": [
+            { "workload": { "to": "t-0", "every": "20ms", "size": 5000, "count": 200 } },
+            { "run_for": "5s" },
+            set(FOLLOWER_REPLICAS, "0:1"),
+            set_rate("broker-1", FOLLOWER_RATE, 10_000),
+            { "reassign": { "t-0": [0, 1] } },
+            { "run_for": "130s" },
+        ],
+        "verdicts": { "4.4": "holds" },
+    });
+    let ready = validate(parse(Source::of("x.json", &file.to_string())).unwrap(), None, &[]).unwrap();
+    let records = copied(&run(&ready, first_era(&ready), 0, false).unwrap());
+    assert!((126..=134).contains(&records), "{records}");
 }

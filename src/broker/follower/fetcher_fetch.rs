@@ -160,6 +160,7 @@ impl ReplicaFetcher {
                     if !appended {
                         refused.push(partition);
                     } else {
+                        replicas.record_fetched(fetched, response, env.now);
                         diverged.extend(found.map(|found| (partition, found)));
                     }
                 }
@@ -211,7 +212,6 @@ impl ReplicaFetcher {
         );
         match appended {
             Ok(()) => {
-                replicas.record_fetched(fetched, env.now);
                 if let Some(last) = fetched.records.last() {
                     self.set_lagging(state.partition, last.header.next_offset() < fetched.high_watermark);
                     self.partitions.put(FetchState {

@@ -310,6 +310,7 @@ impl ReplicaManager {
         let mut left = fetch.request.max_bytes;
         let mut at_least_one = true;
         let mut partitions = Vec::new();
+        let mut incomplete_batches = Vec::new();
         let (mut cut_off, mut codes, mut withheld) = (0, ErrorCodes::NONE, Vec::new());
         for CheckedPartition { index, state } in checked.iter().filter(|checked| !checked.is_unchanged()) {
             let requested = &fetch.requested.partitions[*index];
@@ -325,12 +326,12 @@ impl ReplicaManager {
                 },
             };
             let bytes: u64 = fetched.records.iter().map(RecordBatch::size).sum();
-            let tail = match state {
-                Ok(state) if fetch.follower().is_none() => {
-                    self.partial_batch_bytes(requested, state, &fetched.records, max_bytes)
-                }
-                _ => 0,
-            };
+            let tail = state
+                .as_ref()
+                .map_or(0, |state| self.partial_batch_bytes(requested, state, &fetched.records, max_bytes));
+            if tail > 0 && fetch.follower().is_some() {
+                incomplete_batches.push((requested.partition, tail));
+            }
             cut_off += tail;
             let bytes = bytes + tail;
             if let Ok(state) = state
@@ -373,7 +374,8 @@ impl ReplicaManager {
                 }
             }
         }
-        FetchResponse { cut_off, codes, withheld, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+        FetchResponse { cut_off, incomplete_batches, codes, withheld, ..FetchResponse::of(partitions) }
+            .for_version(fetch.version)
     }
 
     /// Returns the aborted transactions that Kafka lists for a read of `bytes` bytes. Kafka does not decode the

@@ -9,7 +9,8 @@
 //! - the follower omits a throttled partition from its fetches, unless it has reached the leader's high watermark
 //!   (`shouldFollowerThrottle`).
 //!
-//! Throttled traffic therefore comes in bursts of one fetch response.
+//! Throttled traffic therefore comes in bursts of one fetch response. Both throttles also count the incomplete batch at
+//! its end, which the follower discards and fetches again. With large batches, that wastes up to half of the rate.
 //!
 //! Left out: the bytes that a broker replicated before it first had a rate, and the header of a Fetch response.
 
@@ -169,19 +170,27 @@ impl ReplicaManager {
         let Some(mut throttles) = self.throttles.take() else { return };
         let listed =
             response.partitions.iter().filter(|sent| self.is_listed(sent.partition, ThrottleSide::Leader));
-        throttles.leader.rate.record(listed.map(FetchedPartition::wire_size).sum::<u64>() as i64, now);
+        let bytes: u64 =
+            listed.map(|sent| sent.wire_size() + response.incomplete_bytes(sent.partition)).sum();
+        throttles.leader.rate.record(bytes as i64, now);
         self.throttles = Some(throttles);
     }
 
     /// Adds the records that this broker has fetched for a partition to the follower throttle's rate, if the replica
     /// is throttled.
     #[inline]
-    pub(in crate::broker) fn record_fetched(&mut self, fetched: &FetchedPartition, now: Time) {
+    pub(in crate::broker) fn record_fetched(
+        &mut self,
+        fetched: &FetchedPartition,
+        response: &FetchResponse,
+        now: Time,
+    ) {
         if self.throttles.is_some()
             && self.is_listed(fetched.partition, ThrottleSide::Follower)
             && let Some(throttles) = &mut self.throttles
         {
-            throttles.follower.rate.record(fetched.record_bytes() as i64, now);
+            let bytes = fetched.record_bytes() + response.incomplete_bytes(fetched.partition);
+            throttles.follower.rate.record(bytes as i64, now);
         }
     }
 

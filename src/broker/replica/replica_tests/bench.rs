@@ -114,7 +114,7 @@ impl Bench {
 
     /// Adds a partition to the test broker's metadata cache, without changing the cache's list of live brokers.
     fn add_to_metadata(&mut self, state: &LeaderAndIsrPartition) {
-        let request = MetadataRequest { topics: Some(Vec::new()) };
+        let request = MetadataRequest::of(Some(Vec::new()));
         let known = self.manager.metadata.answer(&request, 0, BrokerId(1), &self.era.rules);
         self.manager.metadata.update(UpdateMetadataRequest {
             controller: BrokerId(1),

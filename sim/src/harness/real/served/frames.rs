@@ -165,6 +165,7 @@ impl TopicIds {
             throttle_time: Micros::from_millis(body.i64("ThrottleTimeMs")),
             codes: Default::default(),
             withheld: Vec::new(),
+            incomplete_batches: Vec::new(),
         }
     }
 
