@@ -253,6 +253,14 @@ impl Broker {
         self.data.replicas.partitions.values().map(|replica| replica.log.recovered_bytes()).sum()
     }
 
+    /// Returns whether the broker waits for a replica fetcher to end (rule `fetcher-shutdown`).
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn waits_for_fetcher(&self) -> bool {
+        self.data.fetchers.is_stopping()
+    }
+
     /// Returns whether the broker has deadlocked during a shutdown: its ports are closed, but the process never exits.
     /// This happens in Kafka 0.10.2 when a replica fetcher starts the shutdown (rule `halting-follower`).
     #[doc(hidden)]

@@ -23,6 +23,7 @@ use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use simulator::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Side};
+use simulator::base::nodes::Status;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::exceptions;
 use simulator::simulation::{RunOptions, World};
@@ -224,13 +225,17 @@ impl<'a> Player<'a> {
     /// Runs the simulation until the cluster's state has been unchanged for one second.
     ///
     /// If `wait` is true, also allows time for the delayed effects of a fault: runs until at least
-    /// [`DELAYED_EFFECTS_WAIT`] after `began`, and until the ZooKeeper sessions of stopped brokers have ended.
+    /// [`DELAYED_EFFECTS_WAIT`] after `began`, until the ZooKeeper sessions of stopped brokers have ended, and until no
+    /// broker waits for a fetcher.
     fn wait_until_quiet(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
         loop {
             let now = self.world.now();
-            let waited = !wait || (now >= began + DELAYED_EFFECTS_WAIT && self.no_dead_sessions());
+            let waited = !wait
+                || (now >= began + DELAYED_EFFECTS_WAIT
+                    && self.no_dead_sessions()
+                    && !self.waits_for_fetcher());
             if now >= until || (waited && now >= since + QUIET) {
                 return;
             }
@@ -240,6 +245,14 @@ impl<'a> Player<'a> {
                 (last, since) = (is, self.world.now());
             }
         }
+    }
+
+    /// Before 1.1, such a broker shows no change until its fetch times out, and then applies the controller's requests.
+    fn waits_for_fetcher(&self) -> bool {
+        let nodes = &self.world.nodes;
+        nodes
+            .brokers()
+            .any(|(node, broker)| nodes.slot(node).status == Status::Up && broker.waits_for_fetcher())
     }
 
     /// Returns whether all stopped brokers are no longer registered in ZooKeeper.
