@@ -85,6 +85,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("share-stored-state", include_str!("found_plans/deposed-share-coordinator.json")),
         ("expected-errors", include_str!("found_plans/upgrade-with-deleted-partition.json")),
         ("quorum-leadership", include_str!("found_plans/restarted-candidate.json")),
+        ("lost-heartbeat", include_str!("found_plans/fenced-by-late-join.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
     ];
     for (property, plan) in plans {

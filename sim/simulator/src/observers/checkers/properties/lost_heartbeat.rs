@@ -47,6 +47,10 @@ pub(in crate::observers::checkers) fn on_delivery(
     if known.is_some_and(|member| member.assignment.epoch < 0) {
         return;
     }
+    // A delayed join may have added the member again after its removal, and it then has no previous epoch.
+    if fenced.epoch > 0 && known.is_some_and(|member| member.assignment.previous_epoch == 0) {
+        return;
+    }
     let (name, group, epoch, at) = (context.nodes.name(node), own.group(), fenced.epoch, fenced.at.millis());
     context.find(&INFO, log, Offset(at as i64), || {
         vec![format!("group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single heartbeat had failed.")]
