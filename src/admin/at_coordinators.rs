@@ -94,7 +94,7 @@ impl AtCoordinators {
 
     fn request(&self) -> Request {
         match (self.id.clone(), self.left.is_empty()) {
-            (None, true) => MetadataRequest { topics: Some(Vec::new()) }.into(),
+            (None, true) => MetadataRequest::of(Some(Vec::new())).into(),
             (None, false) => ListTransactionsRequest.into(),
             (Some(key), true) => {
                 FindCoordinatorRequest { key, key_type: CoordinatorType::Transaction }.into()

@@ -152,7 +152,7 @@ impl AtLeader {
                 Ok(node) => {
                     let version =
                         client.version(node, ApiKey::Metadata).expect("every release supports Metadata");
-                    let request = MetadataRequest { topics: Some(vec![self.partition.topic]) };
+                    let request = MetadataRequest::of(Some(vec![self.partition.topic]));
                     let call = client.send(node, version, request.into(), true, env);
                     self.stage = Stage::Metadata(call);
                     Time::NEVER

@@ -204,7 +204,7 @@ impl ControllerRequest {
         match ready {
             Ok(node) => {
                 let request = match (self.destination, one) {
-                    (Destination::Controller, None) => MetadataRequest { topics: Some(Vec::new()) }.into(),
+                    (Destination::Controller, None) => MetadataRequest::of(Some(Vec::new())).into(),
                     _ => self.request.clone(),
                 };
                 let version = client.version(node, request.api());
@@ -257,11 +257,12 @@ fn can_carry(version: i16, request: &Request) -> bool {
 }
 
 /// Whether an admin command is sent to brokers even in a cluster with ZooKeeper.
-pub(super) fn is_for_brokers(command: &NodeCommand) -> bool {
+pub(super) fn is_for_brokers(command: &NodeCommand, era: &Era) -> bool {
     match command {
         NodeCommand::ElectUncleanLeaders(_)
         | NodeCommand::CancelReassignments(_)
         | NodeCommand::ListReassignments => true,
+        NodeCommand::ReassignPartitions(_) => era.rules.reassignment_tool.uses_admin_api(),
         NodeCommand::AlterBrokerConfig { settings, .. } => {
             !settings.keys().all(|name| is_dynamic_with_zookeeper(name))
         }

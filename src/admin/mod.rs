@@ -8,7 +8,7 @@
 //! ZooKeeper is unreachable.
 //!
 //! In a KRaft cluster, all tools send requests to brokers (`controller_request`). In a ZooKeeper cluster, a tool does
-//! so only if it never had a ZooKeeper mode. Examples are unclean elections and listing or cancelling reassignments.
+//! so if it never had a ZooKeeper mode, as for unclean elections, and for reassignments (rule `reassignment-tool`).
 //!
 //! Left out: the `--bootstrap-server` mode that other tools gained in ZooKeeper clusters. In that mode a broker makes
 //! the ZooKeeper changes that these tools make directly.
@@ -357,7 +357,7 @@ impl Operator {
             }
             NodeCommand::AlterClientQuotas(request) if !self.has_zookeeper => forwarded(request.into()),
             NodeCommand::UnregisterBroker(broker) => forwarded(UnregisterBrokerRequest { broker }.into()),
-            command if !self.has_zookeeper || is_for_brokers(&command) => {
+            command if !self.has_zookeeper || is_for_brokers(&command, &self.era) => {
                 match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
                     Ok(tool) => BrokerTool::OfController(Box::new(tool)),
                     Err(refusal) => return self.end(Err(refusal), env),

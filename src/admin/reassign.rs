@@ -6,8 +6,9 @@
 //!
 //! Throttles are set by separate commands that change settings.
 //!
-//! Left out: log directories, and cancelling or extending a running reassignment (KIP-455, which goes through a
-//! broker).
+//! From 2.4 on, the operator uses the admin API instead (rule `reassignment-tool`).
+//!
+//! Left out: log directories.
 
 use super::tool::{
     Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,

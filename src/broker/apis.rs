@@ -152,7 +152,7 @@ impl Broker {
             (Request::AlterReplicaLogDirs(request), _) => {
                 data.replicas.on_alter_replica_log_dirs(reply_to, &request, env);
             }
-            (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
+            (Request::Metadata(request), _) => self.on_metadata(context, &request, env),
             (Request::ApiVersions(_), _) => env.reply(reply_to, self.api_versions().into()),
 
             // Requests of real clients about the cluster and its topics.

@@ -1,4 +1,4 @@
-//! Describes the cluster to real clients: Metadata with automatic topic creation (`AutoTopicCreationManager`),
+//! Describes the cluster to clients: Metadata with automatic topic creation (`AutoTopicCreationManager`),
 //! DescribeCluster and DescribeTopicPartitions.
 //!
 //! A Metadata request creates the named topics that do not exist, if the client and `auto.create.topics.enable` allow
@@ -19,7 +19,6 @@ use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
 use crate::log::meta_properties::CLUSTER_ID;
-use crate::messages::ApiKey;
 use crate::messages::complete_create_topics::NewTopic;
 use crate::messages::complete_metadata::{CompleteMetadataRequest, CompleteMetadataResponse};
 use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse, DescribedBroker};
@@ -27,12 +26,26 @@ use crate::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedPartition, DescribedTopic,
 };
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
+use crate::messages::{ApiKey, Response};
 use crate::metadata::image::{MetadataImage, PartitionRegistration};
 use crate::node::{Env, Purpose};
 use crate::security::{Access, Operation, ResourceType};
 use std::collections::BTreeMap;
 
 impl Broker {
+    /// Handles a simulated client's Metadata request.
+    pub(super) fn on_metadata(
+        &mut self,
+        context: RequestContext,
+        request: &MetadataRequest,
+        env: &mut Env<'_>,
+    ) {
+        let mut metadata = self.data.metadata(request, context.version);
+        let may_create = request.allow_auto_topic_creation && self.data.config.auto_create_topics;
+        let missing = self.topics_to_create(&mut metadata, may_create);
+        self.create_and_reply(context, missing, metadata.into(), env);
+    }
+
     /// Handles a real client's Metadata request.
     pub(super) fn on_complete_metadata(
         &mut self,
@@ -48,17 +61,7 @@ impl Broker {
         if context.version == 0 {
             self.omit_dead_replicas(&mut metadata);
         }
-        let mut missing = BTreeMap::new();
-        for topic in metadata.topics.iter_mut().filter(|topic| topic.partitions.is_err()) {
-            let internal = self.as_internal(topic.topic);
-            if may_create || (internal.is_some() && creation.is_unconditional()) {
-                match self.automatic_topic(internal) {
-                    Some(new) => missing.extend([(topic.topic, new)]),
-                    None if self.metadata_image().is_some() => {}
-                    None => topic.partitions = Err(KafkaError::InvalidReplicationFactor),
-                }
-            }
-        }
+        let missing = self.topics_to_create(&mut metadata, may_create);
         let response = CompleteMetadataResponse {
             offline_replicas: self.offline_replicas(&metadata),
             metadata,
@@ -72,14 +75,45 @@ impl Broker {
                 false => KafkaError::UnknownTopicOrPartition,
             },
         };
+        self.create_and_reply(context, missing, response.into(), env);
+    }
+
+    /// Returns the topics that a response lacks and that the broker creates. It refuses those that need more brokers.
+    fn topics_to_create(
+        &self,
+        metadata: &mut MetadataResponse,
+        may_create: bool,
+    ) -> BTreeMap<Topic, NewTopic> {
+        let creation = self.data.era.rules.internal_topic_creation;
+        let mut missing = BTreeMap::new();
+        for topic in metadata.topics.iter_mut().filter(|topic| topic.partitions.is_err()) {
+            let internal = self.as_internal(topic.topic);
+            if may_create || (internal.is_some() && creation.is_unconditional()) {
+                match self.automatic_topic(internal) {
+                    Some(new) => missing.extend([(topic.topic, new)]),
+                    None if self.metadata_image().is_some() => {}
+                    None => topic.partitions = Err(KafkaError::InvalidReplicationFactor),
+                }
+            }
+        }
+        missing
+    }
+
+    fn create_and_reply(
+        &mut self,
+        context: RequestContext,
+        missing: BTreeMap<Topic, NewTopic>,
+        response: Response,
+        env: &mut Env<'_>,
+    ) {
         match &mut self.control {
-            _ if missing.is_empty() => env.reply(context.reply_to, response.into()),
+            _ if missing.is_empty() => env.reply(context.reply_to, response),
             ControlPlane::ZooKeeper(control) => {
                 control.create_automatically(context.reply_to, missing, response, &self.data, env);
             }
             ControlPlane::KRaft(control) => {
                 control.create_automatically(missing, env.now);
-                env.reply(context.reply_to, response.into());
+                env.reply(context.reply_to, response);
             }
         }
     }
@@ -92,7 +126,7 @@ impl Broker {
         let names = self.data.replicas.metadata.topic_names();
         let known = request.by_id.iter().filter_map(|id| names.get(id).copied()).collect();
         let unknown = request.by_id.into_iter().filter(|id| !names.contains_key(id)).collect();
-        (MetadataRequest { topics: Some(known) }, unknown)
+        (MetadataRequest::of(Some(known)), unknown)
     }
 
     /// Removes the replicas on dead brokers from a response, as Metadata version 0 requires.

@@ -342,7 +342,7 @@ fn requests_wait_until_the_broker_is_registered() {
     cluster.run(30_000);
     cluster.replies.clear();
     cluster.start(1);
-    cluster.ask(1, 9, MetadataRequest { topics: None }.into());
+    cluster.ask(1, 9, MetadataRequest::of(None).into());
     assert!(cluster.replies.is_empty());
     cluster.run(1_000);
     assert!(matches!(cluster.replies[..], [Response::Metadata(_)]));

@@ -92,6 +92,8 @@ pub struct Metadata {
     denied: Vec<Topic>,
     /// Whether the client keeps requesting metadata for as long as a topic that it needs is missing from the responses.
     awaits_topics: bool,
+    /// Whether the client lets a broker create the topics that it asks for.
+    pub(crate) creates_topics: bool,
     /// The number of consecutive Metadata responses in which a requested topic was missing.
     missing_topic_responses: u32,
     /// Tracks when a producer forgets the metadata of its unused topics. `None` for other clients, which never forget
@@ -143,6 +145,7 @@ impl Metadata {
             topic_ids: BTreeMap::new(),
             denied: Vec::new(),
             awaits_topics: false,
+            creates_topics: false,
             missing_topic_responses: 0,
             idle_topics: None,
             pattern: None,
@@ -443,7 +446,10 @@ impl Metadata {
     pub fn request(&mut self) -> MetadataRequest {
         self.asks_for_new_topics = std::mem::take(&mut self.new_topics);
         let named = || self.topics.keys().copied().collect();
-        MetadataRequest { topics: self.pattern.is_none().then(named) }
+        MetadataRequest {
+            topics: self.pattern.is_none().then(named),
+            allow_auto_topic_creation: self.creates_topics,
+        }
     }
 
     /// Records a failed metadata update and starts the back-off (`failedUpdate`).

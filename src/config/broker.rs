@@ -248,7 +248,6 @@ settings! {
 /// The settings that brokers read, but that affect only real clients. For example, simulated consumers commit no
 /// metadata with their offsets.
 pub(super) const FOR_REAL_CLIENTS: &[&str] = &[
-    "auto.create.topics.enable",
     "max.request.partition.size.limit",
     "offset.metadata.max.bytes",
     "connections.max.reauth.ms",

@@ -35,6 +35,8 @@ pub const VERSIONS: &[(Release, i16)] = &[
 pub struct MetadataRequest {
     /// The requested topics. `None` means all topics.
     pub topics: Option<Vec<Topic>>,
+    /// Whether a simulated client allows the broker to create the named topics that do not exist.
+    pub allow_auto_topic_creation: bool,
 }
 
 /// A metadata response.
@@ -81,6 +83,11 @@ pub struct PartitionMetadata {
 }
 
 impl MetadataRequest {
+    /// Creates a request that does not allow automatic topic creation.
+    pub fn of(topics: Option<Vec<Topic>>) -> MetadataRequest {
+        MetadataRequest { topics, allow_auto_topic_creation: false }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.topics.iter().flatten().map(|topic| 2 + topic.name().len() as u64).sum::<u64>()

@@ -3,6 +3,7 @@
 //! Internal: not covered by the compatibility promise.
 
 use super::error_response::{refused_read, refused_write};
+use super::metadata::MetadataResponse;
 use super::{ApiKey, Request, Response};
 use crate::common::share::TopicIdPartition;
 use crate::error::ErrorCode;
@@ -158,17 +159,21 @@ impl Request {
 }
 
 impl Response {
+    pub(crate) fn metadata_mut(&mut self) -> Option<&mut MetadataResponse> {
+        match self {
+            Response::Metadata(it) => Some(it),
+            Response::CompleteMetadata(it) => Some(&mut it.metadata),
+            _ => None,
+        }
+    }
+
     /// Gives an error to each topic of a Metadata response. With `partition`, gives it only to the partitions with that
     /// number, which then have no leader.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn refuse_topics(&mut self, code: ErrorCode, partition: Option<i32>) {
-        let metadata = match self {
-            Response::Metadata(it) => it,
-            Response::CompleteMetadata(it) => &mut it.metadata,
-            _ => return,
-        };
+        let Some(metadata) = self.metadata_mut() else { return };
         for topic in &mut metadata.topics {
             let Some(number) = partition else {
                 topic.partitions = Err(code.for_client());

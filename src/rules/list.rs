@@ -492,6 +492,7 @@ rules! {
     metadata_topic_name: metadata_topic_name::MetadataTopicName,
     default_counts: default_counts::DefaultCounts,
     reassignment_checks: reassignment_checks::ReassignmentChecks,
+    reassignment_tool: reassignment_tool::ReassignmentTool,
     add_partitions_errors: add_partitions_errors::AddPartitionsErrors,
     add_partitions_tool: add_partitions_tool::AddPartitionsTool,
     marked_topic: marked_topic::MarkedTopic,

@@ -24,7 +24,6 @@ use crate::messages::complete_delete_topics::{CompleteDeleteTopicsRequest, Topic
 use crate::messages::complete_metadata::CompleteMetadataRequest;
 use crate::messages::find_coordinator::CoordinatorType;
 use crate::messages::incremental_alter_configs::ConfigResource;
-use crate::messages::metadata::MetadataRequest;
 use crate::messages::produce::ProduceRequest;
 use crate::messages::{Request, Response};
 use std::collections::BTreeMap;
@@ -292,7 +291,7 @@ fn withhold(request: &mut Request, access: &Access, topics: &dyn KnownTopics) ->
         },
 
         Request::Metadata(it) => Withheld::Metadata {
-            by_name: withhold_topics(it, |_| Ok(()), access),
+            by_name: withhold_topics(&mut it.topics, it.allow_auto_topic_creation, access, topics),
             by_id: Vec::new(),
             operations: false,
         },
@@ -351,14 +350,20 @@ fn check_creation(topic: Topic, access: &Access) -> Result<(), ErrorCode> {
     }
 }
 
-/// Removes the topics that the user may not describe, and those for which `check` fails.
+/// Removes the topics that the user may not describe, and the missing ones that the user may not create.
 fn withhold_topics(
-    request: &mut MetadataRequest,
-    check: impl Fn(Topic) -> Result<(), ErrorCode>,
+    named: &mut Option<Vec<Topic>>,
+    allows_creation: bool,
     access: &Access,
+    topics: &dyn KnownTopics,
 ) -> Vec<(Topic, ErrorCode)> {
-    let check = |topic: &Topic| access.on_topic(Describe, topic.name()).and_then(|()| check(*topic));
-    let denied = request.topics.as_mut().map_or(Vec::new(), |listed| take_denied(listed, |it| *it, check));
+    let creates = allows_creation && topics.are_created_automatically();
+    let check_missing = |topic| match creates && !topics.exists(topic) {
+        true => check_creation(topic, access).or(Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)),
+        false => Ok(()),
+    };
+    let check = |topic: &Topic| access.on_topic(Describe, topic.name()).and_then(|()| check_missing(*topic));
+    let denied = named.as_mut().map_or(Vec::new(), |listed| take_denied(listed, |it| *it, check));
     denied.into_iter().map(|(_, topic, error)| (topic, error)).collect()
 }
 
@@ -367,15 +372,15 @@ fn withhold_metadata(
     access: &Access,
     topics: &dyn KnownTopics,
 ) -> Withheld {
-    let creates = request.allow_auto_topic_creation && topics.are_created_automatically();
-    let check_missing = |topic| match creates && !topics.exists(topic) {
-        true => check_creation(topic, access).or(Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)),
-        false => Ok(()),
-    };
     let check_id =
         |id: &TopicId| topics.name_of(*id).map_or(Ok(()), |it| access.on_topic(Describe, it.name()));
     Withheld::Metadata {
-        by_name: withhold_topics(&mut request.by_name, check_missing, access),
+        by_name: withhold_topics(
+            &mut request.by_name.topics,
+            request.allow_auto_topic_creation,
+            access,
+            topics,
+        ),
         by_id: take_denied(&mut request.by_id, |id| *id, check_id).into_iter().map(|(_, id, _)| id).collect(),
         operations: request.wants_operations,
     }

@@ -151,7 +151,7 @@ impl Node for Probe {
 }
 
 pub fn request(name: &str) -> Request {
-    MetadataRequest { topics: Some(vec![Topic::new(name)]) }.into()
+    MetadataRequest::of(Some(vec![Topic::new(name)])).into()
 }
 
 fn response(request: &Request) -> Response {

@@ -165,6 +165,7 @@ fn every_config_field_has_kafkas_default() {
             "leader.imbalance.check.interval.seconds"
                 => Micros(broker.leader_imbalance_check_interval.0 / 1000).written(),
             "leader.imbalance.per.broker.percentage" => broker.leader_imbalance_percentage.written(),
+            "auto.create.topics.enable" => broker.auto_create_topics.written(),
             "delete.topic.enable" => broker.delete_topic_enable.written(),
             "controlled.shutdown.enable" => broker.controlled_shutdown.written(),
             "controlled.shutdown.max.retries" => broker.controlled_shutdown_max_retries.written(),
@@ -393,6 +394,7 @@ fn every_config_field_has_kafkas_default() {
             "default.api.timeout.ms" => consumer.group.api_timeout.written(),
             "auto.offset.reset" => consumer.auto_offset_reset.written(),
             "isolation.level" => consumer.isolation.written(),
+            "allow.auto.create.topics" => consumer.allow_auto_create_topics.written(),
             "client.rack" => consumer.client_rack.written(),
             "group.id" => consumer.group.id.written(),
             "group.instance.id" => consumer.group.instance.written(),

@@ -207,7 +207,7 @@ fn requests() -> Vec<Request> {
     for topics in
         [None, Some(vec![]), Some(vec![Topic::new("a")]), Some(vec![Topic::new("a"), Topic::new("b")])]
     {
-        all.push(MetadataRequest { topics }.into());
+        all.push(MetadataRequest::of(topics).into());
     }
     let control = LeaderAndIsrRequest {
         controller: BrokerId(1),

@@ -73,10 +73,10 @@ fn the_format_decides_what_drop_means() {
             let result = run(&ready, first_era(&ready), 0, false).expect("the run starts");
             assert_eq!(result.unmet.is_none(), passes, "{text}");
             assert_eq!(ready.warnings().len(), usize::from(is_migrated), "{text}");
-            // Whichever file format version a scenario was read from, Trial writes it in version 2. Parsing the written
+            // Whichever file format version a scenario was read from, Trial writes it in version 3. Parsing the written
             // file must give an equal scenario.
             let written = write(ready.scenario());
-            assert!(written.starts_with("{\n  \"format\": 2,\n"), "{written}");
+            assert!(written.starts_with("{\n  \"format\": 3,\n"), "{written}");
             assert_eq!(&scenario(&written), ready.scenario());
             assert_eq!(
                 &serde_json::from_str::<Scenario>(&written).expect("serde reads it"),
@@ -113,14 +113,56 @@ fn every_command_migrates_an_old_file_and_prints_a_note() {
     trial::scenario(&file).check();
 }
 
+/// Returns whether the steps are reached in Kafka 3.9, and the notes on the file.
+fn outcome_in_format(format: u64, steps: &str) -> (bool, String) {
+    let text = format!(
+        r#"{{ "format": {format}, "title": "t", "steps": [{steps}], "verdicts": {{ "3.9": "holds" }},
+        "cluster": {{ "brokers": 3, "topics": {{ "t": {{ "assignment": [[0]] }} }} }} }}"#
+    );
+    let ready = read_text(Source::of("x.json", &text), None, &[], &[]).unwrap();
+    (run(&ready, first_era(&ready), 0, false).unwrap().unmet.is_none(), ready.warnings().concat())
+}
+
+#[test]
+fn a_file_of_format_2_may_expect_that_no_client_creates_a_topic() {
+    let steps = |expected| {
+        format!(
+            r#"{{ "delete_topic": {{ "topic": "t" }} }}, {{ "run_for": "2s" }},
+            {{ "produce": {{ "to": "t-0", "value": "m1" }} }}, {{ "run_for": "5s" }}, {{ "expect": {expected} }}"#
+        )
+    };
+    assert_eq!(outcome_in_format(3, &steps(ACKED)), (true, String::new()));
+    assert_eq!(outcome_in_format(3, &steps(WAITING)), (false, String::new()));
+    assert_eq!(outcome_in_format(2, &steps(ACKED)), (true, String::new()));
+    let (passes, note) = outcome_in_format(2, &steps(WAITING));
+    assert!(passes && note.contains("auto.create.topics.enable=false"), "{note}");
+}
+
+#[test]
+fn a_file_of_format_2_may_expect_a_reassignment_in_its_znode() {
+    let stuck = r#"{ "hold": { "api": "Fetch", "from": "broker-1" } }, { "reassign": { "t-0": [1] } },
+        { "run_for": "2s" }"#;
+    let replaced = format!(
+        r#"{stuck}, {{ "reassign": {{ "t-0": [2] }} }},
+        {{ "run_until": {{ "leader": {{ "of": "t-0", "is": "broker-2" }} }} }}"#
+    );
+    assert_eq!(outcome_in_format(3, &replaced), (true, String::new()));
+    assert_eq!(outcome_in_format(2, &replaced), (true, String::new()));
+    let deleted =
+        format!(r#"{stuck}, {{ "delete_znode": "/admin/reassign_partitions" }}, {{ "run_for": "1s" }}"#);
+    assert!(!outcome_in_format(3, &deleted).0);
+    let (passes, note) = outcome_in_format(2, &deleted);
+    assert!(passes && note.contains("reassignment-tool=znode"), "{note}");
+}
+
 #[test]
 fn an_unknown_format_is_one_error() {
-    let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 3 }"#);
+    let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 4 }"#);
     assert!(
-        said.starts_with("x.json:1:54: this file uses scenario format 3, but Trial") && !said.contains('\n'),
+        said.starts_with("x.json:1:54: this file uses scenario format 4, but Trial") && !said.contains('\n'),
         "{said}"
     );
-    assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 2"));
+    assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 3"));
     assert!(error(&lost_answer(r#""format": 1, "format": 2,"#, "", ACKED)).contains("twice"));
     assert!(error(&lost_answer(r#""fromat": 2,"#, "", ACKED)).contains("did you mean `format`?"));
 }

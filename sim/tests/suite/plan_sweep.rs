@@ -25,7 +25,8 @@ use trial::scenario::validate::validate;
 use trial::scenario::write::write;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 43] = [
+const NOT_DRAWN: [(&str, &str); 44] = [
+    ("consumer allow.auto.create.topics", "the brokers create no topic in a plan that can lack one"),
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),

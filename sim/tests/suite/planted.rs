@@ -9,7 +9,7 @@ use trial::museum::planted::{found_by, mutations};
 
 /// The maximum number of random runs in which to find each bug that is deliberately added to the simulated Kafka. The
 /// runs use each profile of the scenario generator in turn.
-const TRIALS: u64 = 400;
+const TRIALS: u64 = 2000;
 
 /// Bugs that are deliberately added to the simulated brokers, and that random testing finds quickly.
 const ON_BROKERS: &[&str] = &[

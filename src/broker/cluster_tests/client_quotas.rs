@@ -31,12 +31,7 @@ fn response_times(release: &str) -> Vec<u64> {
         let input = if requests == times.len() {
             requests += 1;
             let reply_to = ReplyTo { connection: CONNECTION, ordinal: requests as u32 };
-            Input::Request {
-                reply_to,
-                from: CLIENT,
-                version: 1,
-                request: MetadataRequest { topics: None }.into(),
-            }
+            Input::Request { reply_to, from: CLIENT, version: 1, request: MetadataRequest::of(None).into() }
         } else {
             now = broker.muted_until(CONNECTION).expect("a request waits only for a throttle time");
             assert!(broker.deadline().is_some_and(|deadline| deadline <= now));

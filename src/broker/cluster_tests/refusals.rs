@@ -142,7 +142,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ]
         }
         ApiKey::Metadata => {
-            let request = metadata::MetadataRequest { topics: Some(vec![Topic::new("none")]) };
+            let request = metadata::MetadataRequest::of(Some(vec![Topic::new("none")]));
             vec![("unknown topic", Leader, request.into(), UnknownTopicOrPartition)]
         }
         ApiKey::LeaderAndIsr | ApiKey::StopReplica | ApiKey::UpdateMetadata => vec![

@@ -66,7 +66,7 @@ impl<N: Node> Client<'_, N> {
     }
 
     fn metadata(&mut self, name: &str, allow_auto_topic_creation: bool) -> CompleteMetadataResponse {
-        let named = CompleteMetadataRequest::new(MetadataRequest { topics: Some(vec![Topic::new(name)]) });
+        let named = CompleteMetadataRequest::new(MetadataRequest::of(Some(vec![Topic::new(name)])));
         self.ask(CompleteMetadataRequest { allow_auto_topic_creation, ..named })
     }
 
@@ -117,7 +117,7 @@ fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
     assert_eq!(client.enlarge("none", i32::MAX, false), Some(UnknownTopicOrPartition.into()));
 
     let id = created[0].as_ref().ok().and_then(|created| created.topic_id).expect("a topic id");
-    let all = CompleteMetadataRequest::new(MetadataRequest { topics: None });
+    let all = CompleteMetadataRequest::new(MetadataRequest::of(None));
     let by_id: CompleteMetadataResponse =
         client.ask(CompleteMetadataRequest { by_id: vec![id, TopicId(1)], ..all });
     let names: Vec<&str> = by_id.metadata.topics.iter().map(|listed| listed.topic.name()).collect();

@@ -264,7 +264,7 @@ mod tests {
         let orders = TopicPartition::new("orders", 0);
         let mut cache = MetadataCache::default();
         cache.update(update_request(&[2, 1], vec![state(orders, 2, 4)]));
-        let all = MetadataRequest { topics: None };
+        let all = MetadataRequest::of(None);
         let response = answer(&cache, &all, Release::new(2, 7, 0));
         assert_eq!(response.brokers, [(BrokerId(1), NodeId(1)), (BrokerId(2), NodeId(2))]);
         let partition = &response.topics[0].partitions.as_ref().expect("known")[0];
@@ -288,8 +288,8 @@ mod tests {
         cache.update(update_request(&[1, 2], vec![state(orders, 2, 4)]));
         cache.update(update_request(&[1, 2], vec![state(orders, LEADER_DURING_DELETE.0, 4)]));
         let release = Release::new(2, 3, 0);
-        assert!(answer(&cache, &MetadataRequest { topics: None }, release).topics.is_empty());
-        let named = answer(&cache, &MetadataRequest { topics: Some(vec![orders.topic]) }, release);
+        assert!(answer(&cache, &MetadataRequest::of(None), release).topics.is_empty());
+        let named = answer(&cache, &MetadataRequest::of(Some(vec![orders.topic])), release);
         assert_eq!(named.topics[0].partitions, Err(KafkaError::UnknownTopicOrPartition));
     }
 

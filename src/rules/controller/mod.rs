@@ -35,6 +35,7 @@ pub mod partition_numbers;
 pub mod preferred_election;
 pub mod reassignment;
 pub mod reassignment_checks;
+pub mod reassignment_tool;
 pub mod rebalance_while_moving;
 pub mod resigned_moves;
 pub mod stateless_replica;

@@ -53,8 +53,7 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     }
     // Metadata v0 does not allow a null topic list, so an empty list requests all topics.
     let wants_all = request.is_null("Topics") || (context.version == 0 && listed.is_empty());
-    let mut complete =
-        CompleteMetadataRequest::new(MetadataRequest { topics: (!wants_all).then_some(topics) });
+    let mut complete = CompleteMetadataRequest::new(MetadataRequest::of((!wants_all).then_some(topics)));
     complete.by_id = ids.into_iter().collect();
     complete.allow_auto_topic_creation = request.bool("AllowAutoTopicCreation") && !context.is_memory_full();
     let topic_operations = request.bool("IncludeTopicAuthorizedOperations").then_some(TOPIC_OPERATIONS);

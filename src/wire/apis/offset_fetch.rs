@@ -87,7 +87,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     };
     let mut requests: Vec<Request> = groups.iter().map(|requested| fetch(requested).into()).collect();
     if has_ids && groups.iter().any(|requested| requested.partitions.is_none()) {
-        requests.push(MetadataRequest { topics: None }.into());
+        requests.push(MetadataRequest::of(None).into());
     }
     Ok(Translation::many(requests, move |responses, context| respond(groups, responses, context)))
 }

@@ -1,14 +1,16 @@
 //! Decides which format a scenario file has.
 //!
-//! A file without a format number may have format 1 or 2. If such a file uses `drop`, Trial runs it to find out. It is
-//! read as format 1 only if that format matches the file's expected results better than format 2 does.
+//! An older file gets the current meaning, which is Kafka's, unless an older meaning matches its expected results
+//! better. If the file has a step for which the meanings differ, Trial runs it to find out.
 
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::compare::differences;
 use simulator::scenarios::run::{run, seed_of};
 use simulator::scenarios::source::{Path, Positions, Source};
-use simulator::scenarios::syntax::format::{CURRENT, KEY, convert_from_format_1, has_number, unknown};
+use simulator::scenarios::syntax::format::{
+    CURRENT, KEY, convert_from_format_1, disable_topic_creation, number_of, reassign_through_znode, unknown,
+};
 use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::validate;
 use std::sync::Arc;
@@ -48,20 +50,42 @@ fn ending(parsed: &Parsed) -> Ending {
     ending
 }
 
-/// Detects the format version of a scenario file that has no `format` key. A version 1 scenario is converted to version
-/// 2.
-///
-/// The versions differ only in the `drop` step. A file with that step is first run as version 2. If the results are not
-/// exactly those that the file expects, it is also run as version 1. The version that matches better is used.
-pub(super) fn migrated(parsed: Parsed) -> Parsed {
-    if has_number(&parsed) {
+/// Returns the older meanings that a file may have, the newest first.
+fn older_meanings(parsed: &Parsed) -> Vec<Scenario> {
+    let conversions: &[fn(&mut Scenario) -> bool] = match number_of(parsed) {
+        Some(CURRENT) => return Vec::new(),
+        Some(_) => &[disable_topic_creation, reassign_through_znode],
+        None => &[disable_topic_creation, reassign_through_znode, |scenario| {
+            convert_from_format_1(&mut scenario.steps)
+        }],
+    };
+    let mut scenario = Scenario::clone(&parsed.scenario);
+    let mut meanings = Vec::new();
+    for convert in conversions {
+        if convert(&mut scenario) {
+            meanings.push(scenario.clone());
+        }
+    }
+    meanings
+}
+
+/// Returns the newest meaning of a file among those that match its expected results best.
+pub(super) fn migrated(mut parsed: Parsed) -> Parsed {
+    let meanings = older_meanings(&parsed);
+    if meanings.is_empty() {
         return parsed;
     }
-    let mut old = Scenario::clone(&parsed.scenario);
-    if !convert_from_format_1(&mut old.steps) {
-        return parsed;
+    let mut best = ending(&parsed);
+    for meaning in meanings {
+        if best == Ending::AsWritten {
+            break;
+        }
+        let older = Parsed { scenario: Arc::new(meaning), ..parsed.clone() };
+        let own = ending(&older);
+        if own < best {
+            best = own;
+            parsed = older;
+        }
     }
-    let old = Parsed { scenario: Arc::new(old), ..parsed.clone() };
-    let current = ending(&parsed);
-    if current != Ending::AsWritten && ending(&old) < current { old } else { parsed }
+    parsed
 }

@@ -108,7 +108,7 @@ fn incremental_tracking_matches_a_check_after_every_event() {
                { "shutdown": "broker-0" }, { "run_for": "2s" }, { "restart": "broker-0" }, { "run_for": "8s" },
                { "elect_preferred": ["t-0", "t-1", "u-0"] }, { "run_for": "2s" }, { "pause": "broker-0" },
                { "run_for": "25s" }, { "resume": "broker-0" }, { "run_for": "9s" }, { "kill": "broker-2" },
-               { "run_for": "1s" }, { "restart": "broker-2" }, { "run_for": "9s" },
+               { "run_for": "21s" }, { "restart": "broker-2" }, { "run_for": "9s" },
                { "reassign": { "t-0": [2, 1], "t-1": [0, 1] } }, { "run_for": "9s" }"#,
     );
     for seed in 0..3 {

@@ -30,7 +30,6 @@ use crate::messages::complete_create_topics::{
 use crate::messages::complete_delete_topics::{
     CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
 };
-use crate::messages::complete_metadata::CompleteMetadataResponse;
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Env, ReplyTo};
 use crate::time::{Micros, Time};
@@ -69,7 +68,8 @@ struct Operation {
 
 #[derive(Clone, Debug)]
 enum Reply {
-    Metadata(CompleteMetadataResponse),
+    /// The response to a simulated or a real client.
+    Metadata(Response),
     CreateTopics(CompleteCreateTopicsResponse),
     CreatePartitions(CompleteCreatePartitionsResponse),
     DeleteTopics(CompleteDeleteTopicsResponse),
@@ -94,7 +94,8 @@ impl Reply {
                     Some(error) if !pending.contains(&error) => error,
                     _ => KafkaError::LeaderNotAvailable,
                 };
-                let failed = response.metadata.topics.iter_mut().filter(|listed| listed.topic == topic);
+                let metadata = response.metadata_mut().expect("this answers a Metadata request");
+                let failed = metadata.topics.iter_mut().filter(|listed| listed.topic == topic);
                 failed.for_each(|listed| listed.partitions = Err(error));
             }
             Reply::CreateTopics(response) => response.topics.extend([(topic, Err(error))]),
@@ -176,7 +177,7 @@ impl Operation {
             self.response.fail(topic, KafkaError::RequestTimedOut.into());
         }
         let response: Response = match self.response {
-            Reply::Metadata(response) => response.into(),
+            Reply::Metadata(response) => response,
             Reply::CreateTopics(mut response) => {
                 for (topic, result) in &mut response.topics {
                     result.iter_mut().for_each(|created| created.topic_id = cache.topic_id(*topic));
@@ -243,7 +244,7 @@ impl ZooKeeperControl {
         &mut self,
         reply_to: ReplyTo,
         topics: BTreeMap<Topic, NewTopic>,
-        response: CompleteMetadataResponse,
+        response: Response,
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
 pub const BEFORE: &str =
-    r#"{"format": 2, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
+    r#"{"format": 3, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
 
 /// A list of steps for a running cluster.
 #[derive(Clone, PartialEq, Debug)]

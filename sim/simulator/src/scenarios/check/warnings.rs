@@ -3,7 +3,7 @@
 use super::effects::first_step_without_effect;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::run::ONLY_A_WARNING;
-use crate::scenarios::syntax::format::migration_note;
+use crate::scenarios::syntax::format::{additions_note, migration_note};
 use crate::scenarios::validate::ValidScenario;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
@@ -18,6 +18,7 @@ impl ValidScenario {
     pub fn warnings(&self) -> Vec<String> {
         migration_note(&self.parsed)
             .into_iter()
+            .chain(additions_note(&self.parsed).filter(|_| !self.is_changed))
             .chain(self.step_without_effect())
             .chain(self.ignored_rule())
             .chain(self.unmeasured_request_quota())

@@ -1,23 +1,25 @@
-//! The format number of scenario files (`"format": 2`), and the migration of older files.
+//! The format number of scenario files (`"format": 3`), and the conversions of older files.
 //!
-//! | format | effect of a `drop` step |
+//! | format | change |
 //! |---|---|
-//! | 1 | the message is lost and its connection goes silent, but does not break |
-//! | 2 | the message is lost and its connection breaks |
+//! | 2 | a `drop` step breaks the connection, which only went silent before |
+//! | 3 | clients create missing topics, and from Kafka 2.4 on `reassign` uses the admin API with ZooKeeper too |
 //!
-//! A [`Scenario`] in memory always has the current format. When a file of format 1 is read, each `drop` is replaced
-//! with a step that has the old effect. Files are always written in the current format.
-//!
-//! A file without a format number may have either format. If such a file uses `drop`, Trial runs it to find out. It is
-//! read as format 1 only if that format matches the file's expected results better than format 2 does.
+//! A [`Scenario`] in memory always has the current format, and files are always written in it. When a file of format 1
+//! is read, each `drop` is replaced with a step that has the old effect. The parser decides about the other
+//! conversions.
 
 use super::aliases::{Keys, Scope};
 use super::parsed::Parsed;
 use super::tagged;
+use crate::scenarios::eras;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::source::{Path, Positions};
 use crate::scenarios::step::{Delay, Step};
 use crate::scenarios::words::Span;
+use kafka::era::{Era, Release};
+use kafka::rules::Rule;
+use kafka::rules::reassignment_tool::ReassignmentTool;
 use kafka::time::Micros;
 use schemars::{Schema, json_schema};
 use serde::de::value::MapAccessDeserializer;
@@ -26,13 +28,15 @@ use serde::ser::{Serialize, Serializer};
 use std::fmt;
 
 /// The version of the scenario file format that Trial writes. It is also the newest version that Trial can read.
-pub const CURRENT: u64 = 2;
+pub const CURRENT: u64 = 3;
 
 /// The longest duration that a step could specify in version 1 of the scenario file format: 24 hours.
 const LONGEST_SPAN_OF_FORMAT_1: Micros = Micros(24 * 3600 * 1_000_000);
 
 /// The JSON key under which a scenario file states the version of its format.
 pub const KEY: &str = "format";
+
+pub(crate) const AUTO_CREATE_TOPICS: &str = "auto.create.topics.enable";
 
 pub fn unknown(number: u64) -> String {
     let version = env!("CARGO_PKG_VERSION");
@@ -76,8 +80,71 @@ pub fn convert_from_format_1(steps: &mut [Step]) -> bool {
     changed
 }
 
-pub fn has_number(parsed: &Parsed) -> bool {
-    parsed.positions.exactly(&Path::default().key(KEY)).is_some()
+/// Returns the format number that a file states.
+pub fn number_of(parsed: &Parsed) -> Option<u64> {
+    let place = parsed.positions.exactly(&Path::default().key(KEY))?;
+    parsed.source.text.get(place)?.trim_matches('"').parse().ok()
+}
+
+fn has_step(steps: &[Step], is_wanted: fn(&Step) -> bool) -> bool {
+    steps.iter().any(|step| match step.bare() {
+        Step::When(when) => has_step(&when.steps, is_wanted),
+        step => is_wanted(step),
+    })
+}
+
+/// Returns whether a client of a scenario can ask for a topic that does not exist.
+pub(crate) fn may_lack_topics(scenario: &Scenario) -> bool {
+    has_step(&scenario.steps, |step| matches!(step, Step::CreateTopic(_) | Step::DeleteTopic(_)))
+}
+
+/// Lets only steps create topics, as before format 3. Returns whether the scenario has changed.
+pub fn disable_topic_creation(scenario: &mut Scenario) -> bool {
+    let is_needed = may_lack_topics(scenario) && scenario.cluster.settings.get(AUTO_CREATE_TOPICS).is_none();
+    if is_needed {
+        scenario.cluster.settings.replace(AUTO_CREATE_TOPICS, false);
+    }
+    is_needed
+}
+
+/// Lets reassignments with ZooKeeper use the znode, as before format 3. Returns whether the scenario has changed.
+pub fn reassign_through_znode(scenario: &mut Scenario) -> bool {
+    let reassigns =
+        |step: &Step| matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_));
+    let is_affected =
+        |era: Era| !eras::has_quorum(scenario, &era) && era.rules.reassignment_tool.uses_admin_api();
+    let is_needed = has_step(&scenario.steps, reassigns)
+        && scenario.rules.get(ReassignmentTool::NAME).is_none()
+        && scenario.verdicts.names().filter_map(|name| eras::read(name).ok()).any(is_affected);
+    if is_needed {
+        scenario.rules.put(ReassignmentTool::NAME, ReassignmentTool::of(Release::FIRST).to_string());
+    }
+    is_needed
+}
+
+/// Returns the warning that a file has got a setting or a rule, in order to keep the meaning of its older format.
+pub(in crate::scenarios) fn additions_note(parsed: &Parsed) -> Option<String> {
+    let Parsed { scenario, source, .. } = parsed;
+    if source.text.is_empty() || number_of(parsed) == Some(CURRENT) {
+        return None;
+    }
+    let mut added = Vec::new();
+    if scenario.cluster.settings.get(AUTO_CREATE_TOPICS).is_some()
+        && !source.text.contains(AUTO_CREATE_TOPICS)
+    {
+        added.push(format!("the setting {AUTO_CREATE_TOPICS}=false"));
+    }
+    if scenario.rules.get(ReassignmentTool::NAME).is_some() && !source.text.contains(ReassignmentTool::NAME) {
+        added.push(format!("the rule {}={}", ReassignmentTool::NAME, ReassignmentTool::of(Release::FIRST)));
+    }
+    (!added.is_empty()).then(|| {
+        format!(
+            "note: {}: Trial runs this file with {}, as formats 1 and 2 did, because the results then match the \
+             file's expectations better. Add that to the file, or write `\"format\": {CURRENT}` for Kafka's default.",
+            source.name,
+            added.join(" and ")
+        )
+    })
 }
 
 /// Returns the warning that a scenario file without a `format` key was read as format version 1. Returns `None` if
@@ -90,7 +157,7 @@ pub(in crate::scenarios) fn migration_note(parsed: &Parsed) -> Option<String> {
             _ => None,
         })
     }
-    if has_number(parsed) {
+    if number_of(parsed).is_some() {
         return None;
     }
     let first = converted(&parsed.scenario.steps, &Path::default().key("steps"), &parsed.positions)?;
@@ -107,8 +174,8 @@ pub(in crate::scenarios) fn migration_note(parsed: &Parsed) -> Option<String> {
 /// Adds the `format` key, which gives the version of the file format, to the JSON Schema of scenario files.
 pub(in crate::scenarios) fn add_to_schema(schema: &mut Schema) {
     let number = json_schema!({
-        "description": "The version of the scenario file format. Use 2 for new files. In version 2, a \
-             `drop` step loses messages and breaks the connection. In version 1, it does not break the connection.",
+        "description": "The version of the scenario file format. Use 3 for new files. A file with an older number \
+             keeps its results.",
         "type": "integer", "minimum": 1, "maximum": CURRENT
     });
     let properties = schema.get_mut("properties").and_then(|properties| properties.as_object_mut());

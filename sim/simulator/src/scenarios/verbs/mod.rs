@@ -404,7 +404,8 @@ verbs! {
     /// Triggers an unclean leader election for partitions that have no leader: any live replica may be elected, even if
     /// records are lost. Takes one or more partitions. Requires 2.4 or later.
     ElectUnclean(Many<Partition>) = "elect_unclean", Operator;
-    /// Reassigns partitions. Takes a map from partition to broker ids, preferred leader first.
+    /// Reassigns partitions. Takes a map from partition to broker ids, preferred leader first. From 2.4 on, it can
+    /// also give a running reassignment another target.
     Reassign(Table<Vec<i32>>) = "reassign", Operator;
     /// Moves the leadership of each partition of a topic to its next in-sync replica, by a reassignment and a preferred
     /// leader election. Takes the topic. With an internal topic, this moves the coordinators.

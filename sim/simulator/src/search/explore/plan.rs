@@ -26,6 +26,7 @@ use crate::scenarios::cluster::Cluster;
 use crate::scenarios::file::{Scenario, Ties, Verdict};
 use crate::scenarios::run::own_applications::OwnApplications;
 use crate::scenarios::step::Step;
+use crate::scenarios::syntax::format::{AUTO_CREATE_TOPICS, disable_topic_creation, may_lack_topics};
 use crate::scenarios::words::{Span, Table};
 use crate::scenarios::write::without_format;
 use kafka::collections::SharedSort;
@@ -94,7 +95,7 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     heals_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
     // The title is part of the hash in replay lines and corpora, so it must not be reworded.
     let title = format!("Drawn: {era}, {profile}, seed {seed}");
-    let scenario = Scenario {
+    let mut scenario = Scenario {
         seed: Some(seed),
         ties: Ties::Drawn,
         phases: question.phases,
@@ -106,6 +107,8 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
         verdicts: Table(vec![(era.to_string(), Verdict::default())]),
         ..Scenario::without_steps(title, cluster)
     };
+    // A topic that a client creates would lack the replicas on which the plan's budget of faults relies.
+    disable_topic_creation(&mut scenario);
     (GeneratedPlan { scenario, kinds, heals_at }, shape)
 }
 
@@ -179,8 +182,12 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
 }
 
 /// Returns the hash of a generated scenario's text. The `may_miss` flag (which allows steps to have no effect) is left
-/// out of the hash. Every generated scenario sets that flag.
+/// out of the hash. Every generated scenario sets that flag. So is the setting that disables topic creation, which the
+/// plans of stored corpora lack.
 pub fn hash(plan: &Scenario) -> u64 {
-    let plan = Scenario { may_miss: false, ..plan.clone() };
+    let mut plan = Scenario { may_miss: false, ..plan.clone() };
+    if may_lack_topics(&plan) {
+        plan.cluster.settings.0.retain(|(name, _)| name != AUTO_CREATE_TOPICS);
+    }
     xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())
 }

@@ -1,0 +1,37 @@
+//! A tool that writes `/admin/reassign_partitions` cannot change a running reassignment, or start another beside it.
+//!
+//! The controller still watches that znode in every release with ZooKeeper. Override the rule to simulate a tool that
+//! uses it, as `kafka-reassign-partitions.sh` did until 2.5.
+
+use crate::era::Release;
+
+rule! {
+    /// How an operator starts a reassignment in a ZooKeeper cluster.
+    ReassignmentTool("reassignment-tool", Administering) {
+        /// The tool writes a znode, and fails while another reassignment is running.
+        Znode("znode", "before KIP-455", [(Release::FIRST, Release::new(2, 4, 0))]),
+        /// The tool sends AlterPartitionReassignments to the controller, which also accepts a new target for a
+        /// running reassignment.
+        AdminApi("admin-api", "KIP-455", [(Release::new(2, 4, 0), Release::NEXT)]),
+    }
+}
+
+impl ReassignmentTool {
+    /// Returns whether the tool sends a request to the controller.
+    pub fn uses_admin_api(self) -> bool {
+        self == ReassignmentTool::AdminApi
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rules::Rule;
+
+    #[test]
+    fn the_behaviour_changes_in_2_4() {
+        for (release, expected) in [(Release::new(2, 3, 1), false), (Release::new(2, 4, 0), true)] {
+            assert_eq!(ReassignmentTool::of(release).uses_admin_api(), expected, "{release}");
+        }
+    }
+}
