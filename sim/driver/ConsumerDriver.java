@@ -96,7 +96,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     }
 
     private void beginTransform() throws ReflectiveOperationException, InterruptedException {
-        if (transform.isTransactional && !transform.call("initTransactions")) {
+        if (transform.isTransactional && !transform.succeeds("initTransactions")) {
             transform = null;
             return;
         }
@@ -104,11 +104,11 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         isSubscribed = true;
     }
 
-    private String awaitResultOfProducer() throws ReflectiveOperationException, InterruptedException {
+    private Transform.Outcome awaitResultOfProducer() throws ReflectiveOperationException, InterruptedException {
         while (true) {
             JsonNode command = commands.take();
             if (command.get("do").asText().equals("return")) {
-                return command.get("error").textValue();
+                return Transform.Outcome.valueOf(command.get("outcome").asText());
             }
             executeMeanwhile(command);
         }
@@ -266,7 +266,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         } else if (commits.equals("after-work-async")) {
             consumer.commitAsync();
         } else if (transform != null && commits.equals("never") && !hasAutoCommit) {
-            if (transform.flush()) {
+            if (transform.succeeds("flush")) {
                 commit();
             } else {
                 unsubscribe();
@@ -276,13 +276,12 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
 
     private void processInTransaction() throws ReflectiveOperationException, InterruptedException {
         List<ConsumerRecord<?, ?>> polled = List.copyOf(unprocessed);
-        if (transform.call("beginTransaction") && processAll() && transform.commit(positions(processed.keySet()))) {
-            return;
-        }
+        boolean isComplete = transform.succeeds("beginTransaction") && processAll();
+        var outcome = isComplete ? transform.commit(positions(processed.keySet())) : transform.call("abortTransaction");
         unprocessed.clear();
-        if (transform.call("abortTransaction")) {
+        if (outcome == Transform.Outcome.ABORTED) {
             seekBack(polled);
-        } else {
+        } else if (outcome == Transform.Outcome.FAILED) {
             unsubscribe();
         }
     }

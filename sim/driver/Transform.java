@@ -5,9 +5,15 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 
 /** The producer's side of a consume-transform-produce application. Trial passes each call on to that producer. */
 final class Transform {
-    /** Waits for the result of a call, and returns the name of its exception, or null. */
+    enum Outcome {
+        DONE,
+        ABORTED,
+        FAILED
+    }
+
+    /** Waits for the outcome of a call. */
     interface Results {
-        String next() throws ReflectiveOperationException, InterruptedException;
+        Outcome next() throws ReflectiveOperationException, InterruptedException;
     }
 
     final String input;
@@ -31,26 +37,21 @@ final class Transform {
         Driver.report(usage("send").put("key", key).put("value", value + "'"));
     }
 
-    /** Repeats a transactional call while it times out. Returns whether it has succeeded. */
-    boolean call(String method) throws ReflectiveOperationException, InterruptedException {
-        String error;
-        do {
-            Driver.report(usage(method));
-            error = results.next();
-        } while ("TimeoutException".equals(error));
-        return error == null;
+    /** Makes a call without arguments, which Trial repeats while it times out. */
+    Outcome call(String method) throws ReflectiveOperationException, InterruptedException {
+        Driver.report(usage(method));
+        return results.next();
     }
 
-    /** Returns whether all records since the last flush were written. */
-    boolean flush() throws ReflectiveOperationException, InterruptedException {
-        Driver.report(usage("flush"));
-        return results.next() == null;
+    boolean succeeds(String method) throws ReflectiveOperationException, InterruptedException {
+        return call(method) == Outcome.DONE;
     }
 
-    boolean commit(ObjectNode positions) throws ReflectiveOperationException, InterruptedException {
+    /** Sends the offsets and commits. If either fails, Trial aborts the transaction. */
+    Outcome commit(ObjectNode positions) throws ReflectiveOperationException, InterruptedException {
         ObjectNode usage = usage("sendOffsetsToTransaction");
         usage.set("arguments", positions);
         Driver.report(usage);
-        return results.next() == null && call("commitTransaction");
+        return results.next();
     }
 }

@@ -207,6 +207,8 @@ pub(crate) fn run_scope(
 
 /// Runs the steps of a plan's file on real Kafka. Returns `None` if the run was cancelled.
 ///
+/// `on_overdue` is that of [`Control`].
+///
 /// # Errors
 /// If the cluster or the command does not start, or the cluster fails.
 pub(super) fn run_on_real_kafka(
@@ -214,11 +216,21 @@ pub(super) fn run_on_real_kafka(
     seed: u64,
     groundwork: &Groundwork,
     kafka: RealKafka<'_>,
+    on_overdue: &dyn Fn(&RunHistory) -> bool,
 ) -> Result<Option<(FinishedRun, Account)>, Problem> {
     let schedule = Schedule::random(&Chaos::NONE, seed);
     let setup = schedule.setup(plan, seed)?;
     let ready = setup.validate()?;
     let mut program = Program::new(&plan.system, groundwork.template.as_ref(), seed, Output::Captured)?;
+    let history_of = |cluster| RunHistory {
+        clusters: vec![cluster],
+        is_random: false,
+        added_settings: Vec::new(),
+        printed: Default::default(),
+        warnings: Vec::new(),
+        caveats: Vec::new(),
+    };
+    let is_cut_short = Cell::new(false);
     let options = Options {
         memory: plan.memory,
         record: None,
@@ -229,7 +241,10 @@ pub(super) fn run_on_real_kafka(
         faults: None,
         may_end_early: false,
         on_turn: &|_| (),
-        on_overdue: &|_| false,
+        on_overdue: &|cluster| {
+            is_cut_short.set(on_overdue(&history_of(cluster)));
+            is_cut_short.get()
+        },
         is_cancelled: kafka.is_cancelled,
     };
     let mut warnings = Vec::new();
@@ -250,16 +265,9 @@ pub(super) fn run_on_real_kafka(
     })?;
     program.hide_passwords(&plan.security.users)?;
     program.remove_data();
-    let history = RunHistory {
-        clusters: vec![cluster],
-        is_random: false,
-        added_settings: Vec::new(),
-        printed: program.printed(),
-        warnings,
-        caveats,
-    };
+    let history = RunHistory { printed: program.printed(), warnings, caveats, ..history_of(cluster) };
     Ok((stopped == Stopped::Service)
-        .then_some((FinishedRun { history, program, is_cut_short: false }, account)))
+        .then_some((FinishedRun { history, program, is_cut_short: is_cut_short.get() }, account)))
 }
 
 fn open_gateway<'a>(

@@ -142,7 +142,8 @@ pub trait ServesPrograms {
         Verdict::Send
     }
 
-    /// Decides what happens to a request, with its version, that has reached its broker. Returns `None` if nothing does.
+    /// Decides what happens to a request, with its version, that has reached its broker. Returns `None` if nothing
+    /// does.
     fn treat(
         &mut self,
         summary: Summary,

@@ -28,6 +28,8 @@ pub struct Programs {
     pub client_timeouts: ClientTimeouts,
     /// What has happened to clients and instances, oldest first.
     pub incidents: Vec<Incident>,
+    /// The places of the file's optional steps that could not be executed.
+    pub missed_steps: Vec<String>,
 }
 
 impl Programs {

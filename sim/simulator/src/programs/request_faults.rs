@@ -261,6 +261,13 @@ impl RequestFaults {
         ends.copied().max().unwrap_or(Time::ZERO)
     }
 
+    /// Lets the errors that have begun last longer. Those that had ended before stay so.
+    pub fn prolong_errors(&mut self, span: Micros) {
+        for ends in self.ends.values_mut() {
+            *ends += span;
+        }
+    }
+
     /// Makes a fault leave out the requests to which Kafka could not give its error.
     pub fn make_selective(&mut self, id: MessageRuleId) {
         self.selective.insert(id);

@@ -48,7 +48,7 @@ pub struct ConfirmArguments {
     #[command(flatten)]
     pub(super) workers: Workers,
     /// The system file with which `trial test` has found the failure.
-    #[arg(long, value_name = "FILE", group = "programs", conflicts_with_all = ["rule", "jobs"])]
+    #[arg(long, value_name = "FILE", group = "programs", conflicts_with = "rule")]
     pub(super) system: Option<PathBuf>,
     /// The rate of the system's feeds, if `trial test` had this option.
     #[arg(long, value_name = "N", requires = "system")]
@@ -60,7 +60,7 @@ pub struct ConfirmArguments {
     #[arg(long, requires = "programs")]
     pub(super) isolated: bool,
     /// The command with which `trial test` has found the failure.
-    #[arg(last = true, value_name = "COMMAND", group = "programs", conflicts_with_all = ["rule", "jobs"])]
+    #[arg(last = true, value_name = "COMMAND", group = "programs", conflicts_with = "rule")]
     pub(super) command: Vec<OsString>,
 }
 

@@ -144,7 +144,10 @@ impl Confirmation {
             .iter()
             .filter_map(|(side, facts)| Some(format!("NOT REACHED {side}: {}", facts.not_reached.as_ref()?)));
         let unmet = Vec::from_iter(unmet);
-        if !unmet.is_empty() {
+        let places = sides.map(|(_, facts)| facts.not_reached.as_ref().map(|step| &step.place));
+        if places[0].is_some() && places[0] == places[1] && differing.is_empty() {
+            Some(format!("{}\nboth runs stop at this step, and agree in all rows", unmet.join("\n")))
+        } else if !unmet.is_empty() {
             Some(unmet.join("\n"))
         } else if !differing.is_empty() {
             Some(format!("DIFFERS: {}", differing.join(", ")))

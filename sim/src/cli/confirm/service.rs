@@ -22,9 +22,8 @@ const SEEDS: u64 = 3;
 struct Confirmation {
     /// The name of the installation.
     kafka: String,
-    /// The comparison of the last seed.
-    last: ServiceComparison,
-    tried: Vec<u64>,
+    shown: ServiceComparison,
+    tried: Vec<(u64, Agreement)>,
     repeats: Option<bool>,
     kept: Option<PathBuf>,
 }
@@ -71,6 +70,7 @@ fn test_arguments(arguments: &ConfirmArguments, era: Option<Era>) -> Result<Test
     let mut options = Vec::from_iter(era.map(|era| format!("--era={}", era.release)));
     options.extend(arguments.rate.map(|rate| format!("--rate={rate}")));
     options.extend(arguments.expect.iter().map(|expectation| format!("--expect={expectation}")));
+    options.extend(arguments.workers.jobs.map(|jobs| format!("--jobs={jobs}")));
     let options = Vec::from_iter(options.iter().map(String::as_str));
     Ok(TestArguments {
         file: Some(file.clone()),
@@ -102,43 +102,49 @@ fn try_seeds(
         return Err(problem.help("`trial test` with the same arguments shows that run"));
     }
     let most = if arguments.which.seed.is_some() { 1 } else { SEEDS };
-    let mut seed = arguments.which.seed.unwrap_or(search.seeds.first);
-    let mut tried = Vec::new();
-    loop {
+    let first = arguments.which.seed.unwrap_or(search.seeds.first);
+    let kafka = RealKafka { installations: &installations, keep: None, is_cancelled };
+    let mut runs = Vec::new();
+    for seed in (0..most).map(|number| first.wrapping_add(number)) {
         progress(&format!("running seed {seed} on Kafka {}", installation.name));
-        tried.push(seed);
         let kept = arguments.keep.then(|| new_directory(&file, release)).transpose()?;
-        let kafka = RealKafka { installations: &installations, keep: kept.as_deref(), is_cancelled };
-        let compared = case.compare(seed, kafka).map_err(|problem| with_logs(problem, &file, kafka.keep))?;
-        let Some(last) = compared else { return Ok(None) };
-        if !is_final(&last.agreement, case.fails_in_trial()) && (tried.len() as u64) < most {
-            seed = seed.wrapping_add(1);
-            continue;
+        let keep = kept.as_deref();
+        let compared = case
+            .compare(seed, RealKafka { keep, ..kafka })
+            .map_err(|problem| with_logs(problem, &file, keep))?;
+        let Some(comparison) = compared else { return Ok(None) };
+        let is_last = is_final(&comparison.agreement, case.fails_in_trial());
+        runs.push((comparison, kept));
+        if is_last {
+            break;
         }
-        let mut repeats = None;
-        if arguments.twice {
-            let Some(again) = case.compare(seed, RealKafka { keep: None, ..kafka })? else { return Ok(None) };
-            repeats = Some(again.hash == last.hash);
-        }
-        return Ok(Some(Confirmation { kafka: installation.name.clone(), last, tried, repeats, kept }));
     }
+    let tried = runs.iter().map(|(run, _)| (run.seed, run.agreement.clone())).collect();
+    let (shown, kept) =
+        runs.into_iter().min_by_key(|(run, _)| run.agreement.clone()).expect("a seed was tried");
+    let mut repeats = None;
+    if arguments.twice {
+        let Some(again) = case.compare(shown.seed, kafka)? else { return Ok(None) };
+        repeats = Some(again.hash == shown.hash);
+    }
+    Ok(Some(Confirmation { kafka: installation.name.clone(), shown, tried, repeats, kept }))
 }
 
 /// Returns whether no other seed is tried. One that passes would not undo a failure that only real Kafka has shown.
 fn is_final(agreement: &Agreement, fails_in_trial: bool) -> bool {
     match agreement {
         Agreement::SameFailure | Agreement::BothPass => true,
-        Agreement::Differs => !fails_in_trial,
-        Agreement::NotJudged(_) => false,
+        Agreement::OtherFailure => !fails_in_trial,
+        Agreement::FailsOnlyInTrial | Agreement::NotJudged(_) => false,
     }
 }
 
 impl Confirmation {
     fn objection(&self) -> Option<String> {
-        match &self.last.agreement {
+        match &self.shown.agreement {
             Agreement::NotJudged(why) => Some(format!("NOT JUDGED on real Kafka: {why}")),
-            Agreement::Differs => {
-                let row = self.last.rows.iter().find(|row| row.agrees == Some(false));
+            Agreement::OtherFailure | Agreement::FailsOnlyInTrial => {
+                let row = self.shown.rows.iter().find(|row| row.agrees == Some(false));
                 Some(format!("DIFFERS: {}", row.expect("a difference has a row").subject))
             }
             _ => (self.repeats == Some(false)).then(|| NOT_REPEATABLE.to_owned()),
@@ -146,48 +152,51 @@ impl Confirmation {
     }
 
     fn notes(&self) -> Vec<String> {
-        let mut notes = self.last.account.notes.clone();
-        if let [earlier @ .., _] = &self.tried[..]
-            && !earlier.is_empty()
-        {
-            let seeds = Vec::from_iter(earlier.iter().map(u64::to_string)).join(" or ");
-            notes.push(format!("with seed {seeds}, real Kafka did not show the result of Trial"));
+        let mut notes = self.shown.account.notes.clone();
+        for (seed, agreement) in self.tried.iter().filter(|(seed, _)| *seed != self.shown.seed) {
+            let result = match agreement {
+                Agreement::SameFailure => "failed as in Trial",
+                Agreement::OtherFailure => "failed in another way",
+                Agreement::BothPass | Agreement::FailsOnlyInTrial => "passed",
+                Agreement::NotJudged(_) => "was not judged",
+            };
+            notes.push(format!("with seed {seed}, the run on real Kafka {result}"));
         }
         notes
     }
 
     fn text(&self) -> String {
-        let last = &self.last;
+        let shown = &self.shown;
         let mut lines = Vec::new();
-        if !last.explanation.is_empty() {
+        if !shown.explanation.is_empty() {
             lines.push("on real Kafka:".to_owned());
-            lines.extend(last.explanation.iter().map(|line| format!("  {line}")));
+            lines.extend(shown.explanation.iter().map(|line| format!("  {line}")));
         }
         lines.extend(self.notes().iter().map(|note| format!("note: {note}")));
         lines.extend(self.kept.iter().map(|kept| format!("the logs and data are in {}", kept.display())));
-        let repetition = repetition(self.repeats, &last.account.doubts, last.seed);
+        let repetition = repetition(self.repeats, &shown.account.doubts, shown.seed);
         match self.objection() {
             Some(objection) => lines.extend(objection.lines().map(str::to_owned).chain([repetition])),
-            None => lines.push(format!("{}; {repetition}", conclusion(&last.agreement, &last.injected))),
+            None => lines.push(format!("{}; {repetition}", conclusion(&shown.agreement, &shown.injected))),
         }
-        table_of(&last.rows, &self.kafka)
+        table_of(&shown.rows, &self.kafka)
             + &String::from_iter(lines.iter().map(|line| format!("{}\n", harmless(line))))
     }
 
     fn json(&self, mut object: Value) -> Value {
         let objection = self.objection();
         object["kafka"] = self.kafka.as_str().into();
-        object["seed"] = self.last.seed.into();
-        object["seeds"] = self.tried.clone().into();
+        object["seed"] = self.shown.seed.into();
+        object["seeds"] = self.tried.iter().map(|(seed, _)| *seed).collect();
         object["confirmed"] = objection.is_none().into();
-        object["both_fail"] = (self.last.agreement == Agreement::SameFailure).into();
+        object["both_fail"] = (self.shown.agreement == Agreement::SameFailure).into();
         object["reason"] = objection.into();
-        object["injected"] = self.last.injected.clone().into();
-        object["hash"] = format!("{:016x}", self.last.hash).into();
+        object["injected"] = self.shown.injected.clone().into();
+        object["hash"] = format!("{:016x}", self.shown.hash).into();
         object["repeats"] = self.repeats.into();
-        object["rows"] = json!(self.last.rows);
-        object["explanation"] = self.last.explanation.clone().into();
-        object["notes"] = [self.notes(), self.last.account.doubts.clone()].concat().into();
+        object["rows"] = json!(self.shown.rows);
+        object["explanation"] = self.shown.explanation.clone().into();
+        object["notes"] = [self.notes(), self.shown.account.doubts.clone()].concat().into();
         object["kept"] = self.kept.as_ref().map(|kept| kept.to_string_lossy()).into();
         object
     }
@@ -219,7 +228,7 @@ mod tests {
 
     #[test]
     fn a_failure_on_real_kafka_alone_is_not_retried_until_it_passes() {
-        assert!(is_final(&Agreement::Differs, false));
-        assert!(!is_final(&Agreement::Differs, true));
+        assert!(is_final(&Agreement::OtherFailure, false));
+        assert!(!is_final(&Agreement::OtherFailure, true));
     }
 }

@@ -14,6 +14,7 @@ use crate::harness::faults::Optional;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{Fault, RunHistory};
 use crate::harness::plan::RemarkKind;
+use crate::harness::real::support;
 use crate::harness::search::{Progress, Repeat, Results, SeedResult, SeedSearch, Shrinking, Shrunk, Witness};
 use crate::host::{Clock, Concern};
 use kafka::time::Micros;
@@ -341,6 +342,7 @@ impl<'a> Printer<'a> {
         let plan = &self.search.plan;
         let can_confirm = plan.clock == Clock::Virtual
             && plan.service.is_fed()
+            && plan.setup.validate().is_ok_and(|ready| support::check(&ready, &plan.setup.era).is_ok())
             && self.arguments.security.as_arguments().next().is_none();
         if let (Some(again), Some(file)) =
             (&self.again, found.scenario.as_ref().or(self.search.own_scenario.as_ref()))

@@ -48,9 +48,10 @@ pub(crate) trait Stepped {
 
     fn on_decision(&mut self, instance: InstanceId, decision: Decision);
 
-    /// Returns whether a paused instance must stay so, because a session or a transaction of it is still to time out.
-    fn prolongs_pause(&self, _: InstanceId) -> bool {
-        false
+    /// Returns the time until which an instance has stayed away, or must at least stay, so that a session or a
+    /// transaction of it times out. Its pause or its downtime counts from then on.
+    fn timeouts_end(&self, _: InstanceId) -> Option<Time> {
+        None
     }
 }
 

@@ -38,6 +38,11 @@ pub(crate) trait ClusterState {
     /// Returns the offset below which each share group has finished each of its partitions.
     fn shares(&self) -> Vec<(TopicPartition, Offset)>;
 
+    /// Returns the start offset of each share-partition.
+    fn share_starts(&self) -> Vec<(TopicPartition, Offset)> {
+        self.shares()
+    }
+
     /// Returns whether a link is cut, or messages are held.
     fn has_blocked_link(&self) -> bool;
 
@@ -179,7 +184,7 @@ impl dyn ClusterState + '_ {
 
     /// Returns the sum of the high watermarks of the output, and of the positions of all consumers.
     pub(super) fn sum_of_offsets(&self, service: &ServicePlan) -> i128 {
-        let mut offsets = Vec::from_iter(self.shares().into_iter().map(|(_, finished)| finished));
+        let mut offsets = Vec::from_iter(self.share_starts().into_iter().map(|(_, start)| start));
         for partition in service.outputs().flat_map(|topic| self.partitions_of(topic)) {
             offsets.extend(self.leading(partition).map(|leader| leader.high_watermark));
         }

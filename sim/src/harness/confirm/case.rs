@@ -40,8 +40,8 @@ pub(crate) struct RealRun {
     pub account: Account,
 }
 
-/// Makes the releases of a scenario ready to run. The first time, each takes a download and a short run. A `build` stands
-/// for the release of `era`.
+/// Makes the releases of a scenario ready to run. The first time, each takes a download and a short run. A `build`
+/// stands for the release of `era`.
 pub(crate) fn prepare(
     installations: &mut Installations,
     (ready, era): (&ValidScenario, &Era),

@@ -5,7 +5,7 @@ use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
 use crate::harness::explain::{FailureReport, marks_for};
 use crate::harness::faults::{Chaos, Profile, Schedule};
-use crate::harness::history::ClusterHistory;
+use crate::harness::history::{ClusterHistory, RunHistory};
 use crate::harness::real::{Account, RealKafka, support};
 use crate::harness::run::{Calls, Control, FinishedRun, run, run_on_real_kafka};
 use crate::harness::search::{SeedSearch, WithoutFaults};
@@ -18,6 +18,11 @@ use std::path::Path;
 
 /// The most faults of one run that are listed.
 const MOST_FAULTS: usize = 10;
+
+const ENDED_EARLY: &str = "the real run ended when the service had finished its input and its output was overdue; only \
+    the run in Trial has waited for the whole time";
+
+const KAFKA_HAS_FAILED: &str = "in Trial, Kafka broke a guarantee, and the affected records were not judged";
 
 /// One run, as it is compared.
 struct Side {
@@ -32,11 +37,14 @@ pub(crate) struct ServiceCase<'a> {
     simulated: Side,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// Of several seeds, the one with the first of these results is reported.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Agreement {
     SameFailure,
     BothPass,
-    Differs,
+    /// The programs fail on real Kafka in a way in which they do not in Trial.
+    OtherFailure,
+    FailsOnlyInTrial,
     /// One of the runs says nothing about the programs, for this reason.
     NotJudged(String),
 }
@@ -60,7 +68,9 @@ impl<'a> ServiceCase<'a> {
         let ready = search.plan.setup.validate()?;
         if search.chaos.profile != Profile::None {
             let problem = Problem::new(format!("{} leaves its faults to chance", ready.parsed.source.name));
-            return Err(problem.help("give a file that `trial test` has saved, or one whose `service` step has \"chaos\": \"none\""));
+            let help =
+                r#"give a file that `trial test` has saved, or add "chaos": "none" to its `service` step"#;
+            return Err(problem.help(help));
         }
         support::check(&ready, &search.plan.setup.era).map_err(|found| ready.place(found))
     }
@@ -96,7 +106,9 @@ impl<'a> ServiceCase<'a> {
     /// Runs the programs on real Kafka. Returns `None` if that was cancelled.
     pub fn compare(&self, seed: u64, kafka: RealKafka<'_>) -> Result<Option<ServiceComparison>, Problem> {
         let Some((run, mut account)) =
-            run_on_real_kafka(&self.search.plan, seed, &self.calm.groundwork, kafka)?
+            run_on_real_kafka(&self.search.plan, seed, &self.calm.groundwork, kafka, &|history| {
+                self.may_end(history)
+            })?
         else {
             return Ok(None);
         };
@@ -107,6 +119,12 @@ impl<'a> ServiceCase<'a> {
             run.history.caveats.iter().filter(|it| matches!(it.concern, Concern::Repeat | Concern::RealData));
         account.doubts.extend(doubts.map(|caveat| caveat.text.clone()));
         account.notes.extend_from_slice(&run.history.warnings);
+        if run.is_cut_short {
+            account.notes.push(ENDED_EARLY.to_owned());
+        }
+        if !self.simulated.cluster().kafka_failures.is_empty() {
+            account.notes.push(KAFKA_HAS_FAILED.to_owned());
+        }
         let real = Side::of(run);
         let agreement = self.agreement(&real);
         let rows = self.rows(&real, &agreement);
@@ -123,19 +141,33 @@ impl<'a> ServiceCase<'a> {
         }))
     }
 
+    /// Returns whether a real run whose output is overdue ends at once, because the long wait takes minutes there. A
+    /// service that has input left often recovers, so its run goes on.
+    fn may_end(&self, history: &RunHistory) -> bool {
+        let outcome = Judged::of(history).outcome;
+        let has_finished_input = matches!(
+            outcome,
+            SeedOutcome::Failed(SeedFailure::Service(Kind::Lost | Kind::Differs | Kind::CheckFailed))
+        );
+        has_finished_input && outcome == self.simulated.judged.outcome
+    }
+
     fn agreement(&self, real: &Side) -> Agreement {
         let simulated = &self.simulated;
         if let Some(why) = real.why_not_judged() {
             return Agreement::NotJudged(why);
         }
+        let has_missed_step =
+            real.cluster().missed_steps.iter().any(|place| !simulated.cluster().missed_steps.contains(place));
         match (simulated.kinds().first(), real.kinds()) {
             (Some(first), all) if all.contains(first) => Agreement::SameFailure,
-            (_, all) if !all.is_empty() => Agreement::Differs,
+            (_, all) if !all.is_empty() => Agreement::OtherFailure,
             // A program that has not met a fault has not survived it.
             _ if real.cluster().applied_faults < simulated.cluster().applied_faults => {
                 Agreement::NotJudged("a fault has found its message only in Trial".to_owned())
             }
-            (Some(_), _) => Agreement::Differs,
+            _ if has_missed_step => Agreement::NotJudged("a step has had an effect only in Trial".to_owned()),
+            (Some(_), _) => Agreement::FailsOnlyInTrial,
             (None, _) => Agreement::BothPass,
         }
     }
@@ -143,7 +175,7 @@ impl<'a> ServiceCase<'a> {
     fn rows(&self, real: &Side, agreement: &Agreement) -> Vec<Row> {
         let agrees = match agreement {
             Agreement::SameFailure | Agreement::BothPass => Some(true),
-            Agreement::Differs => Some(false),
+            Agreement::OtherFailure | Agreement::FailsOnlyInTrial => Some(false),
             Agreement::NotJudged(_) => None,
         };
         let row = |subject: String, cell: &dyn Fn(&Side) -> String, agrees| Row {

@@ -327,7 +327,7 @@ impl Selection<'_> {
         writes
             .iter()
             .copied()
-            .find(|write| self.traffic.produced(*write).base_offset.map(|it| it.0) == lost.offset)
+            .rfind(|write| self.traffic.produced(*write).base_offset.map(|it| it.0) == lost.offset)
     }
 
     /// Only the service knows why it has computed another output, so no request is named as the mistake.

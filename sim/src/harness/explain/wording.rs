@@ -91,7 +91,7 @@ impl Event {
     pub(super) fn of_incident(incident: &Incident, cluster: &ClusterHistory) -> Event {
         let instance = incident.instance.filter(|_| cluster.has_instances());
         let mut text = Incident { instance, ..incident.clone() }.text("a client", &cluster.era);
-        if is_forced_expiry(incident) {
+        if is_forced_expiry(incident) && cluster.is_simulated {
             text += "; Trial does not wait for its timeout";
         }
         let party = match incident.what {

@@ -47,7 +47,7 @@ const TRANSACTIONS: &[ApiKey] =
 
 fn setup(seed: u64, steps: &str) -> Setup {
     let text = format!(
-        r#"{{"format": 2, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
+        r#"{{"format": 3, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
             "feed": "orders", "for": "2m", "instances": 2, "expect": "orders:invoices:at-least-once"}}}}{steps}]}}"#
     );
     Setup {

@@ -84,6 +84,7 @@ pub(crate) struct Mark {
 /// What has happened in one cluster.
 pub(crate) struct ClusterHistory {
     pub era: Era,
+    pub is_simulated: bool,
     pub hash: u64,
     pub ended: Time,
     pub audit: Audit,
@@ -100,6 +101,8 @@ pub(crate) struct ClusterHistory {
     pub missed_faults: u64,
     /// The number of such faults that have found one.
     pub applied_faults: u64,
+    /// The places of the optional steps that could not be executed.
+    pub missed_steps: Vec<String>,
     pub recording: Option<Box<dyn Recording>>,
 }
 

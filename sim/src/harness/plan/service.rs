@@ -78,13 +78,34 @@ fn removes_quota(step: &Step) -> bool {
     matches!(step.bare(), Step::SetQuota(set) if set.settings.0.iter().all(|(_, limit)| limit.is_none()))
 }
 
+/// Such a step sets the cluster up before the service starts, and disturbs the service afterwards.
+fn changes_topics(step: &Step) -> bool {
+    use Step::{
+        AddPartitions, DeleteRecords, DeleteTopic, ElectPreferred, MoveLeaders, Reassign, Set, SetBroker,
+    };
+    matches!(
+        step,
+        Set(_)
+            | SetBroker(_)
+            | AddPartitions(_)
+            | DeleteRecords(_)
+            | DeleteTopic(_)
+            | ElectPreferred(_)
+            | MoveLeaders(_)
+            | Reassign(_)
+    )
+}
+
 impl WrittenFaults {
     fn of(steps: &[Step]) -> WrittenFaults {
         use Step::{Delay, Drop, Evict, FenceProducer, Hold, Release, Respond, Service, TimeOutTransaction};
         let mut faults = WrittenFaults::None;
+        let mut has_service = false;
         for step in steps.iter().map(Step::bare) {
             match step {
-                Service(_) | Release(_) => {}
+                Service(_) => has_service = true,
+                Release(_) => {}
+                _ if has_service && changes_topics(step) => return WrittenFaults::OfCluster,
                 Respond(_) | Hold(_) | Drop(_) | Delay(_) => faults = WrittenFaults::Aimed,
                 Evict(_) | FenceProducer(_) | TimeOutTransaction(_) => faults = WrittenFaults::Aimed,
                 _ if step.is_of_service() => faults = WrittenFaults::Aimed,

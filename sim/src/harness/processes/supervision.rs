@@ -18,14 +18,12 @@ const GRACE: Micros = Micros(10_000_000);
 /// Each start costs CPU time, and a service may exit for as long as its server is unavailable.
 const LONGEST_RESTART_DELAY: Micros = Micros(4_000_000);
 
-/// The time after which a cluster that has prolonged a pause is asked again.
-const PROLONGATION: Micros = Micros(100_000);
-
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
     Running,
     Paused {
         until: Time,
+        span: Micros,
     },
     /// The instance has received SIGTERM. After its exit it is down for `down_for`, or else for good.
     Stopping {
@@ -34,6 +32,7 @@ enum State {
     },
     Down {
         until: Time,
+        span: Micros,
     },
 }
 
@@ -49,7 +48,9 @@ impl Instance {
     fn due(&self) -> Time {
         match self.state {
             State::Running => self.retires_at,
-            State::Paused { until } | State::Down { until } | State::Stopping { kill_at: until, .. } => until,
+            State::Paused { until, .. }
+            | State::Down { until, .. }
+            | State::Stopping { kill_at: until, .. } => until,
         }
     }
 }
@@ -111,7 +112,7 @@ impl Supervision {
                 Advanced::Completely => return,
                 Advanced::Changed(id, change) => self.on_change(id, change, cluster.now()),
                 Advanced::Interrupted => {
-                    self.prolong_pauses(cluster);
+                    self.prolong_absences(cluster);
                     while let Some((id, decision)) = self.next_decision(cluster.now()) {
                         cluster.on_decision(id, decision);
                     }
@@ -158,7 +159,7 @@ impl Supervision {
             }
             InstanceFault::Pause { span, .. } => {
                 self.signal(id, Signal::Pause);
-                self.transition(id, State::Paused { until: now + span });
+                self.transition(id, State::Paused { until: now + span, span });
                 span
             }
             InstanceFault::Add { lifetime } => {
@@ -239,9 +240,9 @@ impl Supervision {
     }
 
     fn on_end(&mut self, id: InstanceId, down_for: Option<Micros>, now: Time) {
-        match down_for.map(|span| now + span) {
-            Some(until) if until < self.instances[&id].retires_at => {
-                self.transition(id, State::Down { until })
+        match down_for {
+            Some(span) if now + span < self.instances[&id].retires_at => {
+                self.transition(id, State::Down { until: now + span, span })
             }
             _ => {
                 self.instances.remove(&id);
@@ -264,13 +265,13 @@ impl Supervision {
         self.update_due();
     }
 
-    fn prolong_pauses(&mut self, cluster: &dyn Stepped) {
+    fn prolong_absences(&mut self, cluster: &dyn Stepped) {
         for (id, instance) in &mut self.instances {
-            if let State::Paused { until } = &mut instance.state
-                && *until <= cluster.now()
-                && cluster.prolongs_pause(*id)
+            if let State::Paused { until, span } | State::Down { until, span } = &mut instance.state
+                && let Some(ended) = cluster.timeouts_end(*id)
+                && *until < ended + *span
             {
-                *until = cluster.now() + PROLONGATION;
+                *until = ended + *span;
                 self.faults_end = self.faults_end.max(*until);
             }
         }

@@ -13,7 +13,7 @@ mod running;
 mod served;
 mod settings;
 mod start;
-pub(super) mod support;
+pub(crate) mod support;
 
 pub(crate) use java::installation::{Installation, Installations};
 pub(crate) use java::jars::Build;

@@ -90,6 +90,12 @@ const WITH_CLASSES: &[(&str, &str, &[&str])] = &[
 /// # Errors
 /// If it must not get the setting.
 pub(super) fn real_value(name: &str, value: &str) -> Result<String, Problem> {
+    // Trial accepts a smaller buffer, so that a few keys can fill it.
+    if name == "log.cleaner.dedupe.buffer.size"
+        && value.trim().parse().is_ok_and(|bytes: u64| bytes < 1 << 20)
+    {
+        return Err(Problem::new(format!("real Kafka does not start with a `{name}` below 1 MiB")));
+    }
     let refusal = || {
         Problem::new(format!("the setting `{name}` cannot be given to real Kafka"))
             .help("a scenario may not choose classes, files, addresses or security; remove the setting")

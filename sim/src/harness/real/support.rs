@@ -6,6 +6,8 @@ use super::settings::{DIRECTORIES, real_value};
 use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey;
+use kafka::rules::Rule;
+use kafka::rules::reassignment_tool::ReassignmentTool;
 use simulator::base::nodes::is_external_name;
 use simulator::scenarios::cluster::JournalWord;
 use simulator::scenarios::condition::Condition;
@@ -33,17 +35,33 @@ fn refuse_any(parts: &[(&str, bool)]) -> Result<(), Problem> {
     parts.iter().find(|(_, is_present)| *is_present).map_or(Ok(()), |(what, _)| Err(refusal(what)))
 }
 
+/// Returns the first part of a scenario that real Kafka cannot play.
 pub(crate) fn check(ready: &ValidScenario, era: &Era) -> Result<(), Found> {
+    refusals(ready, era).into_iter().next().map_or(Ok(()), Err)
+}
+
+/// Returns all such parts.
+pub(crate) fn refusals(ready: &ValidScenario, era: &Era) -> Vec<Found> {
     let layout = &Layout::of(ready, era);
     let support = Support { ready, era, layout };
-    if !ready.scenario().rules.is_empty() {
-        return Err((Path::default().name("rules"), refusal("the key `rules`")));
+    let mut all = Vec::new();
+    // This rule only chooses the operator's tool.
+    if ready.scenario().rules.names().any(|name| name != ReassignmentTool::NAME) {
+        all.push((Path::default().name("rules"), refusal("the key `rules`")));
     }
-    support.cluster()?;
+    all.extend(support.keys_of_cluster());
+    all.extend(support.nodes().err());
+    for (path, step) in all_steps(ready) {
+        all.extend(support.step(step).err().map(|problem| (path, problem)));
+    }
+    all.extend(traffic(ready).err());
+    all
+}
+
+fn traffic(ready: &ValidScenario) -> Result<(), Found> {
     let mut records = 0u64;
     let mut bytes = 0u64;
     for (path, step) in all_steps(ready) {
-        support.step(step).map_err(|problem| (path.clone(), problem))?;
         let (count, size) = match step {
             Step::Produce(produce) => produce.nameless().unwrap_or((produce.named().count() as u64, 0)),
             Step::Workload(load) => {
@@ -68,19 +86,24 @@ struct Support<'a> {
 }
 
 impl Support<'_> {
-    fn cluster(&self) -> Result<(), Found> {
+    fn keys_of_cluster(&self) -> Vec<Found> {
         let cluster = &self.ready.scenario().cluster;
         let path = Path::default().key("cluster");
         let has_dynamic_quorum = cluster.features.get("kraft.version").is_some_and(|level| level.0 != "0");
-        for (key, what, is_present) in [
+        let keys = [
             ("machines", "the key `machines`", !cluster.machines.0.is_empty()),
             ("acls", "the key `acls`", !cluster.acls.0.is_empty()),
             ("features", "`kraft.version` 1", has_dynamic_quorum),
             ("disks", "the journal `strict`", cluster.disks.journal == JournalWord::Strict),
             ("disks", "the key `flush`", cluster.disks.flush.is_some()),
-        ] {
-            refuse_any(&[(what, is_present)]).map_err(|problem| (path.name(key), problem))?;
-        }
+        ];
+        let present = keys.into_iter().filter(|(.., is_present)| *is_present);
+        present.map(|(key, what, _)| (path.name(key), refusal(what))).collect()
+    }
+
+    fn nodes(&self) -> Result<(), Found> {
+        let cluster = &self.ready.scenario().cluster;
+        let path = Path::default().key("cluster");
         let partitions: i64 = self.ready.names.topics.values().map(|count| i64::from(*count)).sum();
         if self.layout.processes().len() > MOST_NODES || partitions > MOST_PARTITIONS {
             let limit =
@@ -107,7 +130,6 @@ impl Support<'_> {
             let application = refuse_any(&[
                 ("the key `assignor`", client.spec.assignor.is_some()),
                 ("the key `threads`", client.spec.threads.is_some_and(|threads| threads > 0)),
-                ("the key `once_per_key`", client.spec.once_per_key == Some(true)),
             ]);
             let checked = application.and_then(|()| settings(&client.spec.settings));
             checked.map_err(|problem| (path.key("clients").name(&client.name), problem))?;
@@ -189,6 +211,7 @@ impl Support<'_> {
             ])
             .and(changes(&set.settings)),
             ElectPreferred(_) | MoveLeaders(_) | Reassign(_) | DeleteZnode(_) => Ok(()),
+            ListTransactions(_) | AbortTransaction(_) => Ok(()),
             DeleteRecords(_) | ElectUnclean(_) | CancelReassignment(_) | ListReassignments(_) => {
                 needs_admin_client()
             }
@@ -197,7 +220,7 @@ impl Support<'_> {
             Fence(_) | ExpireSession(_) | LoseBroker(_) => Ok(()),
             RollingRestart(roll) => changes(&roll.settings),
             RestartWith(restart) => changes(&restart.settings),
-            StepClock(_) | SkewClock(_) => Ok(()),
+            StepClock(_) | SkewClock(_) | SyncClock(_) => Ok(()),
             Age(_) => {
                 refuse_any(&[("with a service, the step `age`", self.ready.scenario().service().is_some())])
             }
@@ -210,6 +233,9 @@ impl Support<'_> {
             }
             Disk(disk) => match &disk.fault {
                 Fault::WrittenBack | Fault::Wipe => Ok(()),
+                // `trial test` draws this fault, and the other faults of its file may be enough. The step is not
+                // reached.
+                Fault::Slow(_) if self.ready.scenario().service().is_some() => Ok(()),
                 Fault::Rot(rot) => file(&rot.file),
                 Fault::Lose(path) => file(path),
                 _ => Err(refusal("the step `disk` with errors or delays")),

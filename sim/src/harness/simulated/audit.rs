@@ -203,7 +203,7 @@ impl Records {
         self.dropped_as_duplicates += count;
         let cause = format!(
             "the broker dropped it as a duplicate of the batch at offset {}, which has the same producer id, epoch and \
-             sequence number {}, but other records",
+             sequence number {}, but other records or an aborted transaction",
             batch.offset, batch.sequence
         );
         for id in batch.ids.iter().take(MOST_LISTED - self.lost.len()) {

@@ -106,6 +106,10 @@ impl ClusterState for LiveRun<'_> {
         accounts.iter().map(|account| (account.partition, account.finished_below())).collect()
     }
 
+    fn share_starts(&self) -> Vec<(TopicPartition, Offset)> {
+        self.world().checks.shared_partitions().collect()
+    }
+
     fn has_blocked_link(&self) -> bool {
         let network = &self.world().kernel.network;
         network.links.any_cut() || network.rules.is_holding()

@@ -34,6 +34,8 @@ impl Snapshot {
             faults: Vec::new(),
             coverage: Coverage::default(),
             missed_faults: (effects.added - effects.applied) as u64,
+            is_simulated: true,
+            missed_steps: world.programs.missed_steps.clone(),
             applied_faults: effects.applied as u64,
             recording: None,
         }

@@ -1,7 +1,7 @@
 //! Remembers which generated run each thread is executing, so that a panic can be reported with its scenario.
 
 use super::stepper::{Executed, with_waits};
-use super::without;
+use super::{rest_of, without};
 use crate::scenarios::file::{Scenario, Verdict};
 use crate::scenarios::source::Path;
 use crate::scenarios::validate::ValidScenario;
@@ -76,9 +76,12 @@ pub fn run() -> Option<InProgress> {
         let rules = era.rules.values().into_iter().filter(|rule| !of_release.contains(rule));
         scenario.rules = Table(rules.map(|(rule, value)| (rule.to_owned(), value.to_owned())).collect());
         scenario.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
+        let list = Path::default().key("steps");
         scenario.steps = match steps {
-            Steps::Chosen(executed, wait) => with_waits(executed, *wait),
-            _ => without(&scenario.steps, &Path::default().key("steps"), skipped),
+            Steps::Chosen(executed, wait) => {
+                with_waits(executed, *wait, &|index, step| rest_of(step, &list.index(index), skipped))
+            }
+            _ => without(&scenario.steps, &list, skipped),
         };
         Some(InProgress { trial: trial(), scenario, is_exact: !matches!(steps, Steps::AfterSnapshot) })
     })

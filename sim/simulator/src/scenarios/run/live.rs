@@ -571,7 +571,7 @@ impl<'a> Runner<'a> {
         let Some(task) = &mut list.task else { return Ok(None) };
         match (task.proceed(self), &list.steps[list.index]) {
             (Err(stop), Step::MayMiss(_)) => {
-                self.say_no_effect(&self.failure(stop).what);
+                self.say_no_effect(&self.failure(stop).what, &list.path.index(list.index));
                 Ok(None)
             }
             (result, _) => result,

@@ -312,12 +312,15 @@ impl<'a> Runner<'a> {
         if self.live.is_some() { Ok(()) } else { self.complete_stages(at.step, at.verb) }
     }
 
-    fn say_no_effect(&mut self, why: &str) {
+    fn say_no_effect(&mut self, why: &str, path: &Path) {
         self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
-        if let Some(live) = &mut self.live
-            && let Some(step) = live.effects.current
-        {
-            live.effects.withdraw(step);
+        let Some(live) = &mut self.live else { return };
+        match live.effects.current {
+            Some(step) => live.effects.withdraw(step),
+            None => {
+                let place = self.place(path);
+                self.world.programs.missed_steps.push(place);
+            }
         }
     }
 
@@ -342,7 +345,7 @@ impl<'a> Runner<'a> {
             Err(Stop::Unmet(unmet)) if self.check_budget(&path).is_ok() => unmet.what,
             result => return result,
         };
-        self.say_no_effect(&why);
+        self.say_no_effect(&why, &path);
         if let Some(skipped) = self.skipped.as_mut().filter(|_| !has_run) {
             in_progress::skip([path.to_string()]);
             skipped.insert(path.to_string());
@@ -561,24 +564,23 @@ impl<'a> Runner<'a> {
 /// remove. A `when` step is also removed if none of its nested steps remain. The copy drops each step's `may_miss` flag
 /// (which allows the step to have no effect).
 fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
-    let mut left = Vec::new();
-    for (index, step) in steps.iter().enumerate() {
-        let path = path.index(index);
-        match step.bare() {
-            Step::When(when) => {
-                let path = path.key("when");
-                let steps = without(&when.steps, &path.key("do"), gone);
-                if !gone.contains(&path.to_string()) && !steps.is_empty() {
-                    left.push(Step::When(When { steps, ..when.clone() }));
-                }
-            }
-            _ if gone.contains(&path.to_string()) => {}
-            // An admin command that is allowed to fail stays so, because its failure would otherwise end the run.
-            bare if bare.kind() == Kind::Operator => left.push(step.clone()),
-            bare => left.push(bare.clone()),
+    steps.iter().enumerate().filter_map(|(index, step)| rest_of(step, &path.index(index), gone)).collect()
+}
+
+/// Returns what is left of one step without the steps that are `gone`.
+fn rest_of(step: &Step, path: &Path, gone: &BTreeSet<String>) -> Option<Step> {
+    match step.bare() {
+        Step::When(when) => {
+            let path = path.key("when");
+            let steps = without(&when.steps, &path.key("do"), gone);
+            let is_left = !gone.contains(&path.to_string()) && !steps.is_empty();
+            is_left.then(|| Step::When(When { steps, ..when.clone() }))
         }
+        _ if gone.contains(&path.to_string()) => None,
+        // An admin command that is allowed to fail stays so, because its failure would otherwise end the run.
+        bare if bare.kind() == Kind::Operator => Some(step.clone()),
+        bare => Some(bare.clone()),
     }
-    left
 }
 
 /// Returns whether any condition in `steps`, including those nested in `when` steps, matches the predicate `is`.

@@ -103,6 +103,7 @@ impl<'a> Stepper<'a> {
     fn note_progress(&self, wait: Micros) {
         let steps = Steps::Chosen(Arc::clone(&self.executed), wait);
         in_progress::begin_run(self.runner.ready, self.runner.era, self.seed, steps);
+        in_progress::skip(self.runner.skipped.iter().flatten().cloned());
     }
 
     /// Returns the result that the run would have if it ended now.
@@ -112,14 +113,20 @@ impl<'a> Stepper<'a> {
 
     /// Returns the steps of a scenario that repeats the run up to now.
     pub fn steps(&self) -> Vec<Step> {
-        with_waits(&self.executed, self.world().now().since(self.idle_since))
+        with_waits(&self.executed, self.world().now().since(self.idle_since), &|_, step| Some(step.clone()))
     }
 }
 
-/// Returns the executed steps with `run_for` steps between them, and one for `last_wait` at the end.
-pub(super) fn with_waits(executed: &Executed, last_wait: Micros) -> Vec<Step> {
+/// Returns what `keep` leaves of each executed step, with `run_for` steps between them, and one for `last_wait` at the
+/// end.
+pub(super) fn with_waits(
+    executed: &Executed,
+    last_wait: Micros,
+    keep: &dyn Fn(usize, &Step) -> Option<Step>,
+) -> Vec<Step> {
     let run_for = |wait: Micros| (wait > Micros::ZERO).then_some(Step::RunFor(Span(wait)));
-    let steps = executed.iter().flat_map(|(wait, step)| [run_for(*wait), Some((**step).clone())]);
+    let steps =
+        executed.iter().enumerate().flat_map(|(index, (wait, step))| [run_for(*wait), keep(index, step)]);
     steps.chain([run_for(last_wait)]).flatten().collect()
 }
 

@@ -113,6 +113,8 @@ impl Run {
             faults: Vec::new(),
             coverage: Default::default(),
             missed_faults: 0,
+            is_simulated: true,
+            missed_steps: Vec::new(),
             applied_faults: 1,
             recording: None,
         };

@@ -2,7 +2,9 @@
 //! storage. Each is made under another name and then renamed, so an interrupted command leaves nothing half done.
 
 use super::jars::{Build, fetched};
-use super::releases::{can_alter_quotas, can_update_features, has_admin_client, has_share_consumer};
+use super::releases::{
+    can_alter_quotas, can_list_transactions, can_update_features, has_admin_client, has_share_consumer,
+};
 use super::tools::{Jdk, of_file, run};
 use kafka::era::Release;
 use simulator::scenarios::problem::Problem;
@@ -56,6 +58,9 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
     }
     if can_alter_quotas(release) {
         all.push(source!("QuotaTool.java"));
+    }
+    if can_list_transactions(release) {
+        all.push(source!("TransactionTool.java"));
     }
     if can_update_features(release) {
         all.push(source!("FeatureTool.java"));

@@ -106,7 +106,7 @@ impl<'a> Launcher<'a> {
         for node in layout.processes() {
             let kind = layout.kind(node);
             if layout.has_quorum && kind.id().is_some() {
-                launcher.storage.insert(node, launcher.format(kind)?);
+                launcher.storage.insert(node, launcher.format(node)?);
             }
             launcher
                 .write_settings(node)
@@ -116,9 +116,9 @@ impl<'a> Launcher<'a> {
         Ok(launcher)
     }
 
-    /// Formats the storage once for all voters and once for all other brokers, whatever their ids are.
-    fn format(&self, kind: NodeKind) -> Result<PathBuf, Problem> {
-        let own = match kind.is_voter() {
+    /// Formats the storage once for all voters and once for all other brokers of a release, whatever their ids are.
+    fn format(&self, node: NodeId) -> Result<PathBuf, Problem> {
+        let own = match self.layout.kind(node).is_voter() {
             true => "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://127.0.0.1:1",
             false => "process.roles=broker\nnode.id=2\nlisteners=PLAINTEXT://127.0.0.1:2",
         };
@@ -134,11 +134,7 @@ impl<'a> Launcher<'a> {
                 None => options.push(format!("--feature={feature}={level}")),
             }
         }
-        // The oldest server must be able to read the metadata.
-        let servers = self.layout.select(|kind| kind.id().is_some());
-        let oldest =
-            servers.into_iter().min_by_key(|node| self.release(*node)).expect("a cluster has a broker");
-        self.installation(oldest).formatted(&format!("{own}\n{common}\n"), &options)
+        self.installation(node).formatted(&format!("{own}\n{common}\n"), &options)
     }
 
     pub fn release(&self, node: NodeId) -> Release {

@@ -15,6 +15,10 @@ pub(crate) fn can_alter_quotas(release: Release) -> bool {
     is_from(release, Release::new(2, 6, 0))
 }
 
+pub(crate) fn can_list_transactions(release: Release) -> bool {
+    is_from(release, Release::new(3, 0, 0))
+}
+
 pub(crate) fn can_update_features(release: Release) -> bool {
     is_from(release, Release::new(3, 3, 0))
 }

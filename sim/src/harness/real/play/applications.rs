@@ -94,10 +94,10 @@ impl Player<'_> {
                     }
                 }
             }
-            Step::Init(by) => self.call_all(by, CallWord::Init, "initTransactions")?,
-            Step::Begin(by) => self.call_all(by, CallWord::Begin, "beginTransaction")?,
-            Step::Commit(by) => self.call_all(by, CallWord::Commit, "commitTransaction")?,
-            Step::Abort(by) => self.call_all(by, CallWord::Abort, "abortTransaction")?,
+            Step::Init(by) => self.call_all(by, CallWord::Init)?,
+            Step::Begin(by) => self.call_all(by, CallWord::Begin)?,
+            Step::Commit(by) => self.call_all(by, CallWord::Commit)?,
+            Step::Abort(by) => self.call_all(by, CallWord::Abort)?,
             Step::SendOffsets(sent) => self.send_offsets(sent)?,
             Step::Consume(consume) => self.assign(doer()?, &consume.from, consume.start),
             Step::Subscribe(subscribe) => {
@@ -130,7 +130,8 @@ impl Player<'_> {
                 self.tell(&which.by, &json!({ "do": "resume", "partitions": which.of.0 }))?
             }
             Step::Seek(seek) => {
-                let command = json!({ "do": "seek", "partitions": [seek.of], "start": self.position(self.client(&seek.by)?, seek.to.0) });
+                let start = self.position(self.client(&seek.by)?, seek.to.0);
+                let command = json!({ "do": "seek", "partitions": [seek.of], "start": start });
                 self.cluster.command(self.client(&seek.by)?, &command);
             }
             Step::Close(by) | Step::Unsubscribe(by) => {
@@ -185,21 +186,22 @@ impl Player<'_> {
         self.sources.push(source);
     }
 
-    fn call_all(&mut self, producers: &Many<String>, call: CallWord, method: &str) -> Result<(), Stop> {
+    fn call_all(&mut self, producers: &Many<String>, call: CallWord) -> Result<(), Stop> {
         for node in self.clients(producers)? {
-            self.begin_call(node, call, method, json!({}));
+            self.begin_call(node, call, json!({}));
         }
         Ok(())
     }
 
     /// Returns the id of the command.
-    pub(super) fn begin_call(
-        &mut self,
-        producer: NodeId,
-        call: CallWord,
-        method: &str,
-        mut arguments: Value,
-    ) -> u64 {
+    pub(super) fn begin_call(&mut self, producer: NodeId, call: CallWord, mut arguments: Value) -> u64 {
+        let method = match call {
+            CallWord::Init => "initTransactions",
+            CallWord::Begin => "beginTransaction",
+            CallWord::SendOffsets => "sendOffsetsToTransaction",
+            CallWord::Commit => "commitTransaction",
+            CallWord::Abort => "abortTransaction",
+        };
         arguments["do"] = "call".into();
         arguments["method"] = method.into();
         let id = self.begin_command(producer, arguments);
@@ -212,7 +214,7 @@ impl Player<'_> {
             Some(consumer) => self.positions(self.client(consumer)?)?,
             None => json!({ "group": sent.group, "offsets": sent.offsets }),
         };
-        self.begin_call(self.client(&sent.by)?, CallWord::SendOffsets, "sendOffsetsToTransaction", arguments);
+        self.begin_call(self.client(&sent.by)?, CallWord::SendOffsets, arguments);
         Ok(())
     }
 

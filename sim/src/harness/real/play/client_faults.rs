@@ -1,7 +1,7 @@
 //! Lets real coordinators evict a member, time a transaction out, and fence a producer.
 //!
-//! A session or a transaction ends because time passes: the victim's instance is paused until then. A producer is fenced
-//! by the InitProducerId request of another one.
+//! A session or a transaction ends because time passes: the victim's instance is paused until then. A producer is
+//! fenced by the InitProducerId request of another one.
 
 use super::player::{Player, Stop, not_reached};
 use super::service_state::Awaited;
@@ -29,6 +29,9 @@ const TIMEOUT_OF_RIVAL: i32 = 1000;
 
 const WAITS_FOR_TIMEOUT: &str = "Trial ends a session or a transaction at once; on real Kafka, its instance stayed \
     away until the timeout, while the feed and the steps waited";
+
+const PAUSES_PROCESS: &str = "a pause stood for an eviction or a transaction timeout, and is a stronger fault: the other \
+    timeouts of that process may have expired too";
 
 impl Player<'_> {
     /// Returns whether a coordinator has a member or an open transaction, or `None` if it does not answer.
@@ -104,6 +107,7 @@ impl Player<'_> {
     }
 
     fn on_caused(&mut self, awaited: &Awaited) {
+        self.service.last_timeouts.insert(awaited.instance, self.cluster.now());
         // The timeout of a process that has ended is no fault of its own.
         let mut since = self.service.programs.incidents.iter().rev().take_while(|it| it.at >= awaited.began);
         if !since.any(|it| it.instance == Some(awaited.instance) && it.what.is_ending()) {
@@ -141,6 +145,7 @@ impl ServesPrograms for Player<'_> {
             }
             self.delays.insert(WAITS_FOR_TIMEOUT);
             if self.service.programs.instances.running().any(|running| running == instance) {
+                self.delays.insert(PAUSES_PROCESS);
                 self.hit_instance(instance, PAUSE, moment);
             }
         }

@@ -81,7 +81,10 @@ impl Player<'_> {
             }
             Condition::Results(results) => {
                 let all = self.cluster.clients.processed.get(&results.of).into_iter().flatten();
-                let count = all.filter(|node| self.is_member(**node, &results.group)).count();
+                let members = all.filter(|node| self.is_member(**node, &results.group));
+                let (once, repeated): (Vec<NodeId>, Vec<NodeId>) =
+                    members.partition(|node| self.deduplicates(**node));
+                let count = repeated.len() + once.len().min(1);
                 equal(&format!("the number of results of {}", results.of), Some(results.count), count)
             }
 
@@ -182,6 +185,11 @@ impl Player<'_> {
 
     pub(super) fn is_member(&self, consumer: NodeId, group: &str) -> bool {
         self.client_setting(consumer, "group.id") == Some(group)
+    }
+
+    fn deduplicates(&self, consumer: NodeId) -> bool {
+        let client = self.ready.names.client(self.cluster.layout.name(consumer));
+        client.is_some_and(|client| client.spec.once_per_key == Some(true))
     }
 
     fn have_results(&self, names: &[String], is_wanted: fn(&SendResult) -> bool) -> Holds {

@@ -85,6 +85,7 @@ impl Player<'_> {
                 }
             }
             Step::Age(jump) => {
+                self.true_clock.jump(jump.millis);
                 for node in self.cluster.layout.processes() {
                     self.cluster.clocks.entry(node).or_default().jump(jump.millis);
                 }
@@ -98,6 +99,7 @@ impl Player<'_> {
                 .entry(self.node(&step.node)?)
                 .or_default()
                 .set_drift(step.parts_per_million, now),
+            Step::SyncClock(role) => _ = self.cluster.clocks.insert(self.node(role)?, self.true_clock),
             Step::Disk(disk) => self.change_disk(self.node(&disk.at)?, &disk.fault)?,
             _ => unreachable!("`{}` was refused before the run", step.verb()),
         }
@@ -172,6 +174,8 @@ impl Player<'_> {
                 self.cluster.host.sync_disk(node.container());
                 self.cluster.launcher.replace_disk(node, self.cluster.now().0)?;
             }
+            Fault::Slow(1) => {}
+            Fault::Slow(_) => return Err(not_reached("a real disk cannot be made slow".to_owned())),
             Fault::Lose(file) => fs::remove_file(self.file(node, file)?)?,
             Fault::Rot(rot) => {
                 let mut file = File::options().read(true).write(true).open(self.file(node, &rot.file)?)?;

@@ -96,6 +96,7 @@ impl Player<'_> {
                         return Err(Stop::NotReached(unmet));
                     }
                     if origin.posted.is_none() {
+                        self.service.programs.missed_steps.push(unmet.place.clone());
                         self.tolerated.push(unmet);
                     }
                     list.stages.clear();

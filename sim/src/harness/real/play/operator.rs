@@ -1,5 +1,5 @@
-//! The admin steps, as commands for the operator's driver. As in the simulation, a tool that has had the option
-//! `--zookeeper` writes znodes if the cluster has them.
+//! The admin steps, as commands for the operator's driver. As in the simulation, most tools that have had the option
+//! `--zookeeper` write znodes if the cluster has them.
 
 use super::player::{BackgroundCommand, DRIVER_PATIENCE, Player, Stop, not_reached};
 use crate::harness::real::layout::{NodeKind, OPERATOR, ZOOKEEPER_PORT, address, bootstrap_servers};
@@ -9,7 +9,7 @@ use kafka::ids::{Topic, TopicPartition};
 use kafka::metadata::features;
 use serde_json::{Map, Value, json};
 use simulator::scenarios::cluster::TopicSpec;
-use simulator::scenarios::step::{AddPartitions, DeleteRecords, Sentence, SetQuota, SetTopic, Step};
+use simulator::scenarios::step::{AddPartitions, DeleteRecords, Sentence, SetTopic, Step};
 use simulator::scenarios::verbs::leaders::{LONGEST_REASSIGNMENT, NO_TARGET, rotated};
 use simulator::scenarios::words::{Many, Partition, Role, Setting, Table};
 use std::collections::BTreeSet;
@@ -75,7 +75,7 @@ impl Player<'_> {
                     &json!({ "version": 1, "partitions": partitions }),
                 )])
             }
-            Step::Reassign(targets) if has_quorum => {
+            Step::Reassign(targets) if has_quorum || era.rules.reassignment_tool.uses_admin_api() => {
                 self.request(json!({ "do": "reassign", "targets": targets }), None)
             }
             Step::Reassign(targets) => self.reassign_in_zookeeper(targets),
@@ -84,16 +84,31 @@ impl Player<'_> {
                     Map::from_iter(of.0.iter().map(|partition| (partition.to_string(), Value::Null)));
                 self.request(json!({ "do": "reassign", "targets": targets }), None)
             }
-            Step::ListReassignments(expected) => self.list_reassignments(expected),
+            Step::ListReassignments(expected) => self.expect_list(
+                json!({ "do": "list_reassignments" }),
+                expected.iter().map(Partition::to_string).collect(),
+            ),
             Step::MoveLeaders(topic) => self.move_leaders(topic),
             Step::SetFeature(set) => {
                 let level = features::parse(&set.feature, &set.level.0).expect("the level was validated");
-                let mut command =
-                    self.for_admin_client(json!({ "feature": set.feature, "level": level, "way": set.way }));
-                command["tool"] = "FeatureTool".into();
-                self.run_tool(command, text(&set.refused)).map(drop)
+                let command =
+                    json!({ "tool": "FeatureTool", "feature": set.feature, "level": level, "way": set.way });
+                self.request(command, text(&set.refused))
             }
-            Step::SetQuota(set) => self.set_quota(set),
+            Step::SetQuota(set) => {
+                let settings = changes(&set.settings);
+                self.request(
+                    json!({ "tool": "QuotaTool", "client": set.client_id, "settings": settings }),
+                    None,
+                )
+            }
+            Step::AbortTransaction(of) => {
+                self.request(json!({ "tool": "TransactionTool", "do": "abort", "partition": of }), None)
+            }
+            Step::ListTransactions(ids) => {
+                let expected = ids.0.iter().map(|(id, state)| format!("{id} as {}", state.value().name()));
+                self.expect_list(json!({ "tool": "TransactionTool", "do": "list" }), expected.collect())
+            }
             Step::DeleteZnode(path) => self.write_znodes(&[json!({ "do": "delete", "path": path })]),
             _ => unreachable!("`{}` was refused before the run", step.verb()),
         }
@@ -122,7 +137,9 @@ impl Player<'_> {
         let all = self.cluster.layout.select(NodeKind::is_broker);
         let mut answering = all.clone();
         answering.retain(|node| self.cluster.is_listening(*node) && !self.cluster.is_paused(*node));
-        command["tool"] = "AdminTool".into();
+        if command["tool"].is_null() {
+            command["tool"] = "AdminTool".into();
+        }
         command["servers"] = bootstrap_servers(if answering.is_empty() { &all } else { &answering }).into();
         command
     }
@@ -206,6 +223,7 @@ impl Player<'_> {
             return self.request(command, add.refused.clone());
         }
         let path = format!("/brokers/topics/{}", add.topic);
+        let assignment = assignment.or_else(|| self.beside_first_partition(&add.topic, numbers.clone()));
         let (Some(mut data), Some(assignment)) = (self.cluster.metadata.znode(&path).cloned(), assignment)
         else {
             return Err(not_reached(format!("the topic {} cannot get these partitions", add.topic)));
@@ -214,6 +232,13 @@ impl Player<'_> {
             data["partitions"][number.to_string()] = json!(replicas);
         }
         self.write_znodes(&[json!({ "do": "set", "path": path, "data": data })])
+    }
+
+    /// Places new partitions on the brokers of a topic's first one, with their leaders in turn.
+    fn beside_first_partition(&self, topic: &str, numbers: Range<i32>) -> Option<Vec<Vec<i32>>> {
+        let replicas = self.state(TopicPartition::new(topic, 0)).ok()?.replicas;
+        let ids = replicas.iter().map(|broker| broker.0).cycle();
+        Some(numbers.map(|number| ids.clone().skip(number as usize).take(replicas.len()).collect()).collect())
     }
 
     fn delete_topic(&mut self, topic: &str, refused: Option<String>) -> Result<(), Stop> {
@@ -243,11 +268,14 @@ impl Player<'_> {
         )?;
         let delete = delete.clone();
         self.then(move |player| {
-        for (id, sent) in player.cluster.clients.sent.iter_mut().enumerate() {
-            let is_below = matches!(sent.result, SendResult::Acked(Some(offset)) if delete.before == -1 || offset < delete.before);
-            sent.is_deleted |= is_deleted && is_below && sent.partition == delete.of.0 && !lost.contains(&id);
-        }
-Ok(())});
+            let is_below = |offset| delete.before == -1 || offset < delete.before;
+            for (id, sent) in player.cluster.clients.sent.iter_mut().enumerate() {
+                let is_hit = matches!(sent.result, SendResult::Acked(Some(offset)) if is_below(offset));
+                sent.is_deleted |=
+                    is_deleted && is_hit && sent.partition == delete.of.0 && !lost.contains(&id);
+            }
+            Ok(())
+        });
         Ok(())
     }
 
@@ -264,17 +292,16 @@ Ok(())});
         )])
     }
 
-    fn list_reassignments(&mut self, expected: &[Partition]) -> Result<(), Stop> {
-        let id = self.run_tool(self.for_admin_client(json!({ "do": "list_reassignments" })), None)?;
-        let expected = BTreeSet::from_iter(expected.iter().map(Partition::to_string));
+    fn expect_list(&mut self, command: Value, expected: BTreeSet<String>) -> Result<(), Stop> {
+        let id = self.run_tool(self.for_admin_client(command), None)?;
         self.then(move |player| {
             let Some(Returned { result, .. }) = player.cluster.clients.returned.get(&id) else {
                 return Ok(());
             };
-            let ongoing: BTreeSet<String> =
+            let names: BTreeSet<String> =
                 serde_json::from_value(result.clone()).expect("the driver lists names");
-            if ongoing != expected {
-                return Err(not_reached(format!("the ongoing reassignments are {result}")));
+            if names != expected {
+                return Err(not_reached(format!("the tool lists {result}")));
             }
             Ok(())
         });
@@ -309,12 +336,5 @@ Ok(())});
         });
         self.then(move |player| player.operate(&election));
         Ok(())
-    }
-
-    fn set_quota(&mut self, set: &SetQuota) -> Result<(), Stop> {
-        let command = json!({ "client": set.client_id, "settings": changes(&set.settings) });
-        let mut command = self.for_admin_client(command);
-        command["tool"] = "QuotaTool".into();
-        self.run_tool(command, None).map(drop)
     }
 }

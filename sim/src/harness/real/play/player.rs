@@ -5,6 +5,7 @@ use super::traffic::{Source, Style};
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
 use crate::harness::real::layout::{NodeId, NodeKind};
 use crate::harness::real::running::clients::Returned;
+use crate::harness::real::running::clocks::WallClock;
 use crate::harness::real::running::cluster::RealCluster;
 use crate::harness::real::running::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
@@ -159,8 +160,8 @@ pub(super) struct Transformer {
 /// What the consumer of a `transform` waits for.
 #[derive(Copy, Clone)]
 pub(super) enum Awaits {
-    /// The producer's command with this id.
-    Call(u64),
+    /// A transactional call, with the id of its command.
+    Call(CallWord, u64),
     Flush,
 }
 
@@ -186,6 +187,8 @@ pub(crate) struct Player<'a> {
     pub(super) executed: BTreeSet<StepPlace>,
     pub service: ServiceState,
     pub faults: Faults,
+    /// The wall clock that only `age` changes.
+    pub(super) true_clock: WallClock,
     /// A hash of all that the condition `quiet` looks at, and since when it is the same.
     pub(super) unchanged: (u64, Time),
     /// What real Kafka has needed time for, where Trial acts at once.
@@ -226,6 +229,7 @@ impl<'a> Player<'a> {
             executed: BTreeSet::new(),
             service: ServiceState::default(),
             faults: Faults::default(),
+            true_clock: WallClock::default(),
             unchanged: (0, Time::ZERO),
             delays: BTreeSet::new(),
             firing: None,

@@ -11,7 +11,8 @@ use simulator::scenarios::step::RollingRestart;
 use simulator::scenarios::verbs::restarts::{DOWN_FOR, WITHIN};
 use simulator::scenarios::words::{Role, Setting, Table};
 
-const WAITS_FOR_SESSION: &str = "Trial ends a broker's session at once; on real Kafka, its heartbeats were held until the session had timed out";
+const WAITS_FOR_SESSION: &str = "Trial ends a broker's session at once; on real Kafka, its heartbeats were held \
+    until the session had timed out";
 
 impl Player<'_> {
     /// Holds the heartbeats of a broker until ZooKeeper or the controller has ended its session.
@@ -19,6 +20,9 @@ impl Player<'_> {
         let node = self.node(role)?;
         let id = self.id(role).map_err(not_reached)?;
         let layout = self.cluster.layout;
+        if layout.has_quorum {
+            self.node(&Role::Controller)?;
+        }
         let rule = self.cluster.network.add_rule(Rule {
             api: layout.has_quorum.then_some(ApiKey::BrokerHeartbeat),
             clients: Some(vec![node]),
@@ -29,9 +33,18 @@ impl Player<'_> {
         });
         self.delays.insert(WAITS_FOR_SESSION);
         let what = format!("the session of {} ends", layout.name(node));
-        self.then_wait_until(&what, WITHIN, move |player| !player.cluster.metadata.is_registered(id));
+        self.service.ending_sessions += 1;
+        // The wait cannot fail, so that the heartbeats are always released.
+        let deadline = self.cluster.now() + WITHIN;
+        self.then_wait_until(&what, WITHIN, move |player| {
+            !player.cluster.metadata.is_registered(id) || player.cluster.now() >= deadline
+        });
         self.then(move |player| {
+            player.service.ending_sessions -= 1;
             player.cluster.network.release(rule, player.cluster.now());
+            if player.cluster.metadata.is_registered(id) {
+                return Err(not_reached(format!("timed out waiting until {what}")));
+            }
             Ok(())
         });
         Ok(())

@@ -20,6 +20,9 @@ use simulator::scenarios::verbs::program_faults::ProgramFault;
 /// The harness ends a run whose service never starts.
 const WITHOUT_LIMIT: Micros = Micros(u64::MAX / 4);
 
+const PROLONGS_FAULT: &str =
+    "another fault was active during the wait for a timeout, so it lasted longer than in Trial";
+
 impl<'a> Player<'a> {
     fn service_step(&self) -> &'a Service {
         self.ready.scenario().service().expect("the scenario has a service")
@@ -114,11 +117,25 @@ impl<'a> Player<'a> {
         self.service.feed.insert(feed).due(now)
     }
 
-    /// Makes the waits of all steps, and the rest of the feed, later.
+    /// Makes the waits of all steps, the ends of injected errors, and the rest of the feed later.
     pub fn postpone(&mut self, span: Micros) {
-        for ends in self.lists.iter_mut().filter_map(|list| list.wait_ends.as_mut()) {
-            *ends += span;
+        let of_triggers =
+            self.triggers.iter_mut().flat_map(|trigger| [&mut trigger.due, &mut trigger.expires]);
+        let of_lists = self.lists.iter_mut().filter_map(|list| list.wait_ends.as_mut());
+        for time in of_lists.chain(of_triggers).filter(|time| **time != Time::NEVER) {
+            *time += span;
         }
+        self.service.programs.request_faults.prolong_errors(span);
+        self.postpone_feed(span);
+        let cluster = &self.cluster;
+        let is_away = |node| !cluster.is_running(node) || cluster.is_paused(node);
+        let has_errors = self.service.programs.request_faults.lasting_errors_end() > cluster.now();
+        if has_errors || cluster.network.is_blocked() || cluster.layout.processes().into_iter().any(is_away) {
+            self.delays.insert(PROLONGS_FAULT);
+        }
+    }
+
+    pub fn postpone_feed(&mut self, span: Micros) {
         if let Some(feed) = &mut self.service.feed {
             feed.postpone(span);
         }

@@ -45,6 +45,10 @@ pub(crate) struct ServiceState {
     /// The client that has last used each member id and transactional id.
     pub identities: BTreeMap<Identity, NodeId>,
     pub(super) awaited: Vec<Awaited>,
+    /// When a coordinator has last caused such a fault for each instance.
+    pub last_timeouts: BTreeMap<InstanceId, Time>,
+    /// The number of steps that wait for the session of a broker to end.
+    pub ending_sessions: u32,
     /// The ids of the feed's records that have no result yet.
     pub(super) open_records: Vec<usize>,
     /// The call of the feed's transactional producer that has not returned yet, with the id of its command.

@@ -1,5 +1,6 @@
 //! The step `transform`. Its application runs in the consumer's driver. The producer is a process of its own, because a
-//! fault can hit either, so its calls and their results are passed on here.
+//! fault can hit either, so its calls and their results are passed on here. As in the simulation, a transaction whose
+//! offsets are sent ends even while its consumer is paused.
 
 use super::player::{Awaits, Player, Stop, Transformer};
 use super::traffic::Source;
@@ -64,34 +65,51 @@ impl Player<'_> {
                 self.transforms[index].awaits = self.pass_on(&self.transforms[index].clone(), usage);
             }
         }
-        for own in self.transforms.iter_mut().filter(|own| own.is_running) {
-            if !self.cluster.is_running(own.producer) {
+        for index in 0..self.transforms.len() {
+            let mut own = self.transforms[index].clone();
+            if own.is_running && !self.cluster.is_running(own.producer) {
                 own.is_running = false;
                 self.cluster.command(own.consumer, &json!({ "do": "unsubscribe" }));
-                continue;
             }
-            let clients = &self.cluster.clients;
-            let mut unflushed =
-                clients.sent[own.unflushed_from..].iter().filter(|sent| sent.producer == own.producer);
-            let error = match own.awaits {
-                Some(Awaits::Call(id)) if clients.returned.contains_key(&id) => {
-                    clients.returned[&id].error.clone()
-                }
-                Some(Awaits::Flush) if unflushed.clone().all(|sent| sent.result != SendResult::Open) => {
-                    own.unflushed_from = clients.sent.len();
-                    unflushed.find_map(|sent| {
-                        if let SendResult::Failed(error) = &sent.result { Some(error.clone()) } else { None }
-                    })
-                }
-                _ => continue,
-            };
-            own.awaits = None;
-            self.cluster.command(own.consumer, &json!({ "do": "return", "error": error }));
+            if own.is_running
+                && let Some(outcome) = self.outcome_of_usage(&mut own)
+            {
+                own.awaits = None;
+                self.cluster.command(own.consumer, &json!({ "do": "return", "outcome": outcome }));
+            }
+            self.transforms[index] = own;
         }
     }
 
+    /// Continues what a consumer has asked of its producer. Returns the name of a `Transform.Outcome` when that is
+    /// over.
+    fn outcome_of_usage(&mut self, own: &mut Transformer) -> Option<&'static str> {
+        let clients = &self.cluster.clients;
+        let Awaits::Call(call, id) = own.awaits? else {
+            let mut unflushed =
+                clients.sent[own.unflushed_from..].iter().filter(|sent| sent.producer == own.producer);
+            if unflushed.clone().any(|sent| sent.result == SendResult::Open) {
+                return None;
+            }
+            own.unflushed_from = clients.sent.len();
+            let has_failed = unflushed.any(|sent| matches!(sent.result, SendResult::Failed(_)));
+            return Some(if has_failed { "FAILED" } else { "DONE" });
+        };
+        let next = match (call, clients.returned.get(&id)?.error.as_deref()) {
+            (CallWord::SendOffsets, None) => CallWord::Commit,
+            (CallWord::SendOffsets, Some(_)) => CallWord::Abort,
+            (_, Some("TimeoutException")) => call,
+            (CallWord::Commit, Some(_)) => CallWord::Abort,
+            (CallWord::Abort, None) => return Some("ABORTED"),
+            (_, None) => return Some("DONE"),
+            (_, Some(_)) => return Some("FAILED"),
+        };
+        own.awaits = Some(Awaits::Call(next, self.begin_call(own.producer, next, json!({}))));
+        None
+    }
+
     fn pass_on(&mut self, own: &Transformer, usage: Usage) -> Option<Awaits> {
-        let (call, method, arguments) = match usage {
+        let (call, arguments) = match usage {
             Usage::Send { key, value } => {
                 let mut source =
                     Source { key, names: [value].into(), ..self.source(own.producer, [own.to].into()) };
@@ -102,14 +120,11 @@ impl Player<'_> {
                 self.cluster.command(own.producer, &json!({ "do": "flush" }));
                 return Some(Awaits::Flush);
             }
-            Usage::InitTransactions => (CallWord::Init, "initTransactions", json!({})),
-            Usage::BeginTransaction => (CallWord::Begin, "beginTransaction", json!({})),
-            Usage::SendOffsetsToTransaction { arguments } => {
-                (CallWord::SendOffsets, "sendOffsetsToTransaction", arguments)
-            }
-            Usage::CommitTransaction => (CallWord::Commit, "commitTransaction", json!({})),
-            Usage::AbortTransaction => (CallWord::Abort, "abortTransaction", json!({})),
+            Usage::InitTransactions => (CallWord::Init, json!({})),
+            Usage::BeginTransaction => (CallWord::Begin, json!({})),
+            Usage::SendOffsetsToTransaction { arguments } => (CallWord::SendOffsets, arguments),
+            Usage::AbortTransaction => (CallWord::Abort, json!({})),
         };
-        Some(Awaits::Call(self.begin_call(own.producer, call, method, arguments)))
+        Some(Awaits::Call(call, self.begin_call(own.producer, call, arguments)))
     }
 }

@@ -56,7 +56,6 @@ pub(crate) enum Usage {
     InitTransactions,
     BeginTransaction,
     SendOffsetsToTransaction { arguments: Value },
-    CommitTransaction,
     AbortTransaction,
 }
 

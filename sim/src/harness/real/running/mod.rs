@@ -5,7 +5,7 @@
 //! (`exchanges`), and requests that change nothing (`probes`).
 
 pub(super) mod clients;
-mod clocks;
+pub(super) mod clocks;
 pub(super) mod cluster;
 mod exchanges;
 pub(super) mod log_files;

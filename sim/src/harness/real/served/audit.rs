@@ -8,7 +8,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::records::CONTROL;
 use kafka::messages::produce::Acks;
 use kafka::messages::{Request, Response};
-use simulator::observers::checkers::external::{DroppedBatch, RecordId};
+use simulator::observers::checkers::external::{DroppedBatch, RecordId, TransactionalBatches};
 use simulator::scenarios::file::DeclaredLoss;
 
 /// A batch of the user's programs, with the offset that its producer has got.
@@ -17,6 +17,8 @@ pub(super) struct Acknowledged {
     pub offset: Offset,
     pub batch: RecordBatch,
     pub acks: Acks,
+    /// The CRCs of the batches that the producer had aborted before.
+    pub aborted: Vec<u32>,
 }
 
 /// Counts only the lost records.
@@ -45,15 +47,15 @@ pub(super) fn losses(
         }
     }
     let mut dropped = Vec::new();
-    for Acknowledged { partition, offset, batch, acks } in acknowledged {
+    for Acknowledged { partition, offset, batch, acks, aborted } in acknowledged {
         let Some(log) = state.logs.get(partition).map(|followed| &followed.log) else { continue };
         let Some(stored) = log.holding(*offset) else { continue };
         let is_it =
             |other: &RecordBatch| other.header.crc == batch.header.crc || has_only_records_of(other, batch);
-        if is_it(stored) || log.lost.iter().any(is_it) {
+        if is_it(stored) && !aborted.contains(&stored.header.crc) || log.lost.iter().any(is_it) {
             continue;
         }
-        match DroppedBatch::find(*partition, batch, stored, record_id)
+        match DroppedBatch::find(*partition, batch, stored, aborted, record_id)
             .filter(|_| batch.header.producer_id >= 0)
         {
             Some(duplicate) => dropped.push(duplicate),
@@ -90,7 +92,11 @@ fn lost_record(partition: TopicPartition, offset: Offset, id: Option<Box<str>>, 
     }
 }
 
-pub(super) fn acknowledged_in(request: &Request, response: &Response) -> Vec<Acknowledged> {
+pub(super) fn acknowledged_in(
+    request: &Request,
+    response: &Response,
+    sent: &TransactionalBatches,
+) -> Vec<Acknowledged> {
     let (Request::Produce(request), Response::Produce(response)) = (request, response) else {
         return Vec::new();
     };
@@ -104,6 +110,7 @@ pub(super) fn acknowledged_in(request: &Request, response: &Response) -> Vec<Ack
                 offset,
                 batch: batch.clone(),
                 acks: request.acks,
+                aborted: sent.aborted_before(*partition, batch).to_vec(),
             });
             offset = Offset(offset.0 + batch.records().count() as i64);
         }

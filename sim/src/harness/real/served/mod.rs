@@ -1,7 +1,8 @@
 //! A real cluster that serves the user's programs.
 //!
-//! `session` implements the harness's `Cluster`. `relay` carries the requests of the programs, `frames` reads and changes
-//! them, and `state` follows the brokers with the help of `committed`. `recording` and `audit` complete the history.
+//! `session` implements the harness's `Cluster`. `relay` carries the requests of the programs, `frames` reads and
+//! changes them, and `state` follows the brokers with the help of `committed`. `recording` and `audit` complete the
+//! history.
 
 mod audit;
 mod committed;

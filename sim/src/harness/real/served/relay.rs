@@ -1,7 +1,8 @@
 //! Carries the requests of the user's programs to real brokers and back, and applies the faults that wait for them.
 //!
-//! Both ends of such a connection in the network belong to the relay. At the broker's end, it hands over one request at a
-//! time, as a broker reads them, so that an injected response keeps its place. Only an injected error changes any bytes.
+//! Both ends of such a connection in the network belong to the relay. At the broker's end, it hands over one request at
+//! a time, as a broker reads them, so that an injected response keeps its place. Only an injected error changes any
+//! bytes.
 
 use super::audit::{Acknowledged, acknowledged_in};
 use super::frames::{TopicIds, errors_in, refuse_topics};
@@ -26,7 +27,7 @@ use simulator::base::facts::Side;
 use simulator::base::nodes::ALL_CLIENTS;
 use simulator::base::programs::instance::InstanceId;
 use simulator::engine::net::rules::Verdict;
-use simulator::observers::checkers::external::RecordId;
+use simulator::observers::checkers::external::{RecordId, TransactionalBatches};
 use simulator::programs::ServesPrograms;
 use simulator::programs::request_faults::{Identity, Planned, Sender, Summary, Treatment};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -99,6 +100,7 @@ pub(super) struct Relay {
     pub outputs: VecDeque<Output>,
     pub recorded: Vec<(Time, Recorded)>,
     pub acknowledged: Vec<Acknowledged>,
+    transactional_batches: TransactionalBatches,
     pub outdated: Outdated,
 }
 
@@ -128,6 +130,7 @@ impl Relay {
             outputs: VecDeque::new(),
             recorded: Vec::new(),
             acknowledged: Vec::new(),
+            transactional_batches: TransactionalBatches::default(),
             outdated: Outdated::default(),
         }
     }
@@ -213,6 +216,7 @@ impl Relay {
         if let Some(instance) = sender.instance {
             self.observer.on_request(instance, (client_id, (*broker).into()), request, now);
         }
+        self.transactional_batches.on_request(request);
         player.service.programs.on_request(shared(id), request, now);
         player
             .service
@@ -489,7 +493,7 @@ impl Relay {
                     );
                 }
             }
-            self.acknowledged.extend(acknowledged_in(&request, &response));
+            self.acknowledged.extend(acknowledged_in(&request, &response, &self.transactional_batches));
             let error = errors.first().copied();
             self.recorded.push((now, Recorded::Response { connection: shared(id), response, error }));
         }

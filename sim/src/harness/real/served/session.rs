@@ -1,7 +1,7 @@
 //! Real Kafka as the [`Cluster`] of a run.
 //!
-//! The brokers and the user's programs have a virtual clock each, and take turns. The time of a broker's next response is
-//! unknown, so a turn is short, and a response reaches its client at the end of that turn.
+//! The brokers and the user's programs have a virtual clock each, and take turns. The time of a broker's next response
+//! is unknown, so a turn is short, and a response reaches its client at the end of that turn.
 
 use super::audit::losses;
 use super::recording::{InMemory, Recorded};
@@ -124,6 +124,9 @@ impl<'p, 'a> RealSession<'p, 'a> {
         if player.service.is_suspended() {
             player.postpone(elapsed);
             return Ok(self.next_reading);
+        }
+        if player.service.ending_sessions > 0 {
+            player.postpone_feed(elapsed);
         }
         player.proceed()?;
         let due = player.continue_feed();
@@ -288,8 +291,13 @@ impl Stepped for RealSession<'_, '_> {
         }
     }
 
-    fn prolongs_pause(&self, instance: InstanceId) -> bool {
-        self.state.player.service.awaits_coordinator(instance)
+    fn timeouts_end(&self, instance: InstanceId) -> Option<Time> {
+        let service = &self.state.player.service;
+        if service.awaits_coordinator(instance) {
+            Some(self.now + READING_INTERVAL)
+        } else {
+            service.last_timeouts.get(&instance).copied()
+        }
     }
 }
 
@@ -347,6 +355,8 @@ impl Cluster for RealSession<'_, '_> {
             faults: Vec::new(),
             coverage: Coverage::default(),
             missed_faults: (effects.added - effects.applied) as u64,
+            is_simulated: false,
+            missed_steps: player.service.programs.missed_steps.clone(),
             applied_faults: effects.applied as u64,
             recording: None,
         }

@@ -334,7 +334,7 @@ fn setup(random: &mut Random, seed: u64) -> Setup {
         cluster["controllers"] = random.pick(&[json!(1), json!(1), json!("combined")]);
     }
     let scenario = json!({
-        "format": 2, "title": "Generated frames", "cluster": cluster, "steps": [],
+        "format": 3, "title": "Generated frames", "cluster": cluster, "steps": [],
         "verdicts": { era.to_string(): "holds" },
     });
     let settings = [

@@ -34,7 +34,7 @@ pub use record_id::field_of;
 pub use record_id::{RecordId, SystemIds};
 #[cfg(feature = "cli")]
 pub use reports::ApplicationReport;
-pub use reused_sequences::DroppedBatch;
+pub use reused_sequences::{DroppedBatch, TransactionalBatches};
 #[cfg(feature = "cli")]
 pub use skipped::Skipped;
 #[cfg(feature = "cli")]
@@ -76,6 +76,7 @@ pub(super) struct External {
     application: application::Application,
     failed_transactions: failed_transactions::FailedTransactions,
     dropped: Arc<Vec<DroppedBatch>>,
+    transactional_batches: TransactionalBatches,
     counts: Counts,
     /// The checkers next discard their data about deleted records when `requests` reaches this value.
     forget_at: u64,
@@ -162,6 +163,7 @@ impl Checks {
             return;
         }
         self.external.requests += 1;
+        self.external.transactional_batches.on_request(request);
         self.forget_if_due(exchange.nodes.now);
         if let Some(asks) = self.asks(exchange, broker, request) {
             let call = Call { broker, number: self.external.requests, asks };

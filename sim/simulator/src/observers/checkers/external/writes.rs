@@ -192,7 +192,9 @@ impl Checks {
         }
         let stored = (answer.read_batch)(self.history.get(part.partition)?, stored)?;
         let record_id = self.external.application.record_id.as_ref();
-        DroppedBatch::find(part.partition, part.set.entries().first()?, &stored, record_id)
+        let sent = part.set.entries().first()?;
+        let aborted = self.external.transactional_batches.aborted_before(part.partition, sent);
+        DroppedBatch::find(part.partition, sent, &stored, aborted, record_id)
     }
 
     /// Handles the acknowledgement of the records of one partition. The log has them in one batch, or in one batch per

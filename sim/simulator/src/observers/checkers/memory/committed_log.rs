@@ -578,7 +578,8 @@ impl CommittedLog {
         self.committed.iter().take_while(held).count()
     }
 
-    /// Returns the batches that a restarted replica has lost with its first segments, so that its log begins at `start`.
+    /// Returns the batches that a restarted replica has lost with its first segments, so that its log begins at
+    /// `start`.
     pub(super) fn lost_below(&self, index: usize, start: Offset) -> Vec<BatchInfo> {
         let seen = &self.replicas[index];
         if !seen.lost_power && !self.damaged.contains(&seen.node) {
