@@ -6,6 +6,7 @@ use super::options::time;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::session::{Session, lifted};
+use crate::harness::real::support;
 use crate::harness::simulated;
 use crate::harness::simulated::failure::SessionFailure;
 use crate::harness::simulated::journal::Journal;
@@ -13,14 +14,14 @@ use crate::harness::simulated::shrink::Part;
 use crate::search::explore::found::{is_stream, link_target, write_whole};
 use crate::search::jobs::{Meter, Watch};
 use crate::search::processors::Processors;
-use crate::search::shrink::order::Order;
-use crate::search::shrink::shrink as search;
+use crate::search::shrink::order::{CountUnwanted, Order};
+use crate::search::shrink::shrink_avoiding;
 use clap::Args;
 use simulator::observers::trace::layout::{PAGE, counted, wrapped};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::write::write_with_plain_names;
-use simulator::search::causes::case::Case;
+use simulator::search::causes::case::{Case, era_of};
 use simulator::search::causes::failure::Failure;
 use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
@@ -65,6 +66,9 @@ pub struct ShrinkArguments {
     /// The maximum number of smaller candidate scenarios to try while shrinking.
     #[arg(long, default_value_t = 100_000, value_name = "TRIES", value_parser = clap::value_parser!(u64).range(1..))]
     pub tries: u64,
+    /// Prefer the steps and settings that `trial confirm` can play on real Kafka.
+    #[arg(long)]
+    pub for_confirm: bool,
     /// The file for the shrunk scenario. By default it goes to standard output.
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
@@ -96,7 +100,8 @@ pub fn shrink_case(
         meter.report_progress(progress) && !stopped
     };
     let order = Order { case, failure, most_tries: arguments.tries, go_on: &mut go_on };
-    let found = search(order, &Processors);
+    let refused: CountUnwanted = |ready, era| support::refusals(ready, era).len();
+    let found = shrink_avoiding(order, arguments.for_confirm.then_some(refused), &Processors);
     meter.finish();
     let shrunk = found.map_err(|problem| problem.help(arguments.failing.place()))?;
     let text = write_with_plain_names(&shrunk.scenario);
@@ -121,7 +126,7 @@ pub fn shrink_case(
         seconds = meter.elapsed().as_secs_f64(),
         percent = saved * 100 / (saved + run).max(1)
     ));
-    lines.push("`trial confirm FILE` plays the scenario on real Kafka".to_owned());
+    lines.push(about_real_kafka(&shrunk.case, arguments)?);
     let lines: Vec<String> = lines.iter().flat_map(|line| wrapped(line, PAGE)).collect();
     match place {
         Some(place) => {
@@ -135,6 +140,15 @@ pub fn shrink_case(
         }
     }
     Ok(CommandOutcome::AsExpected)
+}
+
+fn about_real_kafka(shrunk: &Case, arguments: &ShrinkArguments) -> Result<String, Problem> {
+    let ready = shrunk.ready()?;
+    let Err((_, refusal)) = support::check(&ready, era_of(&ready)) else {
+        return Ok("`trial confirm FILE` plays the scenario on real Kafka".to_owned());
+    };
+    let advice = if arguments.for_confirm { "no substitute was found" } else { "try --for-confirm" };
+    Ok(format!("`trial confirm` refuses the scenario, because {}; {advice}", refusal.what))
 }
 
 /// Creates and removes the output file, so that an unwritable path is reported before shrinking starts.

@@ -5,11 +5,12 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::process::Command;
 
-/// Returns the exit code, and both streams. Without `has_tools`, the command finds neither Java nor Maven.
+/// Returns the exit code, and both streams. Without `has_tools`, the command has an empty cache and no Maven.
 fn confirm(arguments: &[&str], has_tools: bool) -> (i32, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let cache = tempfile::tempdir().unwrap();
     if !has_tools {
-        command.env("PATH", "").env_remove("JAVA_HOME");
+        command.env("PATH", "").env_remove("JAVA_HOME").env("XDG_CACHE_HOME", cache.path());
     }
     let output = command.arg("confirm").args(arguments).output().unwrap();
     (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
@@ -20,9 +21,13 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("own.json");
     for (settings, step, expected) in [
-        ("", r#"{"fence": "broker-0"}"#, "the step `fence`"),
-        ("", r#"{"when": {"alive": "broker-0", "do": [{"age": "1d"}]}}"#, "the step `age`"),
-        ("", r#"{"run_until": {"not": {"quiet": "1s"}}}"#, "the condition `quiet`"),
+        ("", r#"{"disk": {"at": "broker-0", "fault": "full"}}"#, "the step `disk`"),
+        (
+            "",
+            r#"{"when": {"alive": "broker-0", "do": [{"add_broker": {"name": "broker-1"}}]}}"#,
+            "the step `add_broker`",
+        ),
+        ("", r#"{"expect": {"quiet": "1s"}}"#, "`quiet` in `expect`"),
         (
             "",
             r#"{"disk": {"at": "broker-0", "fault": {"lose": "t-0/../../../other"}}}"#,
@@ -53,13 +58,48 @@ fn a_check_has_one_object_for_each_file() {
 }
 
 #[test]
+fn a_shrunk_scenario_avoids_what_real_kafka_cannot_play() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = r#"{"format": 3, "title": "t", "verdicts": {"2.8": "holds"},
+        "cluster": {"brokers": 2, "topics": {"t": {"assignment": [[1, 0]]}}},
+        "steps": [
+            {"hold": {"api": "Fetch", "from": "broker-0"}}, {"run_for": "1s"},
+            {"produce": {"to": "t-0", "value": "m1"}}, {"run_until": {"acked": "m1"}},
+            {"disk": {"at": "broker-1", "fault": "broken"}}, {"run_for": "40s"}
+        ]}"#;
+    std::fs::write(folder.path().join("x.json"), text).unwrap();
+    let trial = |line: &str| crate::file_formats::trial_in(folder.path(), &Vec::from_iter(line.split(' ')));
+    assert_eq!(trial("confirm --check x.json").0, 2);
+    let (code, output, errors) = trial("shrink x.json --for-confirm --tries 10 -o small.json");
+    assert!(code == 0 && output.contains("plays the scenario on real Kafka"), "{output}{errors}");
+    assert_eq!(trial("confirm --check small.json").0, 0);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_service_is_checked_without_starting_it() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("saved.json");
+    for (chaos, step, expected_code, expected) in [
+        ("none", r#"{"kill_instance": {}}"#, 0, "can be played on Kafka 4.4.0"),
+        ("none", r#"{"age": "1d"}"#, 2, "with a service, the step `age`"),
+        ("everything", r#"{"run_for": "1s"}"#, 2, "leaves its faults to chance"),
+    ] {
+        let text = format!(
+            r#"{{"cluster": {{"brokers": 3, "topics": {{"orders": {{}}}}}}, "verdicts": {{"4.4": "holds"}},
+                "steps": [{{"service": {{"feed": ["orders"], "chaos": "{chaos}"}}}}, {step}]}}"#
+        );
+        std::fs::write(&file, text).unwrap();
+        let (code, output) = confirm(&["--check", file.to_str().unwrap(), "--", "/bin/false"], false);
+        assert!(code == expected_code && output.contains(expected), "{output}");
+    }
+}
+
+#[test]
 #[cfg(target_os = "linux")]
 fn a_missing_tool_gets_one_line() {
     let (code, output) = confirm(&["election/unclean"], false);
-    assert!(
-        code == 2 && output.contains("apt install openjdk-17") && output.trim().lines().count() == 1,
-        "{output}"
-    );
+    assert!(code == 2 && output.contains("apt install") && output.trim().lines().count() == 1, "{output}");
 }
 
 #[test]

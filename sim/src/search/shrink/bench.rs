@@ -24,7 +24,7 @@
 //! does so both without and with the fix. A candidate resumes from the last snapshot before its first changed step.
 
 use super::limits;
-use super::order::Progress;
+use super::order::{CountUnwanted, Progress};
 use kafka::era::Release;
 use kafka::time::Micros;
 use simulator::scenarios::file::{Scenario, Verdict};
@@ -73,6 +73,8 @@ pub struct Bench<'a, C> {
     /// Whether the shrinker must stop, because it has tried the maximum number of scenarios or has reached its time
     /// limit.
     pub stopped: bool,
+    /// The shrinker accepts no scenario that has more unwanted parts than the current one.
+    pub(super) unwanted: Option<CountUnwanted>,
     release: Release,
     held: Current,
     budget: Budget,
@@ -176,6 +178,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             rest: Micros::ZERO,
             limits: BTreeSet::new(),
             before,
+            unwanted: None,
             most_tries,
             go_on,
             skipped: AtomicU64::new(0),
@@ -233,6 +236,13 @@ impl<'a, C: Executor> Bench<'a, C> {
         (self.skipped.load(Ordering::Relaxed), self.run.load(Ordering::Relaxed))
     }
 
+    /// Returns the number of unwanted parts, unless all parts are welcome or the scenario is invalid.
+    pub(super) fn unwanted_in(&self, plan: &Scenario) -> Option<usize> {
+        let count = self.unwanted?;
+        let ready = self.case_of(plan.clone()).ready().ok()?;
+        Some(count(&ready, era_of(&ready)))
+    }
+
     fn case_of(&self, plan: Scenario) -> Case {
         let seed = plan.seed.unwrap_or(0);
         Case { plan, release: self.release, rules: Vec::new(), seed }
@@ -260,7 +270,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// Tests whether one simplified scenario still fails for the same reason. Returns `None` if the scenario is
     /// rejected.
     pub fn try_one(&self, plan: &Scenario) -> Option<Tried> {
-        if *plan == self.held.plan {
+        if *plan == self.held.plan || self.unwanted_in(plan) > self.unwanted_in(&self.held.plan) {
             return None;
         }
         let case = self.case_of(plan.clone());

@@ -28,9 +28,10 @@ mod releases;
 pub mod report;
 pub mod roles;
 pub mod steps;
+mod substitutes;
 pub mod waits;
 
-use super::shrink::order::{Order, Shrunk};
+use super::shrink::order::{CountUnwanted, Order, Shrunk};
 use crate::scenarios::text::parse::parse;
 use bench::Bench;
 use simulator::scenarios::file::Scenario;
@@ -63,10 +64,24 @@ pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason
 /// # Errors
 /// If the case does not fail, or does not have the requested failure, or the shrunk scenario is not a valid file.
 pub fn shrink<C: Executor>(order: Order<'_>, executor: &C) -> Result<Shrunk, Problem> {
+    shrink_avoiding(order, None, executor)
+}
+
+/// Like [`shrink`], but removes or replaces as many `unwanted` parts as the failure allows, and adds none.
+pub(crate) fn shrink_avoiding<C: Executor>(
+    order: Order<'_>,
+    unwanted: Option<CountUnwanted>,
+    executor: &C,
+) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
     let mut bench = Bench::new(case, failure, reason, events, executor, most_tries, go_on)?;
+    bench.unwanted = unwanted;
+    substitutes::with_own_seed(&mut bench);
     reduce::all(&mut bench);
+    while substitutes::with_any_seed(&mut bench) {
+        reduce::all(&mut bench);
+    }
     // If the cause of the failure was not found before shrinking, search again with the shrunk scenario. It often fails
     // reliably even if the original scenario failed for too few seeds to identify a cause.
     if bench.reason.fix().is_none() && !bench.stopped {

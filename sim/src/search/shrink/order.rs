@@ -1,6 +1,8 @@
 //! What the shrinker is asked to do, and what it returns.
 
+use kafka::era::Era;
 use simulator::scenarios::file::{Scenario, executed_steps};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::explain::of_scenario_cause;
 use simulator::search::causes::failure::Failure;
@@ -17,6 +19,9 @@ pub struct Progress {
     /// The number of steps in the scenario that the shrinker has produced so far.
     pub steps: usize,
 }
+
+/// Counts the parts of a scenario that the result should not have, such as the steps that real Kafka cannot play.
+pub(crate) type CountUnwanted = fn(&ValidScenario, &Era) -> usize;
 
 /// The input and the limits for the shrinker.
 pub struct Order<'a> {
