@@ -25,7 +25,7 @@ enum Effect {
     /// it cannot occur.
     Unreachable(&'static str),
     /// The omitted client feature can change whether or when records are read. The string is a quotation from
-    /// `docs/concepts/left-out.md` that documents this effect.
+    /// `docs/internals/simplifications.md` that documents this effect.
     Documented(&'static str),
 }
 
@@ -191,7 +191,7 @@ fn every_omission_of_the_clients_has_a_known_effect() {
         }
     }
     let fidelity =
-        std::fs::read_to_string(repository().join("docs/concepts/left-out.md")).expect("the page exists");
+        ["docs/concepts/left-out.md", "docs/internals/simplifications.md"].map(crate::pages::read).concat();
     let fidelity = fidelity.split_whitespace().collect::<Vec<_>>().join(" ");
     for (file, words, effect) in LEFT_OUT {
         let is_current = left_out_of(&source.join(file)).iter().any(|sentence| sentence.contains(words));
@@ -202,7 +202,7 @@ fn every_omission_of_the_clients_has_a_known_effect() {
             }
             Effect::Setting(kind, name) => assert!(!config::has_an_effect(*kind, name), "{name} is modelled"),
             Effect::Documented(text) => {
-                assert!(fidelity.contains(text), "docs/concepts/left-out.md lacks `{text}`")
+                assert!(fidelity.contains(text), "docs/internals/simplifications.md lacks `{text}`")
             }
         }
     }

@@ -127,12 +127,15 @@ fn parts_of_different_searches_are_rejected() {
     }
 }
 
-/// Returns the example shell script in `docs/topics/searching.md` that contains the text `with`. The script divides the
+/// Returns the example shell script in the manual that contains the text `with`. The script divides the
 /// random runs of `trial explore` among machines. To make it fast, the numbers of runs and of machines are both reduced
 /// to three.
 #[cfg(unix)]
 fn example(with: &str) -> String {
-    let page = include_str!("../../../docs/topics/searching.md");
+    let page = concat!(
+        include_str!("../../../docs/topics/searching.md"),
+        include_str!("../../../docs/internals/search-parts.md")
+    );
     let block = page
         .split("```")
         .skip(1)
