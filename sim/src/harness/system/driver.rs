@@ -269,6 +269,15 @@ impl Parts<'_> {
                     feed.begin(round, turn.plan, turn.now);
                 }
             }
+            SystemOrder::Postpone(span) => {
+                for feed in &mut self.feeds {
+                    feed.postpone(span);
+                }
+                for ends in self.refusals.values_mut() {
+                    *ends += span;
+                }
+                self.servers.postpone_restarts(span);
+            }
             SystemOrder::Outage { server, outage: Outage::Killed, until } => {
                 self.servers.kill(server, until, turn)
             }

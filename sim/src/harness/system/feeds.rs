@@ -131,6 +131,12 @@ impl<'a> Feed<'a> {
         };
     }
 
+    pub fn postpone(&mut self, span: Micros) {
+        if let Sending::AtRate { began, .. } = &mut self.sending {
+            *began += span;
+        }
+    }
+
     pub fn is_done(&self) -> bool {
         matches!(self.sending, Sending::Nothing) && self.running.is_empty()
     }

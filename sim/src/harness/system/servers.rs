@@ -8,7 +8,7 @@ use crate::harness::history::printed_errors::is_error;
 use crate::harness::plan::system::{Companion, Daemon};
 use crate::harness::processes::{Job, Jobs, Role};
 use crate::host::Signal;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::words::Span;
 use std::time::Duration;
@@ -135,6 +135,14 @@ impl<'a> Servers<'a> {
                 turn.jobs.kill(&job, turn.gateway.host);
             }
             State::Up(job) => turn.jobs.kill(&job, turn.gateway.host),
+        }
+    }
+
+    pub fn postpone_restarts(&mut self, span: Micros) {
+        for server in &mut self.started {
+            if let State::Down { until } = &mut server.state {
+                *until += span;
+            }
         }
     }
 

@@ -51,6 +51,8 @@ pub enum SystemOrder {
         outage: Outage,
         until: Time,
     },
+    /// Make the rest of the feeds, and the ends of the current outages, later by this time.
+    Postpone(Micros),
 }
 
 /// Who has connected to a server.

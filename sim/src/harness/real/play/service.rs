@@ -117,7 +117,7 @@ impl<'a> Player<'a> {
         self.service.feed.insert(feed).due(now)
     }
 
-    /// Makes the waits of all steps, the ends of injected errors, and the rest of the feed later.
+    /// Makes the waits of all steps, the ends of injected errors and outages, and the rest of the feeds later.
     pub fn postpone(&mut self, span: Micros) {
         let of_triggers =
             self.triggers.iter_mut().flat_map(|trigger| [&mut trigger.due, &mut trigger.expires]);
@@ -127,10 +127,21 @@ impl<'a> Player<'a> {
         }
         self.service.programs.request_faults.prolong_errors(span);
         self.postpone_feed(span);
+        let has_outage = self.service.programs.system.faults_end > self.cluster.now();
+        if has_outage {
+            self.service.programs.system.faults_end += span;
+        }
+        if self.service_step().system.is_some() && span > Micros::ZERO {
+            self.service.programs.system.order(SystemOrder::Postpone(span));
+        }
         let cluster = &self.cluster;
         let is_away = |node| !cluster.is_running(node) || cluster.is_paused(node);
         let has_errors = self.service.programs.request_faults.lasting_errors_end() > cluster.now();
-        if has_errors || cluster.network.is_blocked() || cluster.layout.processes().into_iter().any(is_away) {
+        if has_outage
+            || has_errors
+            || cluster.network.is_blocked()
+            || cluster.layout.processes().into_iter().any(is_away)
+        {
             self.delays.insert(PROLONGS_FAULT);
         }
     }

@@ -123,6 +123,7 @@ impl<'p, 'a> RealSession<'p, 'a> {
         let elapsed = now.since(std::mem::replace(&mut self.continued_at, now));
         if player.service.is_suspended() {
             player.postpone(elapsed);
+            self.take_notices();
             return Ok(self.next_reading);
         }
         if player.service.ending_sessions > 0 {
