@@ -31,7 +31,7 @@ use crate::messages::list_partition_reassignments::{ListPartitionReassignmentsRe
 use crate::messages::metadata::MetadataRequest;
 use crate::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use crate::messages::update_features::UpdateFeaturesRequest;
-use crate::messages::{Request, Response};
+use crate::messages::{ApiKey, Request, Response};
 use crate::node::Env;
 use crate::time::{Micros, Time};
 
@@ -210,7 +210,10 @@ impl ControllerRequest {
                 let version = client.version(node, request.api());
                 let Some(version) = version.filter(|version| can_carry(*version, &request)) else {
                     let api_name = request.api().name();
-                    let message = format!("The node does not support {api_name}");
+                    let mut message = format!("The node does not support {api_name}");
+                    if request.api() == ApiKey::AlterPartitionReassignments {
+                        message += "; with a controller before 2.4, set the rule reassignment-tool=znode";
+                    }
                     return Progress::Done(refuse(KafkaError::UnsupportedVersion, message));
                 };
                 self.call = Some(client.send(node, version, request, true, env));

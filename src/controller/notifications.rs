@@ -8,6 +8,7 @@
 //! 3. Delete the notification znodes.
 
 use super::calls::{self, Work};
+use super::reassignment::ReassignmentStep;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, MetadataScope, ReplicaStep, Step};
 use crate::collections::Collect;
@@ -71,7 +72,13 @@ impl KafkaController {
                 self.load_states(&partitions, &outcome);
                 let mut steps = Vec::new();
                 if !partitions.is_empty() {
-                    steps.push(Step::SendMetadata(MetadataScope::Partitions(partitions)));
+                    steps.push(Step::SendMetadata(MetadataScope::Partitions(partitions.clone())));
+                }
+                // During an upgrade, an older leader still writes its ISR to ZooKeeper (KAFKA-10521).
+                for partition in partitions {
+                    if !self.watches_states && self.context.being_reassigned.contains_key(&partition) {
+                        steps.push(Step::Reassignment(ReassignmentStep::MaybeComplete(partition)));
+                    }
                 }
                 steps.push(then(NotificationStep::Delete(paths)));
                 self.next(steps);

@@ -115,6 +115,7 @@ impl ControlPlane for ZooKeeper {
     }
     fn is_moving(&self) -> bool {
         self.get(znode::REASSIGN_PARTITIONS).is_some()
+            || ControlPlane::partitions(self).into_iter().any(|partition| self.adding(partition).is_some())
     }
     fn partition_states_version(&self) -> u64 {
         ZooKeeper::partition_states_version(self)
