@@ -29,6 +29,7 @@ use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMeta
 use crate::messages::{ApiKey, Response};
 use crate::metadata::image::{MetadataImage, PartitionRegistration};
 use crate::node::{Env, Purpose};
+use crate::note::{BrokerNote, Note};
 use crate::security::{Access, Operation, ResourceType};
 use std::collections::BTreeMap;
 
@@ -106,6 +107,15 @@ impl Broker {
         response: Response,
         env: &mut Env<'_>,
     ) {
+        for (topic, new) in &missing {
+            let note = BrokerNote::CreatesTopic {
+                topic: *topic,
+                client: context.from,
+                partitions: new.partitions,
+                replicas: new.replication_factor.into(),
+            };
+            env.note(|| Note::Broker(note));
+        }
         match &mut self.control {
             _ if missing.is_empty() => env.reply(context.reply_to, response),
             ControlPlane::ZooKeeper(control) => {

@@ -1,7 +1,7 @@
 //! The events that a broker process reports to the simulator.
 
 use super::notes;
-use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, Topic, TopicPartition};
 use crate::messages::ApiKey;
 use crate::time::Micros;
 use std::sync::Arc;
@@ -326,6 +326,17 @@ notes! {
             user: Option<Arc<str>>,
             /// Why the connection has no valid session, as a clause about the client.
             reason: &'static str,
+        },
+        /// A client's Metadata request has named a topic that the broker does not know, and now tries to create.
+        CreatesTopic {
+            /// The missing topic.
+            topic: Topic,
+            /// The client.
+            client: NodeId,
+            /// The number of partitions.
+            partitions: i32,
+            /// The number of replicas of each partition.
+            replicas: i32,
         },
     }
 }

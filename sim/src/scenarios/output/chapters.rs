@@ -260,6 +260,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "record-without-a-key",
             "five-in-flight",
             "unknown-producer",
+            "deleted-topic-comes-back",
             "recreated-topic-not-found",
             "stuck-on-frozen-leader",
             "retry-at-new-leader",

@@ -50,7 +50,7 @@ fn ending(parsed: &Parsed) -> Ending {
     ending
 }
 
-/// Returns the older meanings that a file may have, the newest first.
+/// Returns the older meanings that a file may have. Each conversion comes before its combinations with others.
 fn older_meanings(parsed: &Parsed) -> Vec<Scenario> {
     let conversions: &[fn(&mut Scenario) -> bool] = match number_of(parsed) {
         Some(CURRENT) => return Vec::new(),
@@ -59,17 +59,18 @@ fn older_meanings(parsed: &Parsed) -> Vec<Scenario> {
             convert_from_format_1(&mut scenario.steps)
         }],
     };
-    let mut scenario = Scenario::clone(&parsed.scenario);
-    let mut meanings = Vec::new();
+    let mut meanings = vec![Scenario::clone(&parsed.scenario)];
     for convert in conversions {
-        if convert(&mut scenario) {
-            meanings.push(scenario.clone());
+        for mut scenario in meanings.clone() {
+            if convert(&mut scenario) {
+                meanings.push(scenario);
+            }
         }
     }
-    meanings
+    meanings.split_off(1)
 }
 
-/// Returns the newest meaning of a file among those that match its expected results best.
+/// Returns the first meaning of a file among those that match its expected results best.
 pub(super) fn migrated(mut parsed: Parsed) -> Parsed {
     let meanings = older_meanings(&parsed);
     if meanings.is_empty() {

@@ -487,6 +487,14 @@ fn broker(note: &BrokerNote, context: &LineContext<'_>) -> Wording {
             let sender = context.broker(*controller);
             plain(Zoom::Story, format!("REJECTS {request} from {sender}, controller epoch {epoch}: {error}"))
         }
+        BrokerNote::CreatesTopic { topic, client, partitions, replicas } => {
+            let client = context.nodes.name(*client);
+            let text = format!(
+                "tries to create topic {topic} for {client}, because of auto.create.topics.enable: \
+                 partition count {partitions}, replication factor {replicas}"
+            );
+            Wording { once: true, ..plain(Zoom::Story, text) }
+        }
         BrokerNote::ShutdownHangs => plain(
             Zoom::Story,
             "HANGS with closed ports: its shutdown thread and a fetcher thread wait for each other",

@@ -191,8 +191,7 @@ impl WaitContext<'_> {
                 let mut assigned = self.member()?.membership.assigned().iter();
                 let gone = assigned.find(|of| self.nodes.control_plane().partition_state(**of).is_none())?;
                 let why = format!(
-                    "topic {} is deleted, so the offset commit is retried for max.poll.interval.ms",
-                    gone.topic
+                    "{gone} no longer exists, so the offset commit is retried for max.poll.interval.ms"
                 );
                 wait(
                     "an offset commit that must finish before the consumer rejoins its group".to_owned(),

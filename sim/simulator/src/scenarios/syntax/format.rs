@@ -98,9 +98,17 @@ pub(crate) fn may_lack_topics(scenario: &Scenario) -> bool {
     has_step(&scenario.steps, |step| matches!(step, Step::CreateTopic(_) | Step::DeleteTopic(_)))
 }
 
+fn creates_topics(scenario: &Scenario) -> bool {
+    scenario
+        .cluster
+        .settings
+        .get(AUTO_CREATE_TOPICS)
+        .is_none_or(|value| !value.0.trim().eq_ignore_ascii_case("false"))
+}
+
 /// Lets only steps create topics, as before format 3. Returns whether the scenario has changed.
 pub fn disable_topic_creation(scenario: &mut Scenario) -> bool {
-    let is_needed = may_lack_topics(scenario) && scenario.cluster.settings.get(AUTO_CREATE_TOPICS).is_none();
+    let is_needed = may_lack_topics(scenario) && creates_topics(scenario);
     if is_needed {
         scenario.cluster.settings.replace(AUTO_CREATE_TOPICS, false);
     }
@@ -109,8 +117,9 @@ pub fn disable_topic_creation(scenario: &mut Scenario) -> bool {
 
 /// Lets reassignments with ZooKeeper use the znode, as before format 3. Returns whether the scenario has changed.
 pub fn reassign_through_znode(scenario: &mut Scenario) -> bool {
-    let reassigns =
-        |step: &Step| matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_));
+    let reassigns = |step: &Step| {
+        matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_) | Step::DrainBroker(_))
+    };
     let is_affected =
         |era: Era| !eras::has_quorum(scenario, &era) && era.rules.reassignment_tool.uses_admin_api();
     let is_needed = has_step(&scenario.steps, reassigns)
@@ -129,12 +138,17 @@ pub(in crate::scenarios) fn additions_note(parsed: &Parsed) -> Option<String> {
         return None;
     }
     let mut added = Vec::new();
-    if scenario.cluster.settings.get(AUTO_CREATE_TOPICS).is_some()
-        && !source.text.contains(AUTO_CREATE_TOPICS)
+    let written = |path: Path| source.text.get(parsed.positions.exactly(&path)?);
+    let setting = written(Path::default().key("cluster").key("settings").key(AUTO_CREATE_TOPICS));
+    if may_lack_topics(scenario)
+        && !creates_topics(scenario)
+        && setting.is_none_or(|text| !text.to_lowercase().contains("false"))
     {
         added.push(format!("the setting {AUTO_CREATE_TOPICS}=false"));
     }
-    if scenario.rules.get(ReassignmentTool::NAME).is_some() && !source.text.contains(ReassignmentTool::NAME) {
+    if scenario.rules.get(ReassignmentTool::NAME).is_some()
+        && written(Path::default().key("rules").key(ReassignmentTool::NAME)).is_none()
+    {
         added.push(format!("the rule {}={}", ReassignmentTool::NAME, ReassignmentTool::of(Release::FIRST)));
     }
     (!added.is_empty()).then(|| {
@@ -175,7 +189,7 @@ pub(in crate::scenarios) fn migration_note(parsed: &Parsed) -> Option<String> {
 pub(in crate::scenarios) fn add_to_schema(schema: &mut Schema) {
     let number = json_schema!({
         "description": "The version of the scenario file format. Use 3 for new files. A file with an older number \
-             keeps its results.",
+             keeps its verdicts.",
         "type": "integer", "minimum": 1, "maximum": CURRENT
     });
     let properties = schema.get_mut("properties").and_then(|properties| properties.as_object_mut());
