@@ -2,7 +2,7 @@
 
 use crate::harness::confirm::Row;
 use kafka::era::Release;
-use simulator::observers::trace::layout::{abbreviated, table};
+use simulator::observers::trace::layout::{PAGE, abbreviated, table, wrapped};
 use simulator::scenarios::problem::Problem;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -13,21 +13,34 @@ const KEPT: &str = "found";
 /// The most characters of a cell in the table. JSON has all.
 const LONGEST_CELL: usize = 400;
 
+/// The width of the word DIFFERS, and of the gaps between four columns.
+const MARK_AND_GAPS: usize = 13;
+
 pub(super) const NOT_REPEATABLE: &str =
     "NOT REPEATABLE: the results agree, but a second run of real Kafka had another hash";
 
 /// `kafka` is the name of the installation.
 pub(super) fn table_of(rows: &[Row], kafka: &str) -> String {
     let mut cells = vec![vec![String::new(), "Trial".to_owned(), format!("Kafka {kafka}")]];
+    let widest = |text: fn(&Row) -> &str| rows.iter().map(|row| text(row).chars().count()).max().unwrap_or(0);
+    // Each side gets half of the room, and more if the other needs less.
+    let room = PAGE.saturating_sub(widest(|row| &row.subject) + MARK_AND_GAPS).max(PAGE / 2);
+    let of_trial = room - widest(|row| &row.kafka).min(room / 2);
+    let of_kafka = room - widest(|row| &row.trial).min(room / 2);
     for row in rows {
         let mark = if row.agrees == Some(false) { "DIFFERS" } else { "" };
-        cells.push(
-            [&*row.subject, &row.trial, &row.kafka, mark]
-                .map(|cell| abbreviated(cell, LONGEST_CELL).into_owned())
-                .into(),
-        );
+        let lines = |text: &str, width| wrapped(&abbreviated(text, LONGEST_CELL), width);
+        let columns = [
+            lines(&row.subject, PAGE),
+            lines(&row.trial, of_trial),
+            lines(&row.kafka, of_kafka),
+            lines(mark, PAGE),
+        ];
+        for number in 0..columns.iter().map(Vec::len).max().unwrap_or(0) {
+            cells.push(columns.iter().map(|lines| lines.get(number).cloned().unwrap_or_default()).collect());
+        }
     }
-    table(&cells, &[2, 1])
+    table(&cells, &[])
 }
 
 /// Says whether a real run repeats. `repeats` is the result of `--twice`.
