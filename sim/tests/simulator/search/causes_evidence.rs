@@ -97,3 +97,19 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         assert_eq!(found.is_some(), is_there, "{name}: {evidence:?}: {found:?}");
     }
 }
+
+#[test]
+fn other_faults_do_not_hide_the_evidence() {
+    for (plan, evidence) in [
+        (
+            include_str!("../checkers/found_plans/tombstone-beside-failed-directory.json"),
+            Evidence::TombstoneMissed,
+        ),
+        (include_str!("../checkers/found_plans/two-fences-in-one-commit.json"), Evidence::LossOfLastLeader),
+    ] {
+        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+        let violation = case.first(false).unwrap().result.violations[0].clone();
+        assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{}", scenario.title);
+    }
+}

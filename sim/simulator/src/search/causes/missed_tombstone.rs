@@ -123,7 +123,7 @@ impl Observer {
                 .entry(node)
                 .or_insert_with(|| (world.nodes.name(node).to_string(), Replica::default()));
             let (start, end) = (view.log.start_offset(), view.log.end_offset());
-            if end == replica.end || !world.disk(node).is_readable() {
+            if end == replica.end {
                 continue;
             }
             if !(start + 1..end).contains(&replica.end) {
@@ -220,7 +220,8 @@ impl Replica {
 /// Reads the batches of a replica's log, starting at offset `from`. Reads from a copy of the simulated disk, so that
 /// the read cannot affect the simulation.
 fn batches_from(world: &World, node: NodeId, log: &PartitionLog, mut from: Offset) -> Vec<RecordBatch> {
-    let mut disk = world.disk(node).clone();
+    let disk = world.disk(node);
+    let mut disk = if disk.is_readable() { disk.clone() } else { disk.to_look_at() };
     let mut all = Vec::new();
     while let Ok(batches) = log.read(from, log.end_offset(), u32::MAX, true, &mut disk)
         && let Some(next) = batches.last().map(|last| last.header.next_offset()).filter(|next| *next > from)

@@ -66,6 +66,9 @@ struct Observer {
     last_isr: Vec<BrokerId>,
     /// The replicas that have left the ISR since it last had `min.insync.replicas` members.
     eligible: BTreeSet<BrokerId>,
+    /// The members of the active controller's ISR since that last had the minimum. One commit can cover several
+    /// changes, so the committed states alone do not show who has left before then.
+    since_minimum: BTreeSet<BrokerId>,
     minimum: usize,
     /// The brokers that have registered after an unclean shutdown, and have not entered the ISR since.
     unclean: BTreeSet<BrokerId>,
@@ -80,6 +83,12 @@ impl Observer {
             && let Some((controller, _)) = world.nodes.quorum_controller(node)
         {
             self.has_elr = controller.applied().is_elr_enabled();
+            if let Some(state) = controller.applied().partition(log.partition) {
+                if state.isr.len() >= log.min_insync_replicas.min(state.replicas.len()) {
+                    self.since_minimum.clear();
+                }
+                self.since_minimum.extend(&state.isr);
+            }
         }
         self.read_losses(log, world.now());
         if let Some(state) = &log.state {
@@ -97,7 +106,9 @@ impl Observer {
                     self.last_known.get(&loss.broker).is_some_and(|it| *it >= loss.life)
                 }
             };
-            if is_readmitted && seen.alive && seen.role != Role::Idle && loss.missing.is_missing_in(seen) {
+            // An elected replica is trusted before it has learned of its role.
+            let has_role = seen.role != Role::Idle || readmission == Readmission::LastKnownLeader;
+            if is_readmitted && seen.alive && has_role && loss.missing.is_missing_in(seen) {
                 loss.was_trusted = true;
                 loss.has_led |= seen.role == Role::Leader;
             }
@@ -151,7 +162,8 @@ impl Observer {
         self.eligible.extend(&self.isr);
         self.eligible.retain(|broker| state.assigned.contains(broker) && !self.unclean.contains(broker));
         let is_election = self.leader_epoch.replace(state.leader_epoch) != Some(state.leader_epoch);
-        if is_election && self.has_elr && self.eligible.is_empty() && self.last_isr.contains(&state.leader) {
+        let has_eligible = !self.eligible.is_disjoint(&self.since_minimum);
+        if is_election && self.has_elr && !has_eligible && self.last_isr.contains(&state.leader) {
             self.last_known.insert(state.leader, life(state.leader));
         }
         self.unclean.retain(|broker| self.isr.contains(broker) || !state.isr.contains(broker));
