@@ -354,6 +354,13 @@ impl SimDisk {
     /// Returns a copy of the disk from which `kafka::log::inspect` can read logs. In the copy, injected read faults are
     /// cleared and no file is open.
     pub fn to_look_at(&self) -> SimDisk {
+        let mut copy = self.without_read_faults();
+        copy.life += 1;
+        copy
+    }
+
+    /// Returns a copy of the disk on which every read succeeds, and the same files are open.
+    pub(crate) fn without_read_faults(&self) -> SimDisk {
         let mut copy = self.clone();
         copy.broken = false;
         copy.volumes.clear();
@@ -361,7 +368,6 @@ impl SimDisk {
         for slot in unreadable.collect::<Vec<_>>() {
             copy.slot_mut(slot).unreadable = false;
         }
-        copy.life += 1;
         copy
     }
 

@@ -220,8 +220,7 @@ impl Replica {
 /// Reads the batches of a replica's log, starting at offset `from`. Reads from a copy of the simulated disk, so that
 /// the read cannot affect the simulation.
 fn batches_from(world: &World, node: NodeId, log: &PartitionLog, mut from: Offset) -> Vec<RecordBatch> {
-    let disk = world.disk(node);
-    let mut disk = if disk.is_readable() { disk.clone() } else { disk.to_look_at() };
+    let mut disk = world.disk(node).without_read_faults();
     let mut all = Vec::new();
     while let Ok(batches) = log.read(from, log.end_offset(), u32::MAX, true, &mut disk)
         && let Some(next) = batches.last().map(|last| last.header.next_offset()).filter(|next| *next > from)

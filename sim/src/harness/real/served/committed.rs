@@ -60,7 +60,7 @@ impl CommittedLog {
                 if batch.header.next_offset() > high_watermark {
                     break;
                 }
-                position += batch.header.size() as u64;
+                position += batch.header.size();
                 self.cursor = (segment.base_offset, position);
                 if batch.header.next_offset() > self.end() {
                     self.batches.push(batch.clone());

@@ -639,7 +639,11 @@ impl CommittedLog {
                 self.deleted = self.deleted.max(self.committed_end()).max(seen.end);
             }
             let out = self.out.iter().find(|(broker, _)| *broker == seen.broker).map(|(_, epoch)| *epoch);
-            if self.deletion == Deletion::NotOrdered && is_untimely(seen.leader_epoch, out) {
+            // The epoch of an idle replica is from before a restart, in which the broker may have lost the replica.
+            if self.deletion == Deletion::NotOrdered
+                && seen.role != Role::Idle
+                && is_untimely(seen.leader_epoch, out)
+            {
                 self.untimely = Some(Untimely { node, epoch: seen.leader_epoch });
             }
             if self.is_leaving(&seen) || !self.in_controller_isr(&seen) {

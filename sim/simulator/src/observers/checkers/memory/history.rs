@@ -16,7 +16,7 @@ use crate::observers::checkers::properties::restart_keeps;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
+use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
@@ -70,8 +70,8 @@ pub struct History {
     /// assignments. The checkers compare it with the current counter to detect a reassignment.
     assignments_version: u64,
     /// The replicas that a reassignment is adding to each partition, as the checkers last read them (in `read_added`).
-    /// A partition to which no replicas are being added is not in the map.
-    added: BTreeMap<TopicPartition, Vec<BrokerId>>,
+    /// A partition to which no replicas are being added is not in the map. Each has its leader epoch of that time.
+    added: BTreeMap<TopicPartition, (LeaderEpoch, Vec<BrokerId>)>,
     /// The names of all topics that an operator has asked to delete during the run. In KRaft mode, each name maps to
     /// the id of the most recent topic with that name.
     to_delete: SortedMap<Topic, Option<TopicId>>,
@@ -332,7 +332,7 @@ impl History {
         if !nodes.has_zookeeper() {
             return Vec::new();
         }
-        let mut added = self.added.remove(&partition).unwrap_or_default();
+        let (epoch, mut added) = self.added.remove(&partition).unwrap_or((LeaderEpoch::NONE, Vec::new()));
         let held = match nodes.zookeeper().get(&topic_path(partition.topic)) {
             Some((ZnodeData::Topic(topic), _)) => topic.get(&partition.partition),
             _ => None,
@@ -340,10 +340,12 @@ impl History {
         let (Some(held), Some((state, _))) = (held, nodes.control_plane().partition_state(partition)) else {
             return Vec::new();
         };
-        added.retain(|member| state.isr.contains(member) && !held.replicas.contains(member));
+        // Until the controller has raised the leader epoch, the leader can still add such a replica to the ISR.
+        let may_join = state.leader_epoch == epoch;
+        added.retain(|member| (may_join || state.isr.contains(member)) && !held.replicas.contains(member));
         added.extend(held.adding.iter().copied());
         if !added.is_empty() {
-            self.added.insert(partition, added.clone());
+            self.added.insert(partition, (state.leader_epoch, added.clone()));
         }
         added
     }
