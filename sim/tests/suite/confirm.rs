@@ -136,7 +136,7 @@ fn the_page_of_confirmed_stories_is_current() {
     let confirmed = results.values().filter(|verdict| *verdict == "confirmed").count();
     let mut page = format!(
         "# Stories on real Kafka\n\n[`trial confirm`](../topics/confirm.md) has confirmed {confirmed} of these {} runs. \
-         Other stories have not been run.\n\n| story | release | result |\n|---|---|---|\n",
+         No other result is stored.\n\n| story | release | result |\n|---|---|---|\n",
         results.len()
     );
     for ([file, release], verdict) in results {
