@@ -85,12 +85,6 @@ const ONE_TOPIC: &str = r#""topics": { "orders": { "assignment": [[0]] } }"#;
 /// Controller test cases for a cluster with a single broker and ZooKeeper.
 const OF_ZOOKEEPER: &[Situation] = &[
     (
-        "a reassignment completes although its leader is too old for AlterPartition",
-        &["2.8"],
-        r#""eras": { "broker-0": "2.3" }, "controller_at": "broker-1", "topics": { "orders": { "assignment": [[0]] } }"#,
-        r#"{ "reassign": { "orders-0": [2] } }, { "run_until": { "leader": { "of": "orders-0", "is": "broker-2" } } }"#,
-    ),
-    (
         "up to 1.0 a broker becomes controller before it registers, so it sees itself as dead and is elected again",
         &["0.10.2", "0.11.0", "1.0"],
         ONE_TOPIC,
@@ -115,6 +109,17 @@ fn kraft_controllers_decide_as_in_kafka() {
 #[test]
 fn zookeeper_controllers_decide_as_in_kafka() {
     hold(r#""controller": "zookeeper", "brokers": 1"#, OF_ZOOKEEPER);
+}
+
+#[test]
+fn a_zookeeper_controller_reassigns_a_partition_of_an_older_broker() {
+    let situation: Situation = (
+        "a reassignment completes although its leader is too old for AlterPartition",
+        &["2.8"],
+        r#""eras": { "broker-0": "2.3" }, "controller_at": "broker-1", "topics": { "orders": { "assignment": [[0]] } }"#,
+        r#"{ "reassign": { "orders-0": [2] } }, { "run_until": { "leader": { "of": "orders-0", "is": "broker-2" } } }"#,
+    );
+    hold(r#""controller": "zookeeper", "brokers": 3"#, &[situation]);
 }
 
 fn hold(nodes: &str, situations: &[Situation]) {

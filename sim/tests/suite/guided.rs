@@ -131,12 +131,18 @@ fn two_running_searches_cannot_save_to_the_same_file() {
 fn a_producer_that_does_not_wait_for_its_batch_in_flight_is_found() {
     let directory = tempfile::tempdir().unwrap();
     let arguments = "--profile elections --rule planted=mute-left-out --property producer-order --trials 400";
-    let lines = search(directory.path(), &format!("{arguments} --seed 100001"));
     // Kafka's own bugs also reorder records, so one of the found files must pass without the planted bug.
-    let mut files = lines.iter().filter_map(|line| line["line"].as_str()?.strip_prefix("trial replay "));
-    let needs_the_bug = |file| {
+    let needs_the_bug = |file: &str| {
         let output = trial(directory.path(), &format!("run {file} --rule planted=none"));
         text(&output.stdout).contains("verdict: no promise was broken")
     };
-    assert!(files.any(needs_the_bug), "{lines:?}");
+    // About one trial in 400 fails, so a single search can miss the bug after any change to the plans.
+    for seed in (300_001..).step_by(100_000).take(8) {
+        let lines = search(directory.path(), &format!("{arguments} --seed {seed}"));
+        let mut files = lines.iter().filter_map(|line| line["line"].as_str()?.strip_prefix("trial replay "));
+        if files.any(needs_the_bug) {
+            return;
+        }
+    }
+    panic!("no search found the planted bug");
 }
