@@ -4,6 +4,7 @@ use super::layout::{few, wrapped};
 use super::paint::Paint;
 use super::story::width;
 use crate::observers::checkers::audit::{Audit, AuditedRecord, RecordFate, RemovalCause};
+use crate::observers::checkers::ledger::Outcome;
 use kafka::note::Decided;
 use std::fmt::Write;
 
@@ -146,13 +147,14 @@ pub(super) fn audit(audit: &Audit, unnamed_rules: &[Decided], paint: &Paint, out
             .as_ref()
             .filter(|removed| removed.records == record.count)
             .map(|removed| removed.cause);
+        let is_unwritten = matches!(record.result.outcome(), Outcome::Failed(_, _, false));
         match record.fate {
             _ if cause.is_some_and(RemovalCause::is_retention) => expired += record.sends,
             _ if cause.is_some() => compacted += record.sends,
             RecordFate::Aborted => aborted += record.sends,
             RecordFate::Open => open += record.sends,
             RecordFate::Waiting => waiting += record.sends,
-            RecordFate::NotPromised => unconfirmed += record.sends,
+            RecordFate::NotPromised if !is_unwritten => unconfirmed += record.sends,
             _ if record.fate.is_kept() => kept += record.sends,
             _ => {}
         }

@@ -73,7 +73,7 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             continue;
         }
         let line = format!(
-            "{partition}: a transaction that starts at offset {last_stable_offset} never ends. \
+            "{partition}: a transaction that starts at offset {last_stable_offset} has not ended. \
              read_committed consumers stop there, although the high watermark is {high_watermark}.",
             partition = committed_log.partition,
             last_stable_offset = stable,
