@@ -173,7 +173,9 @@ impl<'a> Launcher<'a> {
         )?;
         // Java looks up the name of its machine, and must not ask a name server.
         let machine = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-        fs::write(directory.join("hosts"), format!("127.0.0.1 localhost {machine}"))?;
+        // On Java 17, the ZooKeeper client of Kafka 2.0 to 2.3 looks up this text for its server (ZOOKEEPER-3779).
+        let zookeeper = "127.0.0.1/<unresolved>";
+        fs::write(directory.join("hosts"), format!("127.0.0.1 localhost {zookeeper} {machine}"))?;
         if !self.layout.kind(node).is_client() {
             fs::write(directory.join("server.properties"), properties(&self.server_settings(node)))?;
         }
@@ -314,6 +316,10 @@ impl<'a> Launcher<'a> {
         // Before 2.2, a consumer without a group would commit for the group with the empty name.
         if kind == NodeKind::Consumer && !settings.contains_key("group.id") {
             settings.insert("enable.auto.commit".to_owned(), "false".to_owned());
+        }
+        // A consumer that never joins a share group may have its settings, which `KafkaConsumer` rejects.
+        if kind == NodeKind::Consumer {
+            settings.retain(|name, _| !name.starts_with("share."));
         }
         let class = match kind {
             NodeKind::Producer => "ProducerDriver",
