@@ -24,6 +24,9 @@ const SETTLING: Micros = Micros(200_000);
 /// An idle cluster costs about a CPU minute for five virtual ones.
 const LONGEST_RUN: Time = Time(30 * 60 * 1_000_000);
 
+/// The number of further simulated runs that show whether a difference depends on timing.
+const OTHER_SEEDS: u64 = 20;
+
 const DAY_MILLIS: i64 = 86_400_000;
 
 /// A scenario that real Kafka can play, with Trial's result.
@@ -124,6 +127,68 @@ impl ConfirmedCase {
                     .to_owned(),
             );
         }
+        limits.extend(self.effect_of_seeds(&real.facts));
         limits
+    }
+
+    /// Says whether Trial's own result depends on timing, if the real run has another one.
+    fn effect_of_seeds(&self, real: &Facts) -> Option<String> {
+        if self.is_same_result(self.simulated(), real) {
+            return None;
+        }
+        let mut changed = 0;
+        for seed in (1..=OTHER_SEEDS).map(|distance| self.seed.wrapping_add(distance)) {
+            let mut other = Simulation::run(&self.ready, &self.era, seed, LONGEST_RUN).ok()?.facts;
+            // A violation adds rows, and all runs must be compared in the same ones.
+            other.violated.clone_from(&self.simulated().violated);
+            if self.is_same_result(&other, real) {
+                return Some(format!(
+                    "the scenario has a race: with --seed {seed}, Trial has this result of real Kafka"
+                ));
+            }
+            changed += u64::from(!self.is_same_result(self.simulated(), &other));
+        }
+        if changed == 0 {
+            return Some(format!("Trial has the same result with {OTHER_SEEDS} other seeds"));
+        }
+        Some(format!(
+            "Trial's result changes with {changed} of {OTHER_SEEDS} other seeds, but never to that of real Kafka"
+        ))
+    }
+
+    fn is_same_result(&self, simulated: &Facts, other: &Facts) -> bool {
+        let stops = [simulated, other].map(|facts| facts.not_reached.as_ref().map(|step| &step.place));
+        stops[0] == stops[1]
+            && compare(&self.ready, simulated, other).iter().all(|row| row.agrees != Some(false))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The follower needs more or less than `wait` to fetch the record, depending on the jitter.
+    fn case(wait: &str) -> ConfirmedCase {
+        let scenario = serde_json::json!({
+            "format": 3, "title": "t", "verdicts": { "2.8": "holds" },
+            "cluster": { "brokers": 2, "network": { "jitter": "20ms" }, "topics": { "t": { "assignment": [[0, 1]] } } },
+            "steps": [
+                { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } }, { "run_for": "1s" },
+                { "produce": { "to": "t-0", "value": "m2" } }, { "run_for": wait }, { "kill": "broker-1" },
+                { "run_for": "1s" }
+            ]
+        });
+        let ready = validate(parse(Source::of("t.json", &scenario.to_string())).unwrap(), None, &[]).unwrap();
+        ConfirmedCase::new(ready, Era::parse("2.8").unwrap(), 0).unwrap()
+    }
+
+    #[test]
+    fn a_difference_is_called_a_race_only_if_another_seed_has_the_real_result() {
+        let not_replicated = case("1us").simulation.facts;
+        let racing = case("20ms");
+        assert_eq!(racing.effect_of_seeds(racing.simulated()), None);
+        assert!(racing.effect_of_seeds(&not_replicated).unwrap().contains("has a race"));
+        assert!(racing.effect_of_seeds(&Facts::default()).unwrap().contains("never to that of real Kafka"));
+        assert!(case("1s").effect_of_seeds(&not_replicated).unwrap().contains("has the same result"));
     }
 }
