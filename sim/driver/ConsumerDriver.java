@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -27,7 +28,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
-/** An application with one thread that polls, processes the records, and commits if the scenario says so. */
+/** An application that polls, processes the records, and commits if the scenario says so. */
 // Newer releases deprecate the methods that all releases have.
 @SuppressWarnings({"deprecation", "removal"})
 final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
@@ -46,7 +47,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     private boolean isAssigned;
     private boolean polls = true;
     private boolean mustClose;
-    private Duration processing = Duration.ZERO;
+    private volatile Duration processing = Duration.ZERO;
     private String commits = "never";
     private boolean mustExit;
     private final Behaviour behaviour = new Behaviour();
@@ -54,6 +55,8 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     private final Map<TopicPartition, OffsetAndMetadata> processed = new HashMap<>();
     /** Is null unless the application writes a result for each record. */
     private Transform transform;
+    /** Is null if the thread that polls also processes the records. */
+    private Workers workers;
 
     /** Ends the work of a {@code transform} that a command has stopped or replaced. */
     private static final class Abandoned extends RuntimeException {
@@ -125,6 +128,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     private void open() {
         if (consumer == null) {
             consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            metrics = consumer.metrics();
         }
     }
 
@@ -191,6 +195,9 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
             case "positions" -> reportPositions(command.get("id").asLong());
             case "unsubscribe" -> unsubscribe();
             case "behave" -> behaviour.change(command);
+            case "use_workers" -> {
+                workers = new Workers(command.get("threads").asInt(), command.get("pauses").asBoolean());
+            }
             case "transform" -> {
                 unsubscribe();
                 transform = new Transform(command, this::awaitResultOfProducer);
@@ -234,12 +241,19 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
     }
 
     private void pollAndProcess() throws ReflectiveOperationException, InterruptedException {
+        if (workers != null && workers.pauses) {
+            pauseBusyPartitions();
+        }
         for (ConsumerRecord<?, ?> record : poll()) {
             unprocessed.add(record);
             report(event("read")
                     .put("partition", record.topic() + "-" + record.partition())
                     .put("offset", record.offset())
                     .put("name", name((byte[]) record.value())));
+        }
+        if (workers != null) {
+            passToWorkers();
+            return;
         }
         if (unprocessed.isEmpty()) {
             return;
@@ -257,14 +271,38 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         }
     }
 
+    private void pauseBusyPartitions() {
+        Set<TopicPartition> busy = workers.firstUnfinished().keySet();
+        for (TopicPartition partition : consumer.assignment()) {
+            if (busy.contains(partition)) {
+                consumer.pause(List.of(partition));
+            } else {
+                consumer.resume(List.of(partition));
+            }
+        }
+    }
+
+    private void passToWorkers() throws ReflectiveOperationException, InterruptedException {
+        if (!unprocessed.isEmpty() && commits.equals("before-work")) {
+            commit();
+        }
+        for (ConsumerRecord<?, ?> record : unprocessed) {
+            workers.submit(record, () -> {
+                TimeUnit.NANOSECONDS.sleep(processing.toNanos());
+                onProcessed(record);
+                return null;
+            });
+        }
+        unprocessed.clear();
+        if (workers.takeProgress()) {
+            commitAfterWork();
+        }
+    }
+
     private void commitAfterWork() throws ReflectiveOperationException, InterruptedException {
         boolean hasAutoCommit = Boolean.parseBoolean(settings.getProperty("enable.auto.commit", "true"));
-        if (commits.equals("after-work")) {
+        if (commits.startsWith("after-work")) {
             commit();
-        } else if (commits.equals("after-work-async") && behaviour.commitsLastRecord()) {
-            consumer.commitAsync(Map.copyOf(processed), null);
-        } else if (commits.equals("after-work-async")) {
-            consumer.commitAsync();
         } else if (transform != null && commits.equals("never") && !hasAutoCommit) {
             if (transform.succeeds("flush")) {
                 commit();
@@ -379,16 +417,33 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
 
     private void commit() {
         try {
-            if (behaviour.commitsLastRecord()) {
-                consumer.commitSync(Map.copyOf(processed));
+            if (commits.equals("after-work-async")) {
+                ownOffsets().ifPresentOrElse(offsets -> consumer.commitAsync(offsets, null), consumer::commitAsync);
             } else {
-                consumer.commitSync();
+                ownOffsets().ifPresentOrElse(consumer::commitSync, consumer::commitSync);
             }
         } catch (WakeupException late) {
             commit();
         } catch (KafkaException error) {
             error.printStackTrace();
         }
+    }
+
+    /** Returns the offsets that the application commits, unless it commits the positions of the consumer. */
+    private Optional<Map<TopicPartition, OffsetAndMetadata>> ownOffsets() {
+        if (behaviour.commitsLastRecord()) {
+            return Optional.of(Map.copyOf(processed));
+        }
+        if (workers == null || commits.equals("before-work")) {
+            return Optional.empty();
+        }
+        Map<TopicPartition, Long> unfinished = workers.firstUnfinished();
+        Map<TopicPartition, OffsetAndMetadata> offsets = new HashMap<>();
+        for (TopicPartition partition : consumer.assignment()) {
+            long limit = unfinished.getOrDefault(partition, Long.MAX_VALUE);
+            offsets.put(partition, new OffsetAndMetadata(Math.min(consumer.position(partition), limit)));
+        }
+        return Optional.of(offsets);
     }
 
     private void reportPositions(long id) throws ReflectiveOperationException {

@@ -12,10 +12,14 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.apache.kafka.common.Metric;
+import org.apache.kafka.common.MetricName;
 import org.apache.kafka.common.TopicPartition;
 
 /**
@@ -32,6 +36,8 @@ abstract class Driver {
     private static OutputStream output;
 
     final BlockingQueue<JsonNode> commands = new LinkedBlockingQueue<>();
+    /** The view that the client gives of its metrics, which any thread may read. */
+    volatile Map<MetricName, ? extends Metric> metrics = Map.of();
 
     /** Runs the application on its own thread. The process exits when this method returns. */
     abstract void run(Properties settings) throws Exception;
@@ -49,9 +55,30 @@ abstract class Driver {
             Driver driver = (Driver) create(start.get("class").asText());
             new Thread(() -> driver.runAndExit(start.get("settings")), "application").start();
             for (String line = input.readLine(); line != null; line = input.readLine()) {
-                driver.onCommand(JSON.readTree(line));
+                JsonNode command = JSON.readTree(line);
+                if (command.has("metric")) {
+                    driver.reportMetric(command);
+                } else {
+                    driver.onCommand(command);
+                }
             }
         }
+    }
+
+    /** The metric of the whole client has fewer tags than those of a topic or a node with the same name. */
+    private void reportMetric(JsonNode command) throws ReflectiveOperationException {
+        ObjectNode returned = event("returned").put("id", command.get("id").asLong());
+        var metric = metrics.values().stream()
+                .filter(one -> one.metricName().name().equals(command.get("metric").asText()))
+                .min(Comparator.comparingInt(one -> one.metricName().tags().size()));
+        if (metric.isPresent()) {
+            Method newer = method(Metric.class, "metricValue");
+            Object value = call(newer == null ? method(Metric.class, "value") : newer, metric.get());
+            if (value instanceof Number number && Double.isFinite(number.doubleValue())) {
+                returned.put("result", number.doubleValue());
+            }
+        }
+        report(returned);
     }
 
     private void runAndExit(JsonNode given) {

@@ -22,6 +22,7 @@ final class ProducerDriver extends Driver {
     @Override
     void run(Properties settings) throws Exception {
         producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+        metrics = producer.metrics();
         while (true) {
             JsonNode command = commands.take();
             switch (command.get("do").asText()) {

@@ -1,6 +1,9 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.Properties;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -13,6 +16,9 @@ final class ShareDriver extends Driver {
     /** A command waits at most this long for the end of a poll. */
     private static final Duration POLL_TIMEOUT = Duration.ofMillis(100);
 
+    private final Deque<ConsumerRecord<byte[], byte[]>> unfinished = new ArrayDeque<>();
+    /** When half of the duration of their locks has passed, as {@link System#nanoTime} counts. */
+    private long renewalDue;
     private KafkaShareConsumer<byte[], byte[]> consumer;
     /** The last command that has subscribed, which also describes the application. */
     private JsonNode behaviour;
@@ -41,6 +47,7 @@ final class ShareDriver extends Driver {
                 if (consumer == null) {
                     var bytes = new ByteArrayDeserializer();
                     consumer = new KafkaShareConsumer<>(settings, bytes, bytes);
+                    metrics = consumer.metrics();
                 }
                 behaviour = command;
                 consumer.subscribe(texts(command.get("topics")));
@@ -58,24 +65,64 @@ final class ShareDriver extends Driver {
     }
 
     private void pollAndProcess(boolean isExplicit) throws InterruptedException {
-        var records = consumer.poll(POLL_TIMEOUT);
-        for (ConsumerRecord<byte[], byte[]> record : records) {
-            report(event("delivered")
-                    .put("partition", record.topic() + "-" + record.partition())
-                    .put("offset", record.offset())
-                    .put("is_rejected", typeOf(record) == AcknowledgeType.REJECT));
+        poll();
+        if (unfinished.isEmpty()) {
+            return;
         }
-        for (ConsumerRecord<byte[], byte[]> record : records) {
-            long usual = behaviour.get("nanos").asLong();
-            String name = name(record.value());
-            TimeUnit.NANOSECONDS.sleep(name == null ? usual : behaviour.get("slow").path(name).asLong(usual));
+        while (!unfinished.isEmpty()) {
+            ConsumerRecord<byte[], byte[]> record = unfinished.element();
+            if (!process(record)) {
+                continue;
+            }
+            unfinished.remove(record);
+            if (texts(behaviour.get("dies_on")).contains(name(record.value()))) {
+                report(event("dies"));
+                Runtime.getRuntime().halt(0);
+            }
             if (isExplicit) {
                 consumer.acknowledge(record, typeOf(record));
             }
         }
-        if (!records.isEmpty() && behaviour.get("commits").asBoolean()) {
+        if (behaviour.get("commits").asBoolean()) {
             consumer.commitSync();
         }
+    }
+
+    /** The consumer returns the object of a record again if it has renewed its lock. That is no new delivery. */
+    private void poll() {
+        var renewed = Set.copyOf(unfinished);
+        unfinished.clear();
+        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(POLL_TIMEOUT)) {
+            unfinished.add(record);
+            if (!renewed.contains(record)) {
+                report(event("delivered")
+                        .put("partition", record.topic() + "-" + record.partition())
+                        .put("offset", record.offset())
+                        .put("is_rejected", typeOf(record) == AcknowledgeType.REJECT));
+            }
+        }
+        int lockMillis = consumer.acquisitionLockTimeoutMs().orElse(Integer.MAX_VALUE);
+        renewalDue = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(lockMillis) / 2;
+    }
+
+    /** Returns false if the lock of the record could not be renewed. */
+    private boolean process(ConsumerRecord<byte[], byte[]> record) throws InterruptedException {
+        long usual = behaviour.get("nanos").asLong();
+        String name = name(record.value());
+        long end = System.nanoTime() + (name == null ? usual : behaviour.get("slow").path(name).asLong(usual));
+        while (behaviour.get("renews").asBoolean() && renewalDue < end) {
+            TimeUnit.NANOSECONDS.sleep(renewalDue - System.nanoTime());
+            for (ConsumerRecord<byte[], byte[]> locked : unfinished) {
+                consumer.acknowledge(locked, AcknowledgeType.RENEW);
+            }
+            consumer.commitSync();
+            poll();
+            if (!unfinished.contains(record)) {
+                return false;
+            }
+        }
+        TimeUnit.NANOSECONDS.sleep(end - System.nanoTime());
+        return true;
     }
 
     private AcknowledgeType typeOf(ConsumerRecord<byte[], byte[]> record) {

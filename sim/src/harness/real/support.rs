@@ -14,7 +14,7 @@ use simulator::scenarios::condition::Condition;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::settings::of_broker;
 use simulator::scenarios::source::{Found, Path};
-use simulator::scenarios::step::{Fault, KeyDistribution, RecordTimestamp, SIZE, Step, SurvivesWord};
+use simulator::scenarios::step::{Fault, RecordTimestamp, SIZE, Step, SurvivesWord};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Role, Setting, Table};
 use std::path::Component;
@@ -126,15 +126,26 @@ impl Support<'_> {
         for (name, topic) in &cluster.topics.0 {
             settings(&topic.settings).map_err(|problem| (path.key("topics").name(name), problem))?;
         }
+        for application in &cluster.application.0 {
+            self.without_workers("application", &application.by.0)
+                .map_err(|problem| (path.name("application"), problem))?;
+        }
         for client in &self.ready.names.clients {
-            let application = refuse_any(&[
-                ("the key `assignor`", client.spec.assignor.is_some()),
-                ("the key `threads`", client.spec.threads.is_some_and(|threads| threads > 0)),
-            ]);
+            let application = refuse_any(&[("the key `assignor`", client.spec.assignor.is_some())]);
             let checked = application.and_then(|()| settings(&client.spec.settings));
             checked.map_err(|problem| (path.key("clients").name(&client.name), problem))?;
         }
         Ok(())
+    }
+
+    fn without_workers<'a>(
+        &self,
+        key: &str,
+        consumers: impl IntoIterator<Item = &'a String>,
+    ) -> Result<(), Problem> {
+        let mut clients = consumers.into_iter().filter_map(|name| self.ready.names.client(name));
+        let has_workers = clients.any(|client| client.spec.threads > Some(0));
+        refuse_any(&[(&format!("`{key}` for a consumer with `threads`"), has_workers)])
     }
 
     fn step(&self, step: &Step) -> Result<(), Problem> {
@@ -162,11 +173,14 @@ impl Support<'_> {
             Expect(all) => all.0.iter().try_for_each(|condition| self.condition(condition)),
             When(when) => self.condition(&when.condition),
 
-            Produce(_) | Workload(_) | StopWorkload(_) | Init(_) | Begin(_) | SendOffsets(_) | Commit(_)
-            | Abort(_) => Ok(()),
+            Produce(_) | Workload(_) | StopWorkload(_) | Init(_) | Begin(_) | Commit(_) | Abort(_) => Ok(()),
             Consume(_) | Subscribe(_) | Process(_) | PauseReading(_) | ReadOn(_) | Seek(_) | Close(_)
             | Unsubscribe(_) => Ok(()),
-            Application(_) | Transform(_) => Ok(()),
+            Application(application) => self.without_workers(verb, &application.by.0),
+            Transform(transform) => {
+                self.without_workers(verb, transform.by.0.iter().map(|(consumer, _)| consumer))
+            }
+            SendOffsets(sent) => self.without_workers(verb, &sent.of),
             StopPolling(by) | PollAgain(by) => {
                 let is_shared = |name: &String| {
                     self.layout
@@ -175,19 +189,14 @@ impl Support<'_> {
                 };
                 refuse_any(&[(&format!("`{verb}` for a share consumer"), by.0.iter().any(is_shared))])
             }
-            Records(records) => refuse_any(&[
-                ("the key `tombstones`", records.tombstones.is_some_and(|share| share.get() > 0)),
-                (
-                    "a random `distribution` of keys",
-                    records.keys.is_some_and(|keys| keys.distribution != KeyDistribution::RoundRobin),
-                ),
-                ("a negative `timestamp`", matches!(records.timestamp, Some(RecordTimestamp::Fixed(..0)))),
-            ]),
-            ShareSubscribe(share) => refuse_any(&[
-                ("before 4.2, the step `share_subscribe`", !has_share_consumer(self.era.release)),
-                ("the key `dies_on`", share.dies_on.is_some()),
-                ("the key `renews`", share.renews == Some(true)),
-            ]),
+            Records(records) => refuse_any(&[(
+                "a negative `timestamp`",
+                matches!(records.timestamp, Some(RecordTimestamp::Fixed(..0))),
+            )]),
+            ShareSubscribe(_) => refuse_any(&[(
+                "before 4.2, the step `share_subscribe`",
+                !has_share_consumer(self.era.release),
+            )]),
 
             CreateTopic(create) => {
                 may_be_refused(create.refused.is_some()).and(settings(&create.spec.settings))
@@ -211,6 +220,7 @@ impl Support<'_> {
             ])
             .and(changes(&set.settings)),
             ElectPreferred(_) | MoveLeaders(_) | Reassign(_) | DeleteZnode(_) => Ok(()),
+            Throttle(_) | VerifyReassignment(_) => needs_admin_client(),
             ListTransactions(_) | AbortTransaction(_) => Ok(()),
             DeleteRecords(_) | ElectUnclean(_) | CancelReassignment(_) | ListReassignments(_) => {
                 needs_admin_client()
@@ -301,8 +311,10 @@ impl Support<'_> {
                     is.records.as_ref().is_some_and(|fates| fates.get("compacted").is_some());
                 refuse_any(&[("the fate `compacted`", counts_compacted)])
             }
-            Metric(_) => Err(refusal("the condition `metric`")),
-            MetricPercent(_) => Err(refusal("the condition `metric_percent`")),
+            Metric(is) | MetricPercent(is) => {
+                let is_client = matches!(&is.at, Role::Node(name) if self.ready.names.client(name).is_some());
+                refuse_any(&[("a condition on the metric of a server", !is_client)])
+            }
             OfflineDir(_) => Err(refusal("the condition `offline_dir`")),
             ReplicaDir(_) => Err(refusal("the condition `replica_dir`")),
             Acked(_) | Failed(_) | Read(_) | Told(_) | Waited(_) | Owns(_) | Results(_) | Alive(_) => Ok(()),

@@ -6,7 +6,7 @@ use crate::harness::plan::Setup;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Time;
 use simulator::observers::checkers::audit::AuditedRecord;
 use simulator::observers::checkers::ledger::Outcome;
@@ -28,6 +28,9 @@ pub(crate) struct Simulation {
     /// Kafka places replicas and elects its first controller at random, so the real run takes both from here.
     pub placements: Placements,
     pub first_controller: Option<String>,
+    /// The seed and the nodes of the clients, from which the real run derives the same keys and tombstones.
+    pub seed: u64,
+    pub client_nodes: BTreeMap<String, NodeId>,
     /// The places of the steps that have had no effect.
     pub without_effect: Vec<String>,
     existing: BTreeSet<TopicPartition>,
@@ -40,13 +43,14 @@ impl Simulation {
     /// # Errors
     /// If a step cannot be executed.
     pub fn run(ready: &ValidScenario, era: &Era, seed: u64, limit: Time) -> Result<Simulation, Problem> {
-        let mut simulation = Simulation::default();
+        let mut simulation = Simulation { seed, ..Simulation::default() };
         let mut on_event = |world: &World| {
             simulation.note_placements(world);
             simulation.note_deliveries(world);
             world.now() <= limit
         };
         let result = run_watched(ready, era, seed, false, &mut on_event)?;
+        simulation.note_clients(ready, &result.world);
         simulation.add_sends(&ready.scenario().steps, &result);
         simulation.add_final_state(&result);
         if result.in_vain {
@@ -60,9 +64,18 @@ impl Simulation {
 
     /// Only starts the cluster of a service, whose validated scenario is `ready`.
     pub fn of_start(setup: &Setup, ready: &ValidScenario) -> Result<Simulation, Problem> {
-        let mut simulation = Simulation::default();
-        simulation.note_placements(Session::start(setup, ready, &|_| (), &|_, _| ())?.world());
+        let mut simulation = Simulation { seed: setup.seed, ..Simulation::default() };
+        let session = Session::start(setup, ready, &|_| (), &|_, _| ())?;
+        simulation.note_placements(session.world());
+        simulation.note_clients(ready, session.world());
         Ok(simulation)
+    }
+
+    fn note_clients(&mut self, ready: &ValidScenario, world: &World) {
+        for client in &ready.names.clients {
+            let node = world.nodes.find(&client.name).expect("a client is a node");
+            self.client_nodes.insert(client.name.clone(), node);
+        }
     }
 
     fn note_placements(&mut self, world: &World) {

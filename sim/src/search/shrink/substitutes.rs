@@ -3,7 +3,7 @@
 use super::bench::{Bench, ROBUST};
 use super::cluster;
 use simulator::scenarios::file::Scenario;
-use simulator::scenarios::step::{DiskStep, Fault, KeyDistribution, PowerOff, Step, SurvivesWord, When};
+use simulator::scenarios::step::{DiskStep, Fault, PowerOff, Step, SurvivesWord, When};
 use simulator::scenarios::words::Role;
 use simulator::search::causes::executor::Executor;
 
@@ -73,15 +73,6 @@ fn substitutes(step: &Step) -> Vec<Vec<Step>> {
         Step::PowerOff(off) => outages(&off.node),
         Step::Disk(disk) => outages(&disk.at),
         Step::LogDir(directory) => outages(&directory.at),
-        Step::Throttle(throttle) => vec![Vec::from_iter(throttle.reassign.clone().map(Step::Reassign))],
-        Step::Records(records) => {
-            let mut plain = records.clone();
-            plain.tombstones = None;
-            if let Some(keys) = &mut plain.keys {
-                keys.distribution = KeyDistribution::RoundRobin;
-            }
-            vec![vec![Step::Records(plain)]]
-        }
         _ => Vec::new(),
     }
 }

@@ -43,7 +43,7 @@ mod outcome;
 pub mod own_applications;
 pub mod plan;
 mod quiet;
-pub(in crate::scenarios) mod record_styles;
+pub mod record_styles;
 mod recovery;
 pub mod result;
 pub mod sends;

@@ -6,9 +6,8 @@
 //! Each random choice depends only on the seed, the producer, the style and the record's number. Other events in the
 //! simulation therefore do not change the generated records.
 
-use crate::engine::kernel::entropy::{RecordPart, up_to};
+use crate::engine::kernel::entropy::{Entropy, RecordPart, up_to};
 use crate::scenarios::step::{KeyDistribution, Keys, RecordTimestamp, Records};
-use crate::simulation::World;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::ids::NodeId;
@@ -118,13 +117,14 @@ impl Styles {
         id: StyleId,
         records: &mut [ProducerRecord],
         are_named: bool,
-        world: &World,
+        entropy: &Entropy,
+        wall_clock: impl FnOnce(NodeId) -> Timestamp,
     ) -> Option<Timestamp> {
         let (producer, style) = &mut self.0[id.0];
-        let timestamp = style.timestamp(world.wall_clock(*producer));
+        let timestamp = style.timestamp(wall_clock(*producer));
         for record in records {
             let ordinal = style.made;
-            let draw = |part| world.kernel.scheduler.entropy.of_record(*producer, id.0 as u32, part, ordinal);
+            let draw = |part| entropy.of_record(*producer, id.0 as u32, part, ordinal);
             if let Some(keys) = style.keys.filter(|_| record.key.is_none()) {
                 let number = style.key_number(keys, || draw(RecordPart::Key));
                 record.key = Some(Bytes::from(format!("{KEY_PREFIX}{number}")));

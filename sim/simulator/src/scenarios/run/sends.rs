@@ -158,17 +158,19 @@ impl Sends {
     #[inline]
     pub fn apply_style(&mut self, style: Option<StyleId>, command: &mut NodeCommand, world: &World) {
         let Some(style) = style else { return };
+        let entropy = &world.kernel.scheduler.entropy;
+        let wall_clock = |producer| world.wall_clock(producer);
         match command {
             NodeCommand::Produce { send, records, timestamp, .. } => {
                 let named = self.named.get_mut(send);
-                *timestamp = self.styles.apply(style, records, named.is_some(), world);
+                *timestamp = self.styles.apply(style, records, named.is_some(), entropy, wall_clock);
                 if let Some(named) = named {
                     named.records.clone_from(records);
                     named.timestamp = *timestamp;
                 }
             }
             NodeCommand::ProduceEach { records, timestamps, .. } => {
-                let timestamp = self.styles.apply(style, records, false, world);
+                let timestamp = self.styles.apply(style, records, false, entropy, wall_clock);
                 *timestamps = timestamp.map_or(Vec::new(), |timestamp| vec![Some(timestamp); records.len()]);
             }
             _ => {}

@@ -35,7 +35,8 @@ const REFUSED_SETTINGS: &[&str] = &[
     "group.remote.assignor",
 ];
 
-const RESTART_DELAY: Micros = Micros::from_millis(1_000);
+/// How long a process stays down after a record of `dies_on` has killed it.
+pub const RESTART_DELAY: Micros = Micros::from_millis(1_000);
 
 /// The argument of `share_subscribe`.
 #[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]

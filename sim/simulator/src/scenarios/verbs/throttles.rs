@@ -55,19 +55,60 @@ impl Move {
     }
 }
 
-/// Returns the reassignments in progress, together with those that the step starts.
-fn moves(step: &Throttle, run: &Runner<'_>) -> SortedMap<TopicPartition, Move> {
+/// A partition in the cluster metadata.
+pub struct Assignment {
+    /// Its name.
+    pub partition: TopicPartition,
+    /// All its replicas.
+    pub replicas: Vec<BrokerId>,
+    /// Those that a reassignment adds, if one is in progress.
+    pub adding: Option<Vec<BrokerId>>,
+}
+
+/// The reassignments in progress, together with those that a `throttle` step starts.
+pub struct Moves(SortedMap<TopicPartition, Move>);
+
+impl Moves {
+    /// Takes all partitions of the cluster.
+    pub fn new(step: &Throttle, all: Vec<Assignment>) -> Moves {
+        let mut requested: SortedMap<_, _> = step.reassign.iter().flat_map(targets).collect_map();
+        let of = |Assignment { partition, replicas: mut sources, adding }| {
+            sources.retain(|broker| adding.as_ref().is_none_or(|adding| !adding.contains(broker)));
+            let mut destinations = requested.remove(&partition).or(adding)?;
+            destinations.retain(|broker| !sources.contains(broker));
+            Some((partition, Move { sources, destinations }))
+        };
+        Moves(all.into_iter().filter_map(of).collect_map())
+    }
+
+    /// Returns the topics that get lists of throttled replicas.
+    pub fn topics(&self) -> BTreeSet<Topic> {
+        self.0.keys().map(|partition| partition.topic).collect_btree_set()
+    }
+
+    /// Returns the value of a topic's list of throttled replicas.
+    pub fn list(&self, topic: Topic, side: ThrottleSide) -> String {
+        let replicas = self.0.iter().filter(|(of, _)| of.topic == topic).flat_map(|(of, replicas)| {
+            replicas.throttled(side).iter().map(move |broker| format!("{}:{broker}", of.partition))
+        });
+        Vec::from_iter(replicas.collect_set()).join(",")
+    }
+
+    /// Returns the brokers that get the rate.
+    pub fn brokers(&self) -> BTreeSet<BrokerId> {
+        let all = self.0.values().flat_map(|replicas| replicas.sources.iter().chain(&replicas.destinations));
+        all.copied().collect_btree_set()
+    }
+}
+
+fn moves(step: &Throttle, run: &Runner<'_>) -> Moves {
     let metadata = run.world.nodes.control_plane();
-    let mut requested: SortedMap<_, _> = step.reassign.iter().flat_map(targets).collect_map();
-    let of = |partition| {
-        let adding = metadata.adding(partition);
-        let mut sources = metadata.assignment(partition).to_vec();
-        sources.retain(|broker| adding.as_ref().is_none_or(|adding| !adding.contains(broker)));
-        let mut destinations = requested.remove(&partition).or(adding)?;
-        destinations.retain(|broker| !sources.contains(broker));
-        Some((partition, Move { sources, destinations }))
+    let assignment = |partition| Assignment {
+        partition,
+        replicas: metadata.assignment(partition).to_vec(),
+        adding: metadata.adding(partition),
     };
-    metadata.partitions().into_iter().filter_map(of).collect_map()
+    Moves::new(step, metadata.partitions().into_iter().map(assignment).collect())
 }
 
 /// Changes to settings, by name. A value of `None` removes the setting.
@@ -107,20 +148,14 @@ fn set_rates(run: &Runner<'_>, broker: BrokerId, rate: Option<u64>) -> Option<No
 /// Returns the commands that set the replica lists and the rates for a `throttle` step.
 fn throttle_commands(step: &Throttle, run: &Runner<'_>) -> Vec<NodeCommand> {
     let moves = moves(step, run);
-    let list = |topic: Topic, side| {
-        let replicas = moves.iter().filter(|(of, _)| of.topic == topic).flat_map(|(of, replicas)| {
-            replicas.throttled(side).iter().map(move |broker| format!("{}:{broker}", of.partition))
-        });
-        Some(Vec::from_iter(replicas.collect_set()).join(","))
-    };
-    let topics: BTreeSet<Topic> = moves.keys().map(|partition| partition.topic).collect_btree_set();
-    let brokers: BTreeSet<BrokerId> = moves
-        .values()
-        .flat_map(|replicas| replicas.sources.iter().chain(&replicas.destinations))
-        .copied()
-        .collect_btree_set();
-    let lists = topics.into_iter().filter_map(|topic| set_replicas(run, topic, |side| list(topic, side)));
-    lists.chain(brokers.into_iter().filter_map(|broker| set_rates(run, broker, Some(step.rate.0)))).collect()
+    let mut commands = Vec::new();
+    for topic in moves.topics() {
+        commands.extend(set_replicas(run, topic, |side| Some(moves.list(topic, side))));
+    }
+    for broker in moves.brokers() {
+        commands.extend(set_rates(run, broker, Some(step.rate.0)));
+    }
+    commands
 }
 
 impl Verb<Throttle> for verb::Throttle {
@@ -134,11 +169,11 @@ impl Verb<Throttle> for verb::Throttle {
 
     fn no_effect(step: &Throttle, run: &Runner<'_>) -> Option<String> {
         if let Some(table) = &step.reassign {
-            let adds_nothing = moves(step, run).values().all(|replicas| replicas.destinations.is_empty());
+            let adds_nothing = moves(step, run).0.values().all(|replicas| replicas.destinations.is_empty());
             let why = "the reassignment adds no replica, so there is no traffic to throttle";
             return verb::Reassign::no_effect(table, run).or_else(|| adds_nothing.then(|| why.to_owned()));
         }
-        if moves(step, run).is_empty() {
+        if moves(step, run).0.is_empty() {
             return Some(
                 "no reassignment is in progress; to start one with a throttle, add the key `reassign`"
                     .to_owned(),

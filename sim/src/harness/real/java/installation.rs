@@ -50,6 +50,7 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
         source!("ProducerDriver.java"),
         source!("ConsumerDriver.java"),
         source!("Behaviour.java"),
+        source!("Workers.java"),
         source!("Transform.java"),
         source!("OperatorDriver.java"),
     ];

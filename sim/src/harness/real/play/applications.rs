@@ -1,7 +1,7 @@
 //! The steps of producers and consumers, as commands for their drivers.
 
 use super::player::{Application, Player, Stop};
-use super::traffic::{Source, Style};
+use super::traffic::Source;
 use crate::harness::real::layout::{NodeId, NodeKind, all_steps};
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
@@ -9,14 +9,14 @@ use kafka::time::Micros;
 use serde_json::{Map, Value, json};
 use simulator::scenarios::condition::CallWord;
 use simulator::scenarios::groups::CommitsWord;
+use simulator::scenarios::run::record_styles::Style;
 use simulator::scenarios::source::Path;
 use simulator::scenarios::step::{
     self, Produce, SIZE, SendOffsets, ShareSubscribe, StartWord, Step, Workload,
 };
+use simulator::scenarios::verbs::share::RESTART_DELAY;
 use simulator::scenarios::words::{Many, Partition, Role, Span};
-use std::cell::Cell;
 use std::collections::VecDeque;
-use std::rc::Rc;
 
 fn nanos(span: Span) -> u64 {
     span.0.0 * 1000
@@ -53,6 +53,12 @@ impl Player<'_> {
                 continue;
             }
             self.set_processing(node, client.spec.processing, client.spec.commits);
+            if let Some(threads @ 1..) = client.spec.threads {
+                self.add_behaviour(
+                    node,
+                    json!({ "do": "use_workers", "threads": threads, "pauses": client.spec.pauses }),
+                );
+            }
             if let Some(topics) = &client.spec.subscribe {
                 self.subscribe(node, json!({ "do": "subscribe", "topics": topics.0 }));
             }
@@ -73,6 +79,20 @@ impl Player<'_> {
         }
     }
 
+    /// Starts the share consumers again that a record has killed.
+    pub(super) fn restart_dead_consumers(&mut self) -> std::io::Result<()> {
+        while let Some(&(node, died)) = self.cluster.clients.deaths.front()
+            && died + RESTART_DELAY <= self.cluster.now()
+        {
+            self.cluster.clients.deaths.pop_front();
+            if !self.cluster.is_running(node) {
+                self.cluster.start(node)?;
+                self.restart_application(node);
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn use_client(&mut self, step: &Step, path: &Path) -> Result<(), Stop> {
         let doer = || self.client(self.ready.names.doers.of(&path.key(step.verb())));
         match step {
@@ -87,10 +107,9 @@ impl Player<'_> {
             Step::Records(records) => {
                 let layout = self.cluster.layout;
                 for node in layout.select(|kind| kind == NodeKind::Producer) {
-                    if records.by.as_ref().is_none_or(|by| by.0.iter().any(|name| name == layout.name(node)))
-                    {
-                        self.application(node).style =
-                            Some(Rc::new(Style { records: records.clone(), keyed: Cell::new(0) }));
+                    let name = layout.name(node);
+                    if records.by.as_ref().is_none_or(|by| by.0.iter().any(|one| one == name)) {
+                        self.generator.styles.set(self.simulation.client_nodes[name], Style::of(records));
                     }
                 }
             }
@@ -146,10 +165,10 @@ impl Player<'_> {
     }
 
     /// Returns a source that sends one generated record at once.
-    pub(super) fn source(&mut self, producer: NodeId, destinations: VecDeque<TopicPartition>) -> Source {
+    pub(super) fn source(&self, producer: NodeId, destinations: VecDeque<TopicPartition>) -> Source {
         Source {
             producer,
-            style: self.application(producer).style.clone(),
+            style: self.generator.styles.of(self.simulation.client_nodes[self.cluster.layout.name(producer)]),
             destinations,
             key: None,
             names: VecDeque::new(),
@@ -280,10 +299,14 @@ impl Player<'_> {
             "matches_at_broker": step.matches_at_broker,
         });
         for node in self.clients(&step.by)? {
-            self.cluster.command(node, &command);
-            self.application(node).behaviours.push(command.clone());
+            self.add_behaviour(node, command.clone());
         }
         Ok(())
+    }
+
+    fn add_behaviour(&mut self, consumer: NodeId, command: Value) {
+        self.cluster.command(consumer, &command);
+        self.application(consumer).behaviours.push(command);
     }
 
     /// What is not given stays as it is.
@@ -312,6 +335,8 @@ fn share_command(share: &ShareSubscribe) -> Value {
         "slow": Map::from_iter(slow),
         "releases": share.releases.as_ref().map(|names| &names.0),
         "rejects": share.rejects.as_ref().map(|names| &names.0),
+        "dies_on": share.dies_on.as_ref().map(|names| &names.0),
+        "renews": share.renews,
         "commits": share.commits,
     })
 }

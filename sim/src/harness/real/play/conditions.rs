@@ -5,7 +5,8 @@ use crate::harness::real::layout::{NodeId, NodeKind};
 use crate::harness::real::running::clients::SendResult;
 use crate::harness::real::running::metadata::PartitionState;
 use kafka::ids::{BrokerId, TopicPartition};
-use simulator::scenarios::condition::{Condition, Presence, ShareIs, ToldIs};
+use serde_json::json;
+use simulator::scenarios::condition::{Condition, MetricIs, Presence, ShareIs, ToldIs};
 use simulator::scenarios::groups::{GroupIs, StateWord};
 use simulator::scenarios::words::Role;
 use std::collections::{BTreeMap, BTreeSet};
@@ -87,6 +88,8 @@ impl Player<'_> {
                 let count = repeated.len() + once.len().min(1);
                 equal(&format!("the number of results of {}", results.of), Some(results.count), count)
             }
+            Condition::Metric(is) => self.has_metric(is, 1.0),
+            Condition::MetricPercent(is) => self.has_metric(is, 100.0),
 
             Condition::Group(is) => self.is_group(is),
             Condition::Committed(is) => within(
@@ -159,8 +162,29 @@ impl Player<'_> {
     pub(super) fn answered<T>(&mut self, observe: impl FnOnce(&mut Self) -> T) -> Result<T, String> {
         let before = self.cluster.unanswered_probes;
         let found = observe(self);
-        require(self.cluster.unanswered_probes == before, || "the broker does not answer".to_owned())?;
+        require(self.cluster.unanswered_probes == before, || "the node does not answer".to_owned())?;
         Ok(found)
+    }
+
+    /// The bounds are for the metric of a client times `scale`.
+    fn has_metric(&mut self, is: &MetricIs, scale: f64) -> Holds {
+        let client = self.find(&is.at)?;
+        require(self.cluster.is_running(client), || format!("{} is down", is.at))?;
+        let question = json!({ "metric": is.name });
+        let answer =
+            if self.cluster.is_paused(client) { None } else { self.await_command(client, question).ok() };
+        let Some(answer) = answer else {
+            self.cluster.unanswered_probes += 1;
+            return Err(format!("{} does not answer", is.at));
+        };
+        let what = format!("{} of {}", is.name, is.at);
+        let value = answer.result.as_f64().ok_or_else(|| format!("{what} has no value"))?;
+        within(
+            &what,
+            is.at_least.map(|least| least as f64),
+            is.at_most.map(|most| most as f64),
+            value * scale,
+        )
     }
 
     fn named(&self, name: &str) -> Result<NodeId, String> {

@@ -261,6 +261,8 @@ impl Player<'_> {
     pub fn pass_time(&mut self, until: Time) -> Result<(), Problem> {
         self.send_due_records();
         self.continue_transforms();
+        self.restart_dead_consumers()
+            .map_err(|error| Problem::new(format!("a consumer cannot start: {error}")))?;
         let now = self.cluster.now();
         let timers =
             self.sources.iter().map(|source| source.next).chain(self.triggers.iter().map(|it| it.due));
@@ -291,7 +293,7 @@ impl Player<'_> {
     pub(super) fn send_due_records(&mut self) {
         for source in &mut self.sources {
             while source.turns_left > 0 && source.next <= self.cluster.now() {
-                source.take_turn(&mut self.cluster);
+                source.take_turn(&mut self.cluster, &mut self.generator);
             }
         }
         self.sources.retain(|source| source.turns_left > 0);

@@ -17,5 +17,6 @@ mod replica_conditions;
 mod restarts;
 mod service;
 pub(super) mod service_state;
+mod throttles;
 mod traffic;
 mod transforms;

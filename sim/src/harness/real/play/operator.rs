@@ -22,8 +22,8 @@ fn changes(settings: &Table<Option<Setting>>) -> Map<String, Value> {
     settings.0.iter().map(|(name, given)| (name.clone(), value(name, given))).collect()
 }
 
-fn set_command(resource: &str, name: &str, settings: &Table<Option<Setting>>) -> Value {
-    json!({ "do": "set", "type": resource, "name": name, "settings": changes(settings) })
+pub(super) fn set_command(resource: &str, name: &str, settings: &Map<String, Value>) -> Value {
+    json!({ "do": "set", "type": resource, "name": name, "settings": settings })
 }
 
 fn create(path: &str, data: &Value) -> Value {
@@ -50,17 +50,19 @@ impl Player<'_> {
             Step::DeleteTopic(delete) => self.delete_topic(&delete.topic, text(&delete.refused)),
             Step::DeleteRecords(delete) => self.delete_records(delete, text(&delete.refused)),
             Step::Set(set) if has_quorum => {
-                self.request(set_command("TOPIC", &set.topic, &set.settings), None)
+                self.request(set_command("TOPIC", &set.topic, &changes(&set.settings)), None)
             }
             Step::Set(set) => self.set_in_zookeeper(set),
-            Step::SetGroup(set) => self.request(set_command("GROUP", &set.group, &set.settings), None),
+            Step::SetGroup(set) => {
+                self.request(set_command("GROUP", &set.group, &changes(&set.settings)), None)
+            }
             Step::SetBroker(set) => {
                 let node =
                     set.broker.as_ref().map(|role| self.find(role)).transpose().map_err(not_reached)?;
                 let name = node
                     .and_then(|node| self.cluster.layout.kind(node).id())
                     .map_or(String::new(), |id| id.to_string());
-                self.request(set_command("BROKER", &name, &set.settings), text(&set.refused))
+                self.request(set_command("BROKER", &name, &changes(&set.settings)), text(&set.refused))
             }
             Step::ElectUnclean(of) => {
                 self.request(json!({ "do": "elect", "type": "UNCLEAN", "partitions": of.0 }), None)
@@ -88,6 +90,8 @@ impl Player<'_> {
                 json!({ "do": "list_reassignments" }),
                 expected.iter().map(Partition::to_string).collect(),
             ),
+            Step::Throttle(throttle) => self.throttle(throttle),
+            Step::VerifyReassignment(of) => self.verify_reassignment(of),
             Step::MoveLeaders(topic) => self.move_leaders(topic),
             Step::SetFeature(set) => {
                 let level = features::parse(&set.feature, &set.level.0).expect("the level was validated");
@@ -144,7 +148,7 @@ impl Player<'_> {
         command
     }
 
-    fn request(&mut self, command: Value, refused: Option<String>) -> Result<(), Stop> {
+    pub(super) fn request(&mut self, command: Value, refused: Option<String>) -> Result<(), Stop> {
         self.run_tool(self.for_admin_client(command), refused).map(drop)
     }
 

@@ -1,7 +1,7 @@
 //! The state of the steps on a real cluster, and the means by which a step finds its nodes and waits.
 
 use super::service_state::ServiceState;
-use super::traffic::{Source, Style};
+use super::traffic::{Generator, Source};
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
 use crate::harness::real::layout::{NodeId, NodeKind};
 use crate::harness::real::running::clients::Returned;
@@ -16,9 +16,11 @@ use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use serde_json::Value;
 use simulator::base::facts::MessageRuleId;
+use simulator::engine::kernel::entropy::Entropy;
 use simulator::scenarios::condition::CallWord;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::Unmet;
+use simulator::scenarios::run::record_styles::Styles;
 use simulator::scenarios::run::step_effects::StepPlace;
 use simulator::scenarios::source::Path;
 use simulator::scenarios::step::{Step, When};
@@ -26,7 +28,6 @@ use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Role;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
-use std::rc::Rc;
 
 /// How long a step waits for a driver. The admin client gives up earlier.
 pub(super) const DRIVER_PATIENCE: Micros = Micros(130_000_000);
@@ -135,11 +136,10 @@ pub(super) struct Application {
     /// The last commands that say how a consumer processes and what it reads. A restarted one gets them again.
     pub processing: Option<Value>,
     pub subscription: Option<Value>,
-    /// The commands of all its `application` steps.
+    /// The commands for its worker threads and for all its `application` steps.
     pub behaviours: Vec<Value>,
     /// The arguments for `sendOffsetsToTransaction` that a consumer had when it was last paused.
     pub positions_at_pause: Value,
-    pub style: Option<Rc<Style>>,
     /// The transactional calls of a producer, each with the id of its command.
     pub calls: Vec<(CallWord, u64)>,
 }
@@ -175,6 +175,7 @@ pub(crate) struct Player<'a> {
     pub(super) applications: BTreeMap<NodeId, Application>,
     pub(super) transforms: Vec<Transformer>,
     pub(super) sources: Vec<Source>,
+    pub(super) generator: Generator,
     pub(super) message_steps: Vec<MessageStep>,
     pub(super) triggers: Vec<Trigger>,
     pub(super) lists: Vec<List>,
@@ -220,6 +221,7 @@ impl<'a> Player<'a> {
             applications: BTreeMap::new(),
             transforms: Vec::new(),
             sources: Vec::new(),
+            generator: Generator { styles: Styles::default(), entropy: Entropy::new(simulation.seed) },
             message_steps: Vec::new(),
             triggers: Vec::new(),
             lists: Vec::new(),

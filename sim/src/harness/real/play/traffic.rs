@@ -5,24 +5,24 @@ use crate::harness::real::running::clients::{SendResult, Sent};
 use crate::harness::real::running::cluster::RealCluster;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use bytes::Bytes;
+use kafka::command::ProducerRecord;
 use kafka::ids::TopicPartition;
-use kafka::time::{Micros, Time};
+use kafka::time::{Micros, Time, Timestamp};
 use serde_json::json;
-use simulator::scenarios::step::{RecordTimestamp, Records};
-use std::cell::Cell;
+use simulator::engine::kernel::entropy::Entropy;
+use simulator::scenarios::run::record_styles::{StyleId, Styles};
 use std::collections::VecDeque;
-use std::rc::Rc;
 
-/// A `records` step of one producer.
-pub(super) struct Style {
-    pub records: Records,
-    /// The number of keys that it has generated.
-    pub keyed: Cell<u32>,
+/// What the `records` steps have said, and the random values with which the simulated run has followed them.
+pub(super) struct Generator {
+    pub styles: Styles,
+    pub entropy: Entropy,
 }
 
 pub(super) struct Source {
     pub producer: NodeId,
-    pub style: Option<Rc<Style>>,
+    pub style: Option<StyleId>,
     /// The destinations, of which the first has the next turn.
     pub destinations: VecDeque<TopicPartition>,
     pub key: Option<String>,
@@ -38,12 +38,13 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub fn take_turn(&mut self, cluster: &mut RealCluster<'_>) {
+    pub fn take_turn(&mut self, cluster: &mut RealCluster<'_>, generator: &mut Generator) {
         let destination = self.destinations[0];
         self.destinations.rotate_left(1);
         self.turns_left -= 1;
         self.next += self.every;
         let mut records = Vec::new();
+        let mut timestamp = None;
         for _ in 0..self.records_per_turn {
             let name = self.names.pop_front();
             if !cluster.is_running(self.producer) {
@@ -54,9 +55,19 @@ impl Source {
                 Some(name) => name.clone().into_bytes(),
                 None => generated_prefix(cluster.clients.sent.len() as u64, size),
             };
-            let prefix = Some(prefix).filter(|_| size > 0);
-            let key =
-                self.key.clone().or_else(|| self.generated_key()).map(|key| BASE64_STANDARD.encode(key));
+            let mut record = ProducerRecord {
+                key: self.key.clone().map(Bytes::from),
+                value: (size > 0).then(|| prefix.into()),
+                headers: Vec::new(),
+            };
+            if let Some(style) = self.style {
+                let wall_clock = |_| Timestamp(cluster.date_of(self.producer));
+                let only = std::slice::from_mut(&mut record);
+                timestamp =
+                    generator.styles.apply(style, only, name.is_some(), &generator.entropy, wall_clock);
+            }
+            let prefix = record.value.map(Vec::from);
+            let key = record.key.map(|key| BASE64_STANDARD.encode(key));
             let encoded = prefix.as_ref().map(|prefix| BASE64_STANDARD.encode(prefix));
             let id = cluster.clients.add(Sent {
                 producer: self.producer,
@@ -75,26 +86,10 @@ impl Source {
             "do": "send",
             "topic": destination.topic.name(),
             "partition": destination.is_known().then_some(destination.partition),
-            "timestamp": self.timestamp(cluster.date_of(self.producer)),
+            "timestamp": timestamp.map(|timestamp| timestamp.0),
             "records": records,
         });
         cluster.command(self.producer, &command);
-    }
-
-    fn generated_key(&self) -> Option<String> {
-        let style = self.style.as_ref()?;
-        let count = style.records.keys?.count;
-        Some(format!("key-{}", style.keyed.replace(style.keyed.get() + 1) % count))
-    }
-
-    fn timestamp(&self, date: i64) -> Option<i64> {
-        match self.style.as_ref()?.records.timestamp? {
-            RecordTimestamp::Shifted(jump) => Some((date + jump.millis).max(0)),
-            RecordTimestamp::Seconds => Some(date / 1000),
-            RecordTimestamp::Microseconds => Some(date * 1000),
-            RecordTimestamp::Fixed(millis) => Some(millis),
-            _ => None,
-        }
     }
 }
 

@@ -111,9 +111,13 @@ impl Player<'_> {
     fn pass_on(&mut self, own: &Transformer, usage: Usage) -> Option<Awaits> {
         let (call, arguments) = match usage {
             Usage::Send { key, value } => {
-                let mut source =
-                    Source { key, names: [value].into(), ..self.source(own.producer, [own.to].into()) };
-                source.take_turn(&mut self.cluster);
+                let mut source = Source {
+                    key,
+                    names: [value].into(),
+                    style: None,
+                    ..self.source(own.producer, [own.to].into())
+                };
+                source.take_turn(&mut self.cluster, &mut self.generator);
                 return None;
             }
             Usage::Flush => {

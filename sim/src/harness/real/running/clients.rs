@@ -7,7 +7,7 @@ use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use serde_json::Value;
 use simulator::scenarios::words::Partition;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A line of a driver.
 #[derive(Deserialize)]
@@ -41,6 +41,8 @@ pub(super) enum DriverEvent {
         offset: i64,
         is_rejected: bool,
     },
+    /// A record of `dies_on` ends the process of a share consumer.
+    Dies,
     /// A consumer uses the producer of its `transform`.
     Uses(Usage),
     Crashed {
@@ -128,6 +130,8 @@ pub(crate) struct Clients {
     /// The consumer of each time that a named record was processed, by its key or else its value.
     pub processed: BTreeMap<String, Vec<NodeId>>,
     pub deliveries: Vec<Delivery>,
+    /// The share consumers that a record has killed, and that have not been started again.
+    pub deaths: VecDeque<(NodeId, Time)>,
     /// What consumers have asked of their producers, and those have not got yet.
     pub usages: Vec<(NodeId, Usage)>,
 }
@@ -185,6 +189,7 @@ impl Clients {
                     is_rejected,
                 });
             }
+            DriverEvent::Dies => self.deaths.push_back((node, now)),
             DriverEvent::Uses(usage) => self.usages.push((node, usage)),
             DriverEvent::Crashed { message } => return Err(message),
         }

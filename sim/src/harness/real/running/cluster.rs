@@ -87,7 +87,7 @@ pub(crate) struct RealCluster<'a> {
     pub(super) generations: BTreeMap<String, i32>,
     /// The share-partitions, by group, topic and partition.
     pub shares: BTreeMap<(String, TopicId, i32), SharePartition>,
-    /// The number of probes that a broker has not answered, although it accepts connections.
+    /// The number of probes that a running client or a listening broker has not answered.
     pub unanswered_probes: u64,
     /// The hash of all messages and reports, with their times.
     pub hash: Xxh3,
@@ -334,7 +334,7 @@ impl<'a> RealCluster<'a> {
             }
             self.handle(event);
         }
-        self.failure.take().map_or_else(|| self.metadata.refresh(), Err)
+        self.failure.clone().map_or_else(|| self.metadata.refresh(), Err)
     }
 
     pub(super) fn next_event(&mut self, until: Time) -> Option<Event> {

@@ -99,6 +99,22 @@ impl Metadata {
         }
     }
 
+    /// Returns the replicas that a reassignment adds, if one is in progress. ZooKeeper has them from Kafka 2.4 on.
+    pub fn adding(&self, partition: TopicPartition) -> Option<Vec<BrokerId>> {
+        let [adding, removing] = match self {
+            Metadata::Quorum(log) => {
+                let state = log.image.partition(partition)?;
+                [state.adding.clone(), state.removing.clone()]
+            }
+            Metadata::ZooKeeper(_) => {
+                let topic = self.znode(&format!("{TOPICS}{}", partition.topic))?;
+                ["adding_replicas", "removing_replicas"]
+                    .map(|key| brokers(&topic[key][partition.partition.to_string()]))
+            }
+        };
+        (!adding.is_empty() || !removing.is_empty()).then_some(adding)
+    }
+
     /// Returns whether a broker has its znode, or is unfenced.
     pub fn is_registered(&self, broker: BrokerId) -> bool {
         match self {
