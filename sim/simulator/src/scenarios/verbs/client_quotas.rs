@@ -29,7 +29,13 @@ pub struct SetQuota {
     /// it and `user`, the step changes the default quotas, which apply to each client id without a quota of its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_id: Option<String>,
-    /// The user whose quotas change. All clients of the user share them, unless `client_id` is given too.
+    /// The user whose quotas change.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    #[schemars(
+        description = "The user whose quotas change. All clients of the user share them, unless `client_id` is given too."
+    )]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The quotas to change: `producer_byte_rate` and `consumer_byte_rate` in bytes per second, and
