@@ -98,7 +98,7 @@ impl Account {
         for Unmet { place, what, .. } in &player.tolerated {
             notes.push(format!("the optional step at {place} had no effect on real Kafka: {what}"));
         }
-        notes.extend(player.delays.iter().map(|delay| (*delay).to_owned()));
+        notes.extend(player.deviations.iter().map(|text| (*text).to_owned()));
         if player.cluster.layout.has_fewer_controllers {
             notes.push(
                 "real Kafka had one controller, because the scenario does not set `controllers`".to_owned(),

@@ -143,9 +143,9 @@ impl ServesPrograms for Player<'_> {
             if fault != victim.timeout() || self.is_active(victim) != Some(true) {
                 return false;
             }
-            self.delays.insert(WAITS_FOR_TIMEOUT);
+            self.deviations.insert(WAITS_FOR_TIMEOUT);
             if self.service.programs.instances.running().any(|running| running == instance) {
-                self.delays.insert(PAUSES_PROCESS);
+                self.deviations.insert(PAUSES_PROCESS);
                 self.hit_instance(instance, PAUSE, moment);
             }
         }

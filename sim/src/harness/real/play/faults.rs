@@ -2,6 +2,7 @@
 
 use super::player::{AnyRule, MessageStep, Origin, Player, Stop, not_reached};
 use crate::harness::real::layout::{NodeId, NodeKind, is_zookeeper};
+use crate::harness::real::running::clocks::WallClock;
 use crate::harness::real::running::network::{Fate, Rule};
 use crate::host::{Signal, Survivors};
 use kafka::messages::ApiKey;
@@ -10,6 +11,10 @@ use simulator::scenarios::words::{Many, Role};
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::PathBuf;
+
+const CLOCK_ENDS_TIMEOUTS: &str = "on real Kafka, a jump of the wall clock also changes the timeouts of requests, which it does not in Trial";
+const KEEPS_OPEN_FILES: &str =
+    "a wiped disk makes open files fail in Trial; the real process was running, and could still use them";
 
 impl Player<'_> {
     pub(super) fn inject(&mut self, step: &Step, origin: &Origin) -> Result<(), Stop> {
@@ -85,21 +90,17 @@ impl Player<'_> {
                 }
             }
             Step::Age(jump) => {
-                self.true_clock.jump(jump.millis);
-                for node in self.cluster.layout.processes() {
-                    self.cluster.clocks.entry(node).or_default().jump(jump.millis);
-                }
+                self.cluster.clocks.aged += jump.millis;
+                self.deviations.insert(CLOCK_ENDS_TIMEOUTS);
             }
             Step::StepClock(step) => {
-                self.cluster.clocks.entry(self.node(&step.node)?).or_default().jump(step.by.millis)
+                self.cluster.clocks.of(self.node(&step.node)?).jump(step.by.millis);
+                self.deviations.insert(CLOCK_ENDS_TIMEOUTS);
             }
-            Step::SkewClock(step) => self
-                .cluster
-                .clocks
-                .entry(self.node(&step.node)?)
-                .or_default()
-                .set_drift(step.parts_per_million, now),
-            Step::SyncClock(role) => _ = self.cluster.clocks.insert(self.node(role)?, self.true_clock),
+            Step::SkewClock(step) => {
+                self.cluster.clocks.of(self.node(&step.node)?).set_drift(step.parts_per_million, now)
+            }
+            Step::SyncClock(role) => *self.cluster.clocks.of(self.node(role)?) = WallClock::default(),
             Step::Disk(disk) => self.change_disk(self.node(&disk.at)?, &disk.fault)?,
             _ => unreachable!("`{}` was refused before the run", step.verb()),
         }
@@ -170,6 +171,9 @@ impl Player<'_> {
         match fault {
             Fault::WrittenBack => self.cluster.host.sync_disk(node.container()),
             Fault::Wipe => {
+                if self.cluster.is_running(node) {
+                    self.deviations.insert(KEEPS_OPEN_FILES);
+                }
                 // The new files can get the inodes of the old ones, whose writes a power failure must not undo.
                 self.cluster.host.sync_disk(node.container());
                 self.cluster.launcher.replace_disk(node, self.cluster.now().0)?;

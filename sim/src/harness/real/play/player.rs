@@ -5,7 +5,6 @@ use super::traffic::{Generator, Source};
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
 use crate::harness::real::layout::{NodeId, NodeKind};
 use crate::harness::real::running::clients::Returned;
-use crate::harness::real::running::clocks::WallClock;
 use crate::harness::real::running::cluster::RealCluster;
 use crate::harness::real::running::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
@@ -188,12 +187,10 @@ pub(crate) struct Player<'a> {
     pub(super) executed: BTreeSet<StepPlace>,
     pub service: ServiceState,
     pub faults: Faults,
-    /// The wall clock that only `age` changes.
-    pub(super) true_clock: WallClock,
     /// A hash of all that the condition `quiet` looks at, and since when it is the same.
     pub(super) unchanged: (u64, Time),
-    /// What real Kafka has needed time for, where Trial acts at once.
-    pub delays: BTreeSet<&'static str>,
+    /// How the effects of steps on real Kafka have differed from those in Trial.
+    pub deviations: BTreeSet<&'static str>,
     /// The `when` whose steps are running. They cannot wait.
     pub(super) firing: Option<Origin>,
     pub(super) background_commands: Vec<BackgroundCommand>,
@@ -231,9 +228,8 @@ impl<'a> Player<'a> {
             executed: BTreeSet::new(),
             service: ServiceState::default(),
             faults: Faults::default(),
-            true_clock: WallClock::default(),
             unchanged: (0, Time::ZERO),
-            delays: BTreeSet::new(),
+            deviations: BTreeSet::new(),
             firing: None,
             background_commands: Vec::new(),
             tolerated: Vec::new(),

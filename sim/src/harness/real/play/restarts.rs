@@ -31,7 +31,7 @@ impl Player<'_> {
             left: u32::MAX,
             fate: Fate::Hold,
         });
-        self.delays.insert(WAITS_FOR_SESSION);
+        self.deviations.insert(WAITS_FOR_SESSION);
         let what = format!("the session of {} ends", layout.name(node));
         self.service.ending_sessions += 1;
         // The wait cannot fail, so that the heartbeats are always released.

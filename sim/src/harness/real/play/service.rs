@@ -142,7 +142,7 @@ impl<'a> Player<'a> {
             || cluster.network.is_blocked()
             || cluster.layout.processes().into_iter().any(is_away)
         {
-            self.delays.insert(PROLONGS_FAULT);
+            self.deviations.insert(PROLONGS_FAULT);
         }
     }
 

@@ -82,11 +82,12 @@ impl Source {
             });
             records.push(json!({ "id": id, "key": key, "prefix": encoded, "size": size }));
         }
+        let aged = (cluster.clocks.aged != 0).then(|| cluster.date_of(self.producer));
         let command = json!({
             "do": "send",
             "topic": destination.topic.name(),
             "partition": destination.is_known().then_some(destination.partition),
-            "timestamp": timestamp.map(|timestamp| timestamp.0),
+            "timestamp": timestamp.map(|timestamp| timestamp.0).or(aged),
             "records": records,
         });
         cluster.command(self.producer, &command);

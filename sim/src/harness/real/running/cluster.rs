@@ -1,7 +1,7 @@
 //! The processes of a real run: starts and ends them, and passes their bytes on as virtual time advances.
 
 use super::clients::Clients;
-use super::clocks::WallClock;
+use super::clocks::Clocks;
 use super::log_files::LogFiles;
 use super::metadata::Metadata;
 use super::network::{Message, Network, Packet, take_frame, with_size};
@@ -71,8 +71,7 @@ pub(crate) struct RealCluster<'a> {
     pub host: Box<dyn Host + 'a>,
     pub launcher: &'a Launcher<'a>,
     pub layout: &'a Layout,
-    /// The clocks that a step has changed.
-    pub clocks: BTreeMap<NodeId, WallClock>,
+    pub clocks: Clocks,
     /// The path at which the processes see the launcher's directory.
     seen_root: PathBuf,
     pub(super) processes: BTreeMap<NodeId, Process>,
@@ -129,7 +128,7 @@ impl<'a> RealCluster<'a> {
             host,
             launcher,
             layout,
-            clocks: BTreeMap::new(),
+            clocks: Clocks::default(),
             seen_root,
             processes: BTreeMap::new(),
             network,
@@ -150,9 +149,9 @@ impl<'a> RealCluster<'a> {
         Time(self.host.now().as_micros() as u64)
     }
 
-    /// Returns the date that a node sees, in milliseconds since 1970.
+    /// Returns the date that the application of a node sees, in milliseconds since 1970.
     pub fn date_of(&self, node: NodeId) -> i64 {
-        self.host.date() + self.clocks.get(&node).map_or(0, |clock| clock.offset(self.now()))
+        self.host.date() + self.clocks.offset(node, self.now())
     }
 
     pub fn log(&mut self, text: impl Display) {
@@ -312,8 +311,11 @@ impl<'a> RealCluster<'a> {
     /// until `until`.
     pub fn advance(&mut self, until: Time) -> Result<(), Problem> {
         let mut until = until.min(self.now() + TICK);
-        for (node, clock) in &self.clocks {
-            self.host.set_clock_offset(node.container(), clock.offset(self.now()));
+        if self.clocks.are_changed() {
+            for node in self.layout.processes() {
+                let offset = self.clocks.offset_of_process(node, self.layout.kind(node), self.now());
+                self.host.set_clock_offset(node.container(), offset);
+            }
         }
         while let Some((connection, node, packet)) = self.network.take_arrived(self.now()) {
             self.note_message(node);
