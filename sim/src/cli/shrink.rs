@@ -14,7 +14,7 @@ use crate::harness::simulated::shrink::Part;
 use crate::search::explore::found::{is_stream, link_target, write_whole};
 use crate::search::jobs::{Meter, Watch};
 use crate::search::processors::Processors;
-use crate::search::shrink::order::{CountUnwanted, Order};
+use crate::search::shrink::order::{CountUnwanted, Order, Shrunk};
 use crate::search::shrink::shrink_avoiding;
 use clap::Args;
 use simulator::observers::trace::layout::{PAGE, counted, wrapped};
@@ -126,7 +126,7 @@ pub fn shrink_case(
         seconds = meter.elapsed().as_secs_f64(),
         percent = saved * 100 / (saved + run).max(1)
     ));
-    lines.push(about_real_kafka(&shrunk.case, arguments)?);
+    lines.push(about_real_kafka(&shrunk, arguments)?);
     let lines: Vec<String> = lines.iter().flat_map(|line| wrapped(line, PAGE)).collect();
     match place {
         Some(place) => {
@@ -142,10 +142,13 @@ pub fn shrink_case(
     Ok(CommandOutcome::AsExpected)
 }
 
-fn about_real_kafka(shrunk: &Case, arguments: &ShrinkArguments) -> Result<String, Problem> {
-    let ready = shrunk.ready()?;
+fn about_real_kafka(shrunk: &Shrunk, arguments: &ShrinkArguments) -> Result<String, Problem> {
+    let ready = shrunk.case.ready()?;
     let Err((_, refusal)) = support::check(&ready, era_of(&ready)) else {
-        return Ok("`trial confirm FILE` plays the scenario on real Kafka".to_owned());
+        let is_rare = shrunk.seeds * 2 < shrunk.of_seeds;
+        let warning =
+            if is_rare { ", which will probably miss the timing that the failure needs" } else { "" };
+        return Ok(format!("`trial confirm FILE` plays the scenario on real Kafka{warning}"));
     };
     let advice = if arguments.for_confirm { "no substitute was found" } else { "try --for-confirm" };
     Ok(format!("`trial confirm` refuses the scenario, because {}; {advice}", refusal.what))

@@ -18,13 +18,14 @@ use super::releases::{name_of, outcomes, ready, verdict};
 use crate::scenarios::text::edit::renamed;
 use kafka::collections::{Collect, SharedSort};
 use kafka::era::{Era, Release};
+use kafka::time::Micros;
 use simulator::observers::checkers::PROPERTIES;
 use simulator::scenarios::eras::can_run;
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::run::compare::differences;
 use simulator::scenarios::run::run;
 use simulator::scenarios::step::{Sentence, Step};
-use simulator::scenarios::words::Table;
+use simulator::scenarios::words::{Span, Table};
 use simulator::search::causes::case::Case;
 use simulator::search::causes::executor::Executor;
 use simulator::search::causes::explain::sentences;
@@ -55,6 +56,9 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
             *step = Step::MayMiss(Box::new(step.clone()));
         }
     }
+    if bench.unwanted.is_some() {
+        add_rest(&mut scenario, release, case.seed);
+    }
     words(&mut scenario, &finding, &bench.reason, release);
     let mut scenario = written_down(&scenario, release, bench.executor);
     let verdicts = verdicts(&scenario, release, bench.executor);
@@ -79,6 +83,17 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
         seeds,
         of_seeds,
         cut_short: bench.stopped,
+    }
+}
+
+/// Adds a final wait, unless that changes the verdict. A shrunk run ends at the moment of its failure, which real Kafka
+/// may reach a little later.
+fn add_rest(scenario: &mut Scenario, release: Release, seed: u64) {
+    const REST: Micros = Micros::from_millis(3_000);
+    let before = verdict(scenario, release, seed);
+    scenario.steps.push(Step::RunFor(Span(REST)));
+    if verdict(scenario, release, seed) != before {
+        scenario.steps.pop();
     }
 }
 
