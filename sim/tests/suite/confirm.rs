@@ -27,6 +27,11 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
             r#"{"when": {"alive": "broker-0", "do": [{"add_broker": {"name": "broker-1"}}]}}"#,
             "the step `add_broker`",
         ),
+        (
+            "",
+            r#"{"expect": {"metric": {"at": "broker-0", "name": "NumGroups", "at_most": 0}}}"#,
+            "the metric of a server",
+        ),
         ("", r#"{"expect": {"quiet": "1s"}}"#, "`quiet` in `expect`"),
         (
             "",
@@ -73,6 +78,9 @@ fn a_shrunk_scenario_avoids_what_real_kafka_cannot_play() {
     let (code, output, errors) = trial("shrink x.json --for-confirm --tries 10 -o small.json");
     assert!(code == 0 && output.contains("plays the scenario on real Kafka"), "{output}{errors}");
     assert_eq!(trial("confirm --check small.json").0, 0);
+    let small: Value =
+        serde_json::from_slice(&std::fs::read(folder.path().join("small.json")).unwrap()).unwrap();
+    assert_eq!(small["steps"].as_array().unwrap().last().unwrap()["run_for"], "3s");
 }
 
 #[test]
@@ -126,17 +134,20 @@ fn real_kafka_contradicts_a_wrong_rule() {
 /// `sim/vectors/confirmed/README.md` says how a result is added.
 #[test]
 fn the_page_of_confirmed_stories_is_current() {
+    let differences = pages::read("sim/vectors/confirmed/README.md");
     let mut results = BTreeMap::new();
     for line in pages::read("sim/vectors/confirmed/results.jsonl").lines() {
         let result: Value = serde_json::from_str(line).unwrap();
         let text = |key: &str| result[key].as_str().map(str::to_owned);
         let verdict = text("reason").map_or("confirmed".to_owned(), |reason| reason.replace("\n  ", "; "));
+        let name = text("scenario").unwrap().replace("scenarios/", "").replace(".json", "");
+        assert!(verdict == "confirmed" || differences.contains(&name), "no reason is named for {name}");
         results.insert([text("scenario").unwrap(), text("era").unwrap()], verdict);
     }
     let confirmed = results.values().filter(|verdict| *verdict == "confirmed").count();
     let mut page = format!(
         "# Stories on real Kafka\n\n[`trial confirm`](../topics/confirm.md) has confirmed {confirmed} of these {} runs. \
-         No other result is stored.\n\n| story | release | result |\n|---|---|---|\n",
+         Each of the others has [a known reason](../../sim/vectors/confirmed/README.md#differences).\n\n| story | release | result |\n|---|---|---|\n",
         results.len()
     );
     for ([file, release], verdict) in results {
