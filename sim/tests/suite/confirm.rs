@@ -152,6 +152,7 @@ fn the_page_of_confirmed_stories_is_current() {
     );
     for ([file, release], verdict) in results {
         let name = file.trim_start_matches("scenarios/").trim_end_matches(".json");
+        let verdict = verdict.replace(&format!(": {file}:"), " at ");
         page += &format!("| [{name}](../../{file}) | {release} | {verdict} |\n");
     }
     pages::whole("docs/reference/confirmed.md", &page, "suite page").unwrap();
