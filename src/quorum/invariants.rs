@@ -42,6 +42,34 @@ impl QuorumController {
         self.state.partitions().try_for_each(|(_, partition, state)| self.check_partition(partition, state))
     }
 
+    /// Checks that an active controller has left no partition without a leader for which it can elect one.
+    ///
+    /// # Errors
+    /// A description of the first such partition.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn check_elections(&self) -> Checked {
+        if self.active.is_none() {
+            return Ok(());
+        }
+        for (_, partition, state) in self.state.partitions() {
+            let PartitionRegistration { replicas, isr, elr, .. } = state;
+            let can_lead = |broker: &&BrokerId| {
+                replicas.contains(broker)
+                    && self.state.is_active(**broker)
+                    && self.is_replica_directory_online(state, **broker)
+            };
+            if let Some(broker) = if isr.is_empty() { elr } else { isr }.iter().find(can_lead) {
+                require!(
+                    state.has_leader(),
+                    "{partition} has no leader, although broker {broker} can be elected"
+                );
+            }
+        }
+        Ok(())
+    }
+
     fn check_partition(&self, partition: TopicPartition, state: &PartitionRegistration) -> Checked {
         let PartitionRegistration { replicas, directories, isr, removing, adding, elr, leader, .. } = state;
         for (list, name) in [(replicas, "replicas"), (isr, "ISR"), (adding, "adding"), (removing, "removing")]
@@ -56,17 +84,6 @@ impl QuorumController {
         }
         require!(!state.has_leader() || isr.contains(leader), "the leader of {partition} is not in the ISR");
         require!(elr.iter().all(|broker| !isr.contains(broker)), "the ELR of {partition} overlaps its ISR");
-        let can_lead = |broker: &&BrokerId| {
-            replicas.contains(broker)
-                && self.state.is_active(**broker)
-                && self.is_replica_directory_online(state, **broker)
-        };
-        if let Some(broker) = if isr.is_empty() { elr } else { isr }.iter().find(can_lead) {
-            require!(
-                state.has_leader(),
-                "{partition} has no leader, although broker {broker} can be elected"
-            );
-        }
         let is_fenced = |broker: &&BrokerId| self.state.brokers.get(broker).is_none_or(|it| it.fenced);
         if let Some(broker) = isr.iter().filter(|_| isr.len() > 1).find(is_fenced) {
             return Err(format!("broker {broker} is fenced, but is in the ISR of {partition}"));

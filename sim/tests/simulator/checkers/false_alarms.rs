@@ -85,12 +85,14 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("share-stored-state", include_str!("found_plans/deposed-share-coordinator.json")),
         ("expected-errors", include_str!("found_plans/upgrade-with-deleted-partition.json")),
         ("quorum-leadership", include_str!("found_plans/restarted-candidate.json")),
+        ("derived-state", include_str!("found_plans/replica-leaves-failed-directory.json")),
+        ("committed-offset-owner", include_str!("found_plans/late-response-during-load.json")),
         ("lost-heartbeat", include_str!("found_plans/fenced-by-late-join.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap_or(0));
         let violations = case.first(false).unwrap().result.violations;
         assert!(violations.iter().all(|it| it.property != property), "{}: {violations:?}", scenario.title);
     }

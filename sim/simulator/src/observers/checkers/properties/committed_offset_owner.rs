@@ -74,6 +74,10 @@ pub(in crate::observers::checkers) fn on_delivery(
         if !is_by_non_owner(seen, *partition, appended_at, &committer) {
             continue;
         }
+        // A coordinator that is still loading its log can have an offset that the owner has since replaced.
+        if seen.changed_by.get(partition).is_some_and(|at| *at > appended_at) {
+            continue;
+        }
         // The response may have been delayed while the new owner committed the same offset again.
         let is_older = seen.committed.get(partition).is_some_and(|(_, since)| *since < seen.since)
             || seen.changed_by.get(partition).is_some_and(|at| *at < seen.owners_from);

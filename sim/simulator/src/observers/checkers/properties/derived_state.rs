@@ -81,6 +81,10 @@ pub(in crate::observers::checkers) fn check_controller(
     if context.in_force(&INFO) && disk.is_readable() && !quorum.is_damaged(node) {
         let checked = raft.check_derived_state(&mut disk.clone()).and(controller.check_derived_state());
         report(node, MetadataLog::partition(), checked, context);
+        // When a broker assigns a replica away from a failed directory, Kafka's election still sees that directory.
+        if context.nodes.brokers().all(|(_, broker)| broker.offline_directories().next().is_none()) {
+            report(node, MetadataLog::partition(), controller.check_elections(), context);
+        }
     }
 }
 
