@@ -90,6 +90,20 @@ proptest! {
     }
 }
 
+/// In the first plan of the profile `quorum`, two episodes delete the same topic before either creates it again.
+#[test]
+fn the_plans_of_the_newest_release_are_valid_files() {
+    let count = if crate::size::is_full() { 1000 } else { 2 };
+    for profile in AnyProfile::all() {
+        let question = Question::read("4.4", &[], profile.name(), &[]).unwrap();
+        for seed in (2_000_014..).take(count) {
+            let text = write(&question.plan(seed).0.scenario);
+            let ready = parse(Source::of("plan.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
+            assert!(ready.is_ok(), "{}, seed {seed}: {}", profile.name(), ready.unwrap_err());
+        }
+    }
+}
+
 /// Returns the start time of each scenario step, and the time at which the last step ends.
 fn moments(steps: &[Step]) -> (Vec<u64>, u64) {
     let mut now = 0;

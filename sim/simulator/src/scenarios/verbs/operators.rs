@@ -13,7 +13,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::boot::create_topic;
 use crate::scenarios::run::{At, Runner, Stop};
 use crate::scenarios::settings::{of_broker, pairs};
-use crate::scenarios::source::{Found, Path};
+use crate::scenarios::source::{Found, Path, Segment};
 use crate::scenarios::step::Sentence;
 use crate::scenarios::syntax::strict::objects;
 use crate::scenarios::syntax::tagged;
@@ -175,7 +175,12 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         let earlier = names.topics.get(&create.topic).copied().unwrap_or(0);
         let partitions = names.with_defaults(&create.spec).partition_count();
         let known = names.topics.insert(create.topic.clone(), partitions.max(earlier));
-        if known.is_some() && !names.deleted.remove(&create.topic) {
+        let was_deleted = names.deleted.contains(&create.topic);
+        // A step inside `when` may run later or never, so the topic may still be missing for the next steps.
+        if !path.segments().contains(&Segment::Key("when".to_owned())) {
+            names.deleted.remove(&create.topic);
+        }
+        if known.is_some() && !was_deleted {
             let problem = Problem::new(format!("topic `{topic}` already exists", topic = create.topic));
             return Err((path.key("topic"), problem));
         }
