@@ -90,6 +90,19 @@ fn a_shrunk_scenario_gets_no_default_that_conflicts_with_its_settings() {
 }
 
 #[test]
+fn records_keep_their_names_if_the_failure_needs_their_sizes() {
+    // The batch of `a` has 69 bytes, and that of `m1` would be refused.
+    let text = r#"{ "title": "t", "verdicts": { "2.8": "holds" },
+        "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]], "max.message.bytes": 69 } } },
+        "steps": [{ "produce": { "to": "t-0", "value": "a" } }, { "run_for": "1s" }, { "power_off": "broker-0" }] }"#;
+    let ready = read(text);
+    let case = Case::of(ready.scenario(), &ready.eras[0], 0);
+    let order = Order { case, failure: None, most_tries: 1, go_on: &mut |_| true };
+    let written = write(&shrink(order, &Alone).expect("the run fails").scenario);
+    assert!(written.contains(r#""loses": ["a"]"#), "{written}");
+}
+
+#[test]
 fn a_shrunk_scenario_keeps_the_evidence_of_its_cause() {
     let text = r#"{ "title": "t", "verdicts": { "2.8": "holds" },
         "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1]] } } },

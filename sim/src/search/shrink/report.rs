@@ -42,6 +42,11 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
     let mut scenario = with_short_record_names(&case.plan);
+    // The names are the records' values, and a failure may depend on their sizes.
+    let failure_of = |plan| verdict(plan, release, case.seed).map(|it| (it.violates, it.loses.len()));
+    if failure_of(&scenario) != failure_of(&case.plan) {
+        scenario = case.plan.clone();
+    }
     let case = Case { plan: scenario.clone(), ..case };
     let all = (0..case.plan.steps.len()).collect_btree_set();
     let mut finding = Finding::of_reason(bench.failure.clone(), &bench.reason);
