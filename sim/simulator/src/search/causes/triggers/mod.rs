@@ -28,6 +28,7 @@ use crate::observers::checkers::{Violation, protocols};
 use crate::scenarios::run::Budget;
 use crate::scenarios::run::plan::plan;
 use crate::simulation::World;
+use kafka::era::Release;
 use kafka::ids::TopicPartition;
 use kafka::rules::Subject;
 use kafka::time::Time;
@@ -46,6 +47,8 @@ const CONTRACTS: [(&str, Subject); 9] = [
     ("vote-conditions", Subject::Electing),
     ("expected-errors", Subject::Answering),
 ];
+
+const REGISTRATIONS: &str = "broker-registrations";
 
 /// Returns the part of Kafka that has acted wrongly, if a property judges a process by that process's own state.
 fn part_at_fault(property: &str) -> Option<Subject> {
@@ -211,7 +214,14 @@ impl<'a> WrongTriggers<'a> {
     fn find(&self) -> Vec<(Time, WrongTrigger)> {
         let mut found: Vec<(Time, WrongTrigger)> = Vec::new();
         let Some(mut triggers) = Triggers::of(self.case) else { return found };
-        self.case.watched(self.budget, &mut |world: &World| {
+        // A wrong registration leads to an election that looks right, and only some plans check registrations.
+        let mut case = self.case.clone();
+        if case.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
+            && !case.plan.in_force.iter().any(|name| name == REGISTRATIONS)
+        {
+            case.plan.in_force.push(REGISTRATIONS.to_owned());
+        }
+        case.watched(self.budget, &mut |world: &World| {
             let continues = world.now() <= self.until && triggers.observe(world);
             for wrong in triggers.wrong.drain(..) {
                 if !found.iter().any(|(_, it)| (it.subject, it.partition) == (wrong.subject, wrong.partition))
