@@ -80,6 +80,10 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("consumer-protocol/coordinator-never-loads", "4.1.1", Evidence::UpgradeMissed, false),
         ("consumer-protocol/leave-is-reverted", "4.4", Evidence::LeaveReverted, true),
         ("consumer-protocol/follower-misses-upgrade", "4.4", Evidence::LeaveReverted, false),
+        ("consumer-protocol/offered-partition-has-two-owners", "4.4", Evidence::WithdrawnOfferTaken, true),
+        ("consumer-protocol/leave-is-reverted", "4.4", Evidence::WithdrawnOfferTaken, false),
+        ("transactions/completion-is-refused", "4.4", Evidence::CompletionRefused, true),
+        ("consumer-protocol/leave-is-reverted", "4.4", Evidence::CompletionRefused, false),
         ("transactions/late-offsets-replace-newer", "4.4", Evidence::PendingOffsetRestored, true),
         ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::PendingOffsetRestored, false),
         ("log/segment-lost-in-swap", "4.4", Evidence::ReplacedSegmentLost, true),
@@ -104,6 +108,10 @@ fn other_faults_do_not_hide_the_evidence() {
         (
             include_str!("../checkers/found_plans/tombstone-beside-failed-directory.json"),
             Evidence::TombstoneMissed,
+        ),
+        (
+            include_str!("../checkers/found_plans/commit-for-deleted-topic.json"),
+            Evidence::PositionOfDeletedTopic,
         ),
         (include_str!("../checkers/found_plans/two-fences-in-one-commit.json"), Evidence::LossOfLastLeader),
     ] {

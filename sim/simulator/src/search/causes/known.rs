@@ -17,6 +17,7 @@
 //! 3. A row in `known/details.tsv` with the evidence from Kafka's source.
 
 mod compaction;
+mod coordinators;
 #[cfg(feature = "cli")]
 mod details;
 pub mod list;

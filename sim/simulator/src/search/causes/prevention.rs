@@ -128,6 +128,19 @@ pub(super) fn without_offsets_compaction(case: &Case) -> Option<Case> {
     if has_protocol { without_cleaner(case) } else { None }
 }
 
+/// Gives all consumers the classic protocol, in which a member takes its assignment before it can join again.
+pub(super) fn with_classic_protocol(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    let clients = plan.cluster.clients.0.iter_mut().map(|(_, spec)| spec);
+    for spec in clients.chain([&mut plan.cluster.consumers]) {
+        spec.settings.0.retain(|(name, _)| name != "group.protocol" && name != "group.remote.assignor");
+    }
+    for application in &mut plan.cluster.application.0 {
+        application.matches_at_broker = None;
+    }
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
 pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     plan.cluster.settings.replace("log.cleaner.enable", "false");

@@ -8,6 +8,7 @@ use crate::simulation::World;
 use kafka::broker::Broker;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
+use kafka::consumer::membership::RebalanceEvent;
 use kafka::group::consumer::Timeout;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Timestamp;
@@ -195,5 +196,61 @@ pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> O
         Some(format!(
             "A transaction stored the offsets {last}, {newer} and again {last} of {partition} for {group}."
         ))
+    })
+}
+
+/// Searches the failing run for a member that has the partition from an assignment which its coordinator had already
+/// replaced. A coordinator that does not wait for a revocation replaces the assignment after the member has taken it.
+pub(super) fn withdrawn_offer_taken(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut took_late = SortedMap::<NodeId, bool>::new();
+    let end = run.watch(|world| {
+        for (node, delivery) in world.deliveries() {
+            if let Delivery::Rebalanced(RebalanceEvent::Assigned(added)) = delivery
+                && added.contains(&partition)
+            {
+                took_late.insert(*node, is_withdrawn(world, *node, partition));
+            }
+        }
+    })?;
+    let mut names = took_late.iter().filter(|(_, is_late)| **is_late).map(|(node, _)| end.nodes.name(*node));
+    let name = names.find(|name| violation.report.iter().any(|line| line.contains(&format!(" {name} "))))?;
+    Some(format!("{name} took {partition} after its coordinator had counted that partition as revoked."))
+}
+
+/// Returns whether a coordinator has a member in a later epoch than the member knows, and without a partition.
+fn is_withdrawn(world: &World, node: NodeId, partition: TopicPartition) -> bool {
+    let Process::Consumer(consumer) = &*world.nodes.slot(node).process else { return false };
+    let Some(membership) = consumer.member().map(|member| &member.membership) else { return false };
+    let (id, epoch) = membership.generation();
+    world.nodes.brokers().any(|(_, broker)| {
+        let known =
+            broker.groups().consumer_group(membership.group()).and_then(|group| group.members.get(id));
+        known.is_some_and(|known| {
+            let taken = broker.groups().topics().named(known.assignment.taken());
+            known.assignment.epoch > epoch && !taken.contains(&partition)
+        })
+    })
+}
+
+/// Searches the failing run for a commit after the deletion of a topic, whose offset the new topic has not reached.
+pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut first_id = None;
+    let mut last_append = None;
+    run.first(|world| {
+        let id = world.nodes.control_plane().topic_id(partition.topic);
+        first_id = first_id.or(id);
+        let groups = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
+        let own = groups.filter(|group| is_about(violation, &group.name));
+        let record = own.filter_map(|group| group.offsets.get(&partition)).max_by_key(|it| it.appended_at)?;
+        let is_new = Some(record.appended_at) > last_append;
+        last_append = last_append.max(Some(record.appended_at));
+        let offset = record.committed.offset;
+        let mut replicas = world.checks.history.get(partition).into_iter().flat_map(|log| &log.replicas);
+        let is_beyond_log = replicas.all(|replica| replica.end < offset);
+        (is_new && id != first_id && is_beyond_log && offset > violation.offset).then(|| {
+            format!("A consumer committed its position {offset} in {partition} after the topic was deleted.")
+        })
     })
 }

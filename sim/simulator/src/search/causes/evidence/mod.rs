@@ -81,6 +81,10 @@ pub enum Evidence {
     UpgradeMissed,
     /// A member lost its session timer while its coordinator could not append, and is still in its group.
     LeaveReverted,
+    /// A transaction had all its markers while its coordinator could not append.
+    CompletionRefused,
+    /// A member took a partition after its coordinator had moved it to a later epoch without that partition.
+    WithdrawnOfferTaken,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
     /// A share group skipped a record that replaced a lost one.
@@ -109,7 +113,7 @@ impl Evidence {
             Evidence::MetadataDirectoryLost => {
                 ["committed-metadata", "leader-arrives", "metadata-arrives"].contains(&property)
             }
-            Evidence::PositionOfDeletedTopic => property == "no-silent-gap",
+            Evidence::PositionOfDeletedTopic => ["no-silent-gap", "at-least-once"].contains(&property),
             Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind => {
                 property == "stable-offset-arrives"
             }
@@ -121,6 +125,8 @@ impl Evidence {
             Evidence::EpochStartMissed => ["log-matching", "prefix-per-epoch"].contains(&property),
             Evidence::PendingOffsetRestored => property == "whole-transaction",
             Evidence::LeaveReverted => property == "derived-state",
+            Evidence::CompletionRefused => property == "operations-finish",
+            Evidence::WithdrawnOfferTaken => property == "single-owner",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
             Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
@@ -137,6 +143,12 @@ impl Evidence {
             Evidence::Decision => None,
             Evidence::LossInIsr => power_loss::evidence(&run, violation, Readmission::StayedInIsr),
             Evidence::LossOfLastLeader => power_loss::evidence(&run, violation, Readmission::LastKnownLeader),
+            // A node's state must follow from its log, whatever that log has lost.
+            Evidence::MetadataLost | Evidence::MetadataDirectoryLost
+                if violation.is_some_and(|it| it.property == "derived-state") =>
+            {
+                None
+            }
             Evidence::MetadataLost => metadata::disk_replaced(&run),
             Evidence::MetadataDirectoryLost => metadata::directory_lost(&run),
             Evidence::RegistrationReplaced => metadata::registration_replaced(&run, violation?),
@@ -146,6 +158,9 @@ impl Evidence {
             Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
+            Evidence::PositionOfDeletedTopic if violation?.property == "at-least-once" => {
+                groups::commit_for_deleted_topic(&run, violation?)
+            }
             Evidence::PositionOfDeletedTopic => {
                 violation?.report.iter().find(|line| line.ends_with(KEPT_POSITION)).cloned()
             }
@@ -169,6 +184,8 @@ impl Evidence {
             Evidence::UpgradeMissed => groups::upgrade_missed(&run),
             Evidence::PendingOffsetRestored => groups::pending_offset_restored(&run, violation?),
             Evidence::LeaveReverted => groups::leave_reverted(&run, violation?),
+            Evidence::CompletionRefused => transactions::completion_refused(&run, violation?),
+            Evidence::WithdrawnOfferTaken => groups::withdrawn_offer_taken(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),

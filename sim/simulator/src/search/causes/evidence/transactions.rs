@@ -14,6 +14,7 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Request;
 use kafka::time::{Micros, Time, Timestamp};
 use kafka::transaction::metadata::TransitMetadata;
+use kafka::transaction::records::TransactionState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -344,4 +345,43 @@ pub(super) fn repeated_marker(run: &Run<'_>, violation: &Violation) -> Option<St
     Some(format!(
         "At {at} ms two transaction markers of producer id {producer} were in flight to {partition} at the same time."
     ))
+}
+
+/// Searches the failing run for a transaction that needed only its completion while its coordinator could not append.
+pub(super) fn completion_refused(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    /// The batch that completes a transaction is larger than this.
+    const COMPLETION_BYTES: u64 = 100;
+    let is_reported =
+        |id: &str| violation.report.iter().any(|line| line.contains(&format!("transaction of {id} ")));
+    // For each coordinator whose markers are all written, whether its appends have been refused since.
+    let mut waiting = SortedMap::<NodeId, bool>::new();
+    run.watch(|world| {
+        let before = std::mem::take(&mut waiting);
+        for (node, broker) in world.nodes.brokers() {
+            let mut all =
+                broker.transactions().into_iter().flat_map(|coordinator| coordinator.transactions());
+            let has_all_markers = all.any(|(id, metadata)| {
+                matches!(metadata.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort)
+                    && is_reported(id)
+                    && has_markers(world, &metadata.now)
+            });
+            if has_all_markers && let Some(view) = broker.replica(violation.partition) {
+                let refuses = view.log.config().max_message_bytes < COMPLETION_BYTES;
+                waiting.insert(node, refuses || before.get(&node) == Some(&true));
+            }
+        }
+    })?;
+    let was_refused = waiting.values().any(|was_refused| *was_refused);
+    was_refused.then(|| {
+        format!("max.message.bytes of {} refused the completion of the transaction.", violation.partition)
+    })
+}
+
+/// Returns whether each partition of a transaction has a replica in which that transaction has ended.
+fn has_markers(world: &World, transaction: &TransitMetadata) -> bool {
+    transaction.partitions.iter().all(|partition| {
+        let mut replicas = world.nodes.brokers().filter_map(|(_, broker)| broker.replica(*partition));
+        replicas
+            .any(|view| view.log.open_transactions().all(|(producer, ..)| producer != transaction.producer.0))
+    })
 }

@@ -1,6 +1,6 @@
 //! The entries of the list of known flaws.
 
-use super::{End, Known, compaction};
+use super::{End, Known, compaction, coordinators};
 use crate::scenarios::step::Step;
 use crate::search::causes::change::rules_of;
 use crate::search::causes::deleted_producer_state::without_deletion;
@@ -11,7 +11,7 @@ use crate::search::causes::prevention::{
     with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
     with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
     without_controller_disk_wipes, without_late_markers, without_late_offsets, without_late_requests,
-    without_size_limits, without_steps, without_topic_deletion, written_back,
+    without_steps, without_topic_deletion, written_back,
 };
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -365,7 +365,7 @@ pub const KNOWN: &[Known] = &[
              skips the first records of the new topic without an error.",
         end: End::Never,
         subject: Subject::Clients,
-        violates: &["no-silent-gap"],
+        violates: &["no-silent-gap", "at-least-once"],
         evidence: Evidence::PositionOfDeletedTopic,
         without: without_topic_deletion,
     },
@@ -646,17 +646,7 @@ pub const KNOWN: &[Known] = &[
     },
     compaction::UNORDERED_SWAP,
     compaction::MISSED_UPGRADE,
-    Known {
-        name: "reverted-leave",
-        source: "KIP-848",
-        about: "A coordinator cancels the session timer of a leaving member before it appends the records. If the \
-             append fails, the member stays in the group with its partitions, and never expires.",
-        end: End::Never,
-        subject: Subject::Coordinators,
-        violates: &["derived-state", "group-converges", "consumer-progress"],
-        evidence: Evidence::LeaveReverted,
-        without: without_size_limits,
-    },
+    coordinators::REVERTED_LEAVE,
     Known {
         name: "late-offsets",
         source: "KIP-98",
@@ -668,4 +658,6 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::PendingOffsetRestored,
         without: without_late_offsets,
     },
+    coordinators::REFUSED_COMPLETION,
+    coordinators::OFFERED_PARTITION,
 ];

@@ -1,0 +1,42 @@
+//! The entries of the known flaws that follow a failed append of a coordinator, or a failed heartbeat.
+
+use super::{End, Known};
+use crate::search::causes::evidence::Evidence;
+use crate::search::causes::prevention::{with_classic_protocol, without_size_limits};
+use kafka::rules::Subject;
+
+pub(super) const REVERTED_LEAVE: Known = Known {
+    name: "reverted-leave",
+    source: "KIP-848",
+    about: "A coordinator cancels the session timer of a leaving member before it appends the records. If the \
+         append fails, the member stays in the group with its partitions, and never expires.",
+    end: End::Never,
+    subject: Subject::Coordinators,
+    violates: &["derived-state", "group-converges", "consumer-progress"],
+    evidence: Evidence::LeaveReverted,
+    without: without_size_limits,
+};
+
+pub(super) const REFUSED_COMPLETION: Known = Known {
+    name: "refused-completion",
+    source: "KIP-98",
+    about: "If the append that completes a transaction fails with an unexpected error, the coordinator does not \
+         repeat it. The producer cannot write in another transaction until the coordinator changes.",
+    end: End::Never,
+    subject: Subject::Transactions,
+    violates: &["operations-finish"],
+    evidence: Evidence::CompletionRefused,
+    without: without_size_limits,
+};
+
+pub(super) const OFFERED_PARTITION: Known = Known {
+    name: "offered-partition",
+    source: "KIP-848",
+    about: "After a failed heartbeat, a member reports its partitions without those that it is about to take. The \
+         coordinator can then give one of these to another member, and both own it.",
+    end: End::Never,
+    subject: Subject::Coordinators,
+    violates: &["single-owner"],
+    evidence: Evidence::WithdrawnOfferTaken,
+    without: with_classic_protocol,
+};
