@@ -5,8 +5,8 @@ use super::{Draft, has_leader, require, when};
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::own_assignor::OwnAssignor;
-use crate::scenarios::step::{CreateTopic, PartitionsOf, Seek, StartWord, Step, Subscribe, Victim};
-use crate::scenarios::words::{Many, Partition, Role, Table};
+use crate::scenarios::step::{CreateTopic, PartitionsOf, Process, Seek, StartWord, Step, Subscribe, Victim};
+use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use crate::search::explore::draw::{Draw, Draws};
 use crate::search::explore::settings::millis;
 use kafka::command::StartAt;
@@ -134,6 +134,14 @@ pub(super) fn use_own_assignor(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> O
         // At the end of the scenario, make this consumer subscribe again, in case an exception from `poll` has stopped
         // it. The members of the first consumer group do the same.
         let by = Many(vec![name.to_owned()]);
+        // Episodes can write more records than a slow member processes within `max.poll.interval.ms`.
+        if plan.episodes.is_some() {
+            plan.cleanup.push(Step::Process(Process {
+                by: by.clone(),
+                each: Some(Span(millis(1))),
+                commits: None,
+            }));
+        }
         plan.cleanup.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
     }
     let (at, node) = (plan.moment(draw), Role::Node(draw.of(12, &NAMES).to_owned()));
