@@ -207,6 +207,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "directory-not-synced",
             "directory-lost-by-power-loss",
             "segment-lost-in-swap",
+            "time-index-lost-by-power-loss",
             "truncation-undone-by-power-loss",
             "stale-clean-shutdown-file",
             "leader-disk-fails",

@@ -86,6 +86,8 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("consumer-protocol/leave-is-reverted", "4.4", Evidence::CompletionRefused, false),
         ("transactions/late-offsets-replace-newer", "4.4", Evidence::PendingOffsetRestored, true),
         ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::PendingOffsetRestored, false),
+        ("log/time-index-lost-by-power-loss", "4.4", Evidence::LargestTimestampLost, true),
+        ("log/segment-lost-in-swap", "4.4", Evidence::LargestTimestampLost, false),
         ("log/segment-lost-in-swap", "4.4", Evidence::ReplacedSegmentLost, true),
         ("log/directory-lost-by-power-loss", "4.4", Evidence::ReplacedSegmentLost, false),
         ("log/truncation-undone-by-power-loss", "4.4", Evidence::DirectoryLost, false),

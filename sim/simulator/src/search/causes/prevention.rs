@@ -60,7 +60,8 @@ pub(super) fn metadata_written_back(case: &Case) -> Option<Case> {
     written_back_by(case, true)
 }
 
-fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
+/// Makes either the `controllers` of a quorum or the brokers flush their page caches before each power loss.
+pub(super) fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let mut count = 0;
     let steps = replace_steps(&case.plan.steps, &mut |step| match step {

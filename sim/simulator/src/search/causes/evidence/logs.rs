@@ -134,3 +134,28 @@ pub(super) fn replaced_segment_lost(run: &Run<'_>, violation: &Violation) -> Opt
         None
     })
 }
+
+/// Searches the failing run for a restart that lowered the largest timestamp of the segment with the deleted record.
+pub(super) fn largest_timestamp_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let is_reported =
+        |name: &str| violation.report.iter().any(|line| line.contains(&format!("retention on {name} ")));
+    let mut last_seen = None;
+    run.first(|world| {
+        let (node, broker) = world.nodes.brokers().find(|(node, _)| is_reported(world.nodes.name(*node)))?;
+        let log = broker.replica(partition)?.log;
+        let segment = *log.segments().take_while(|segment| segment.base <= violation.offset).last()?;
+        let life = world.checks.history.get(partition)?.replicas.iter().find(|it| it.node == node)?.life;
+        let (earlier_life, earlier) = last_seen.replace((life, segment))?;
+        let is_lost = life != earlier_life
+            && (segment.base, segment.size) == (earlier.base, earlier.size)
+            && segment.largest_timestamp.timestamp < earlier.largest_timestamp.timestamp;
+        is_lost.then(|| {
+            let name = world.nodes.name(node);
+            format!(
+                "{name} restarted without the largest timestamp of segment {} of {partition}.",
+                segment.base
+            )
+        })
+    })
+}

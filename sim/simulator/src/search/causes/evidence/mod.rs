@@ -77,6 +77,8 @@ pub enum Evidence {
     DirectoryLost,
     /// A power failure removed a segment that the log cleaner was replacing.
     ReplacedSegmentLost,
+    /// A broker restarted with too low a largest timestamp for the rolled segment that retention then deleted.
+    LargestTimestampLost,
     /// A coordinator failed to load the records of a converted group, after it had copied a compacted log.
     UpgradeMissed,
     /// A member lost its session timer while its coordinator could not append, and is still in its group.
@@ -127,6 +129,7 @@ impl Evidence {
             Evidence::LeaveReverted => property == "derived-state",
             Evidence::CompletionRefused => property == "operations-finish",
             Evidence::WithdrawnOfferTaken => property == "single-owner",
+            Evidence::LargestTimestampLost => property == "retention-allows",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
             Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
@@ -181,6 +184,7 @@ impl Evidence {
             Evidence::OffsetsReused => logs::offsets_reused(&run.end()?, violation?),
             Evidence::TruncationUndone => logs::truncation_undone(&run, violation?),
             Evidence::ReplacedSegmentLost => logs::replaced_segment_lost(&run, violation?),
+            Evidence::LargestTimestampLost => logs::largest_timestamp_lost(&run, violation?),
             Evidence::UpgradeMissed => groups::upgrade_missed(&run),
             Evidence::PendingOffsetRestored => groups::pending_offset_restored(&run, violation?),
             Evidence::LeaveReverted => groups::leave_reverted(&run, violation?),

@@ -11,7 +11,7 @@ use crate::search::causes::prevention::{
     with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
     with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
     without_controller_disk_wipes, without_late_markers, without_late_offsets, without_late_requests,
-    without_steps, without_topic_deletion, written_back,
+    without_steps, without_topic_deletion, written_back, written_back_by,
 };
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -660,4 +660,16 @@ pub const KNOWN: &[Known] = &[
     },
     coordinators::REFUSED_COMPLETION,
     coordinators::OFFERED_PARTITION,
+    Known {
+        name: "unflushed-time-index",
+        source: "KIP-33",
+        about: "If all records of a segment are flushed before it is rolled, the last entry of its time index is not. \
+             After a power failure, retention can take the segment for older than it is. The flaw was not \
+             reproduced on real brokers.",
+        end: End::Never,
+        subject: Subject::Storing,
+        violates: &["retention-allows"],
+        evidence: Evidence::LargestTimestampLost,
+        without: |case| written_back_by(case, false),
+    },
 ];
