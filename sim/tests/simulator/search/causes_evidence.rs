@@ -6,7 +6,7 @@ use kafka::ids::Offset;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
-use simulator::search::causes::evidence::Evidence;
+use simulator::search::causes::evidence::{Evidence, mentions};
 
 fn builtin(name: &str, release: &str) -> Case {
     let era = Era::parse(release).unwrap();
@@ -121,5 +121,16 @@ fn other_faults_do_not_hide_the_evidence() {
         let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
         let violation = case.first(false).unwrap().result.violations[0].clone();
         assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{}", scenario.title);
+    }
+}
+
+#[test]
+fn a_report_mentions_only_whole_names() {
+    let report = ["consumer-12, of group billing.eu, has left group audit.".to_owned()];
+    for words in ["consumer-12", "group billing.eu", "group audit"] {
+        assert!(mentions(&report, words), "{words}");
+    }
+    for words in ["consumer-1", "consumer", "group billing", "eu"] {
+        assert!(!mentions(&report, words), "{words}");
     }
 }

@@ -1,6 +1,6 @@
 //! Evidence of the known flaws of consumer groups and share groups.
 
-use super::Run;
+use super::{Run, mentions};
 use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::share::account::Fate;
@@ -153,9 +153,9 @@ pub(super) fn leave_reverted(run: &Run<'_>, violation: &Violation) -> Option<Str
             }
         }
     })?;
-    let names = |text: &str| violation.report.iter().any(|line| line.contains(text));
     let ((_, group, id), _) = timeless.iter().find(|((_, group, id), was_refused)| {
-        **was_refused && (names(id) || names(&format!("group {group}")))
+        **was_refused
+            && (mentions(&violation.report, id) || mentions(&violation.report, &format!("group {group}")))
     })?;
     Some(format!(
         "The coordinator of group {group} could not append the removal of {id}, which has no session timer."
@@ -164,7 +164,7 @@ pub(super) fn leave_reverted(run: &Run<'_>, violation: &Violation) -> Option<Str
 
 /// Searches the failing run for a transaction that appends one of its earlier offsets again, after a newer one.
 pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> Option<String> {
-    let is_named = |group: &str| violation.report.iter().any(|line| line.contains(&format!("group {group}")));
+    let is_named = |group: &str| mentions(&violation.report, &format!("group {group}"));
     // The offsets that each transaction has stored for a group's partition, each with the position of its record.
     let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<(Offset, Offset)>>::new();
     run.watch(|world| {
@@ -214,7 +214,7 @@ pub(super) fn withdrawn_offer_taken(run: &Run<'_>, violation: &Violation) -> Opt
         }
     })?;
     let mut names = took_late.iter().filter(|(_, is_late)| **is_late).map(|(node, _)| end.nodes.name(*node));
-    let name = names.find(|name| violation.report.iter().any(|line| line.contains(&format!(" {name} "))))?;
+    let name = names.find(|name| mentions(&violation.report, name))?;
     Some(format!("{name} took {partition} after its coordinator had counted that partition as revoked."))
 }
 

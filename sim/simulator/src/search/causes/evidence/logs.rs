@@ -1,6 +1,6 @@
 //! Evidence of the known flaws in which truncation, deletion or compaction makes the logs of replicas differ.
 
-use super::{OF_A_MISSING_RECORD, Run};
+use super::{OF_A_MISSING_RECORD, Run, mentions};
 use crate::observers::checkers::Violation;
 use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::missed_tombstone::Observer;
@@ -138,8 +138,7 @@ pub(super) fn replaced_segment_lost(run: &Run<'_>, violation: &Violation) -> Opt
 /// Searches the failing run for a restart that lowered the largest timestamp of the segment with the deleted record.
 pub(super) fn largest_timestamp_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
-    let is_reported =
-        |name: &str| violation.report.iter().any(|line| line.contains(&format!("retention on {name} ")));
+    let is_reported = |name: &str| mentions(&violation.report, &format!("retention on {name}"));
     let mut last_seen = None;
     run.first(|world| {
         let (node, broker) = world.nodes.brokers().find(|(node, _)| is_reported(world.nodes.name(*node)))?;

@@ -1,7 +1,7 @@
 //! Evidence of the known flaws of transactions. It must concern the producer whose record failed, or whose transaction
 //! hangs.
 
-use super::{Run, can_explain};
+use super::{Run, can_explain, mentions};
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Declared};
 use crate::scenarios::words::Setting;
@@ -351,8 +351,7 @@ pub(super) fn repeated_marker(run: &Run<'_>, violation: &Violation) -> Option<St
 pub(super) fn completion_refused(run: &Run<'_>, violation: &Violation) -> Option<String> {
     /// The batch that completes a transaction is larger than this.
     const COMPLETION_BYTES: u64 = 100;
-    let is_reported =
-        |id: &str| violation.report.iter().any(|line| line.contains(&format!("transaction of {id} ")));
+    let is_reported = |id: &str| mentions(&violation.report, &format!("transaction of {id}"));
     // For each coordinator whose markers are all written, whether its appends have been refused since.
     let mut waiting = SortedMap::<NodeId, bool>::new();
     run.watch(|world| {
