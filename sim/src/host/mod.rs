@@ -5,6 +5,7 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
 
+mod copy;
 mod date;
 pub(crate) mod foreground;
 #[cfg_attr(
@@ -22,6 +23,7 @@ pub(crate) mod signals;
 )]
 pub(crate) mod supervised;
 
+pub(crate) use copy::copy_into;
 pub(crate) use date::Date;
 pub(crate) use interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,

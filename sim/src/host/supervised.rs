@@ -16,7 +16,7 @@ use std::process::Command;
 use std::time::Duration;
 use supervisor::{Config, ContainerId, GroupId, Supervisor};
 
-pub(crate) use supervisor::check;
+pub(crate) use supervisor::{check, spawn_unsupervised};
 
 /// The variables in which a shell keeps its own history. They would make a run depend on what the user did before.
 const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];

@@ -27,6 +27,7 @@ mod trace;
 
 pub use files::disks::Survivors;
 pub use network::ConnectionId;
+pub use start::unsupervised::spawn_unsupervised;
 pub use state::caveat::{Caveat, OutsideServer};
 pub use state::{ContainerId, GroupId};
 pub use trace::{Difference, first_difference};

@@ -1,9 +1,9 @@
 //! The temporary directory in which the programs of one run keep their files, and the template from which it may begin.
 
+use crate::host::copy_into;
 use simulator::base::programs::instance::InstanceId;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// It is removed with this value.
 pub(crate) struct RunDirectory {
@@ -73,15 +73,7 @@ impl Template {
     }
 
     pub(super) fn copy_to(&self, run: &RunDirectory) -> io::Result<()> {
-        // A database insists on the owner and the mode of its files, which `cp -a` keeps.
-        let copied =
-            Command::new("cp").arg("-a").arg(self.0.join(RunDirectory::SHARED)).arg(&run.path).output()?;
-        if copied.status.success() {
-            return Ok(());
-        }
-        Err(io::Error::other(
-            String::from_utf8_lossy(&copied.stderr).lines().next().unwrap_or("cp has failed"),
-        ))
+        copy_into(&self.0.join(RunDirectory::SHARED), &run.path)
     }
 }
 

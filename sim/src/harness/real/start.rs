@@ -8,7 +8,7 @@ use super::running::cluster::RealCluster;
 use super::running::network::Network;
 use crate::harness::processes::{Program, RunDirectory};
 use crate::harness::simulated::facts::Simulation;
-use crate::host::{Concern, Date, VirtualTime, other_thread, supervised};
+use crate::host::{Concern, Date, VirtualTime, copy_into, other_thread, supervised};
 use kafka::era::Era;
 use simulator::scenarios::plan::plan;
 use simulator::scenarios::problem::Problem;
@@ -16,7 +16,6 @@ use simulator::scenarios::run::Unmet;
 use simulator::scenarios::validate::ValidScenario;
 use std::io;
 use std::path::Path;
-use std::process::Command;
 use std::sync::Arc;
 
 #[derive(Copy, Clone)]
@@ -119,12 +118,7 @@ impl Account {
 fn save(root: &Path, journal: &str, destination: &Path) -> io::Result<()> {
     std::fs::write(destination.join("events.log"), journal)?;
     remove_preallocated_indexes(root)?;
-    let copied = Command::new("cp").args(["-a", "--"]).arg(root.join(".")).arg(destination).output()?;
-    if copied.status.success() {
-        Ok(())
-    } else {
-        Err(io::Error::other(String::from_utf8_lossy(&copied.stderr)))
-    }
+    copy_into(&root.join("."), destination)
 }
 
 /// The indexes of each active segment have 20 MB of zeros, which an archive for a bug report would contain. A broker

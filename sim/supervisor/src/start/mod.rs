@@ -4,3 +4,4 @@ pub mod exec;
 pub mod filter;
 pub mod jar;
 pub mod spawn;
+pub mod unsupervised;

@@ -14,7 +14,7 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::rc::Rc;
 use std::sync::{LazyLock, PoisonError, RwLock};
 
-/// Locked for writing while any supervisor starts a process. That process briefly has all descriptors of this one, so
+/// Locked for writing while any thread starts a process. That process briefly has all descriptors of this one, so
 /// closing one then would take effect at an unknown time.
 pub static STARTING: RwLock<()> = RwLock::new(());
 

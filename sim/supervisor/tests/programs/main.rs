@@ -18,9 +18,11 @@ mod threads;
 mod time;
 mod trace;
 
+use std::process::{Output, Stdio};
 use std::sync::LazyLock;
 use supervisor::{
     Caveat, Command, Config, ContainerId, Event, Exit, Files, GroupId, OutsideServer, Supervisor, Time,
+    spawn_unsupervised,
 };
 
 const SECOND: Time = 1_000_000;
@@ -75,13 +77,20 @@ def pair():
     return client, accept(listener)[0]
 ";
 
+/// Runs a command without a supervisor.
+fn output_of(command: &mut std::process::Command) -> Output {
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    spawn_unsupervised(command).expect("the program is installed").wait_with_output().unwrap()
+}
+
 /// Returns the command for a Python program, whose lines may all be indented.
 fn python(code: &str) -> Vec<String> {
     // `python3` may be a slow wrapper script.
     static PYTHON: LazyLock<String> = LazyLock::new(|| {
-        let found =
-            std::process::Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-        String::from_utf8(found.expect("python3 is installed").stdout).unwrap().trim().to_owned()
+        let found = output_of(
+            std::process::Command::new("python3").args(["-c", "import sys; print(sys.executable)"]),
+        );
+        String::from_utf8(found.stdout).unwrap().trim().to_owned()
     });
     [PYTHON.as_str(), "-ISB", "-c", &format!("{PRELUDE}if True:\n        {}", code.trim_start())]
         .map(String::from)
@@ -226,11 +235,8 @@ fn check(code: &str, expected: &str) {
 fn check_as_linux(code: &str, expected: &str) {
     let words = python(code);
     let folder = tempfile::tempdir().unwrap();
-    let native = std::process::Command::new(&words[0])
-        .args(&words[1..])
-        .env("FOLDER", folder.path())
-        .output()
-        .unwrap();
+    let native =
+        output_of(std::process::Command::new(&words[0]).args(&words[1..]).env("FOLDER", folder.path()));
     let lines: Vec<&str> = str::from_utf8(&native.stdout).unwrap().lines().collect();
     assert_eq!(lines.join("; "), expected, "on Linux: {}", String::from_utf8_lossy(&native.stderr));
     check(code, expected);

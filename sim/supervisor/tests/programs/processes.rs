@@ -113,14 +113,14 @@ fn no_process_outlives_a_killed_supervisor() {
         return;
     }
     let (marker, folder) = (marker(2), tempfile::tempdir().unwrap());
-    let mut child = std::process::Command::new(std::env::current_exe().unwrap())
+    let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+    command
         .args(["no_process_outlives_a_killed_supervisor", "--nocapture"])
         .env("FAMILY_MARKER", &marker)
         .env("TMPDIR", folder.path())
         .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
+        .stdout(Stdio::piped());
+    let mut child = spawn_unsupervised(&mut command).unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().ends_with("started")));
     child.kill().unwrap();
