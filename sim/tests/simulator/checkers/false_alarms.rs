@@ -88,6 +88,9 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("derived-state", include_str!("found_plans/replica-leaves-failed-directory.json")),
         ("committed-offset-owner", include_str!("found_plans/late-response-during-load.json")),
         ("lost-heartbeat", include_str!("found_plans/fenced-by-late-join.json")),
+        ("lost-heartbeat", include_str!("found_plans/fenced-before-next-epoch.json")),
+        ("committed-offset-owner", include_str!("found_plans/commit-before-rejoin.json")),
+        ("writes-succeed", include_str!("found_plans/size-limit-ends-late.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
     ];
     for (property, plan) in plans {

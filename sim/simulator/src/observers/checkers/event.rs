@@ -154,6 +154,7 @@ impl Checks {
                 reset_for_cause,
                 groups,
                 one_member_per_instance,
+                lost_heartbeat,
                 at_least_once,
                 client_side,
                 consumed,
@@ -179,7 +180,7 @@ impl Checks {
             start_is_told::on_delivery(*node, delivery, end_offset_monotone, history, &mut context);
             definite_error.on_delivery(*node, delivery, history, &mut context);
             single_owner::on_delivery(*node, delivery, history, &mut context);
-            lost_heartbeat::on_delivery(*node, delivery, history, &mut context);
+            lost_heartbeat.on_delivery(*node, delivery, history, &mut context);
             committed_offset_owner::on_delivery(*node, delivery, groups, history, &mut context);
             one_member_per_instance.on_delivery(*node, delivery, history, &mut context);
             at_least_once.on_delivery(*node, &received[index].1, history, nodes);

@@ -258,6 +258,7 @@ pub struct Checks {
     #[doc(hidden)]
     pub groups: groups_seen::GroupsSeen,
     one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
+    lost_heartbeat: lost_heartbeat::LostHeartbeat,
     at_least_once: at_least_once::AtLeastOnce,
     shares: Arc<share::SharesSeen>,
     client_side: client_side::ClientSide,
@@ -303,6 +304,7 @@ impl Default for Checks {
             bounded_poll_rate: Default::default(),
             groups: Default::default(),
             one_member_per_instance: Default::default(),
+            lost_heartbeat: Default::default(),
             at_least_once: Default::default(),
             shares: Arc::default(),
             client_side: Default::default(),

@@ -51,7 +51,8 @@ pub(in crate::observers::checkers) fn on_delivery(
         return;
     };
     // A member of a consumer group that has lost its epoch commits as a consumer outside the group does.
-    if membership.member_state().is_some() && group.members().next().is_none() {
+    // A join after that commit may still be in the coordinator's open batch, so that the log shows no owner yet.
+    if membership.member_state().is_some() && (group.members().next().is_none() || seen.owners.is_empty()) {
         return;
     }
     // After a late leave and a late join, a member can be in its former epoch without its partitions. It learns that

@@ -5,9 +5,11 @@
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::{current, offsets_partition};
 use crate::observers::checkers::memory::history::History;
+use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
+use kafka::time::Time;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::lost_heartbeat as usize,
@@ -25,34 +27,55 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
 
-/// Checks why a member was last fenced, when its application learns that it has lost or got partitions.
-#[inline]
-pub(in crate::observers::checkers) fn on_delivery(
-    node: NodeId,
-    delivery: &Delivery,
-    history: &History,
-    context: &mut Context<'_>,
-) {
-    let Delivery::Rebalanced(_) = delivery else { return };
-    let Some(own) = context.nodes.member(node).map(|member| &member.membership) else { return };
-    let Some(fenced) = own.last_fenced_epoch().filter(|fenced| fenced.failed_heartbeats == 1) else { return };
-    let Some(log) = offsets_partition(history, context.nodes, own.group()) else { return };
-    // A leader that an unclean election has replaced can go on alone, and give out epochs that its successor lacks.
-    if !log.lost.is_empty() || log.unclean.is_some() {
-        return;
+/// The time of the last FENCED_MEMBER_EPOCH that has been judged, for each consumer.
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct LostHeartbeat(SortedMap<NodeId, Time>);
+
+impl LostHeartbeat {
+    /// Checks why a member was last fenced, when its application learns that it has lost or got partitions.
+    #[inline]
+    pub(in crate::observers::checkers) fn on_delivery(
+        &mut self,
+        node: NodeId,
+        delivery: &Delivery,
+        history: &History,
+        context: &mut Context<'_>,
+    ) {
+        let Delivery::Rebalanced(_) = delivery else { return };
+        let Some(own) = context.nodes.member(node).map(|member| &member.membership) else { return };
+        let Some(fenced) = own.last_fenced_epoch().filter(|fenced| fenced.failed_heartbeats == 1) else {
+            return;
+        };
+        // The coordinator's later states say nothing about the reason for the error.
+        if self.0.insert(node, fenced.at) == Some(fenced.at) {
+            return;
+        }
+        let Some(log) = offsets_partition(history, context.nodes, own.group()) else { return };
+        // A leader that an unclean election has replaced can go on alone, and give out epochs that its successor lacks.
+        if !log.lost.is_empty() || log.unclean.is_some() {
+            return;
+        }
+        // A delayed request of a static member to leave is another reason for the error.
+        let known = current(context.nodes, own.group())
+            .and_then(|group| group.consumer?.members.get(own.generation().0));
+        if known.is_some_and(|member| member.assignment.epoch < 0) {
+            return;
+        }
+        // A delayed join may have added the member again after its removal, and it then has no previous epoch.
+        if fenced.epoch > 0 && known.is_some_and(|member| member.assignment.previous_epoch == 0) {
+            return;
+        }
+        // One heartbeat advances a member only once. A new coordinator may have loaded an earlier join of the member.
+        if fenced.epoch > 0 && known.is_some_and(|member| member.assignment.previous_epoch > fenced.epoch) {
+            return;
+        }
+        let (name, group, epoch, at) =
+            (context.nodes.name(node), own.group(), fenced.epoch, fenced.at.millis());
+        context.find(&INFO, log, Offset(at as i64), || {
+            vec![format!(
+                "group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single \
+                 heartbeat had failed."
+            )]
+        });
     }
-    // A delayed request of a static member to leave is another reason for the error.
-    let known =
-        current(context.nodes, own.group()).and_then(|group| group.consumer?.members.get(own.generation().0));
-    if known.is_some_and(|member| member.assignment.epoch < 0) {
-        return;
-    }
-    // A delayed join may have added the member again after its removal, and it then has no previous epoch.
-    if fenced.epoch > 0 && known.is_some_and(|member| member.assignment.previous_epoch == 0) {
-        return;
-    }
-    let (name, group, epoch, at) = (context.nodes.name(node), own.group(), fenced.epoch, fenced.at.millis());
-    context.find(&INFO, log, Offset(at as i64), || {
-        vec![format!("group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single heartbeat had failed.")]
-    });
 }

@@ -68,6 +68,8 @@ fn problem(send: &Send, transaction: Option<End>) -> Option<String> {
             ),
             _,
         ) => None,
+        // A record of the producer or of its coordinator was too large, which has ended the transaction.
+        (Outcome::Failed(_, ClientError::Because(KafkaError::MessageTooLarge), _), _) => None,
         (Outcome::Failed(_, error, _), _) => Some(format!("the send() call failed with {error:?}")),
         (Outcome::Open, _) => Some("the record was never acknowledged".to_owned()),
         (Outcome::Acked(..), Some(End::Committing)) => {
