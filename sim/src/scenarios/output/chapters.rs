@@ -347,6 +347,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "lost-leave-request",
             "leave-is-reverted",
             "offered-partition-has-two-owners",
+            "coordinator-keeps-pattern",
             "static-member-returns-too-soon",
             "pattern-matches-nothing",
             "there-and-back",

@@ -7,6 +7,10 @@ use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::evidence::{Evidence, mentions};
+use simulator::search::causes::fixing_changes::FixingChanges;
+use simulator::search::causes::known::KNOWN;
+use simulator::search::explore::profile::Profile;
+use simulator::search::explore::trial::Question;
 
 fn builtin(name: &str, release: &str) -> Case {
     let era = Era::parse(release).unwrap();
@@ -82,6 +86,8 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("consumer-protocol/follower-misses-upgrade", "4.4", Evidence::LeaveReverted, false),
         ("consumer-protocol/offered-partition-has-two-owners", "4.4", Evidence::WithdrawnOfferTaken, true),
         ("consumer-protocol/leave-is-reverted", "4.4", Evidence::WithdrawnOfferTaken, false),
+        ("consumer-protocol/coordinator-keeps-pattern", "4.4", Evidence::PatternKept, true),
+        ("consumer-protocol/downgrade-loses-rebalance", "4.4", Evidence::PatternKept, false),
         ("transactions/completion-is-refused", "4.4", Evidence::CompletionRefused, true),
         ("consumer-protocol/leave-is-reverted", "4.4", Evidence::CompletionRefused, false),
         ("transactions/late-offsets-replace-newer", "4.4", Evidence::PendingOffsetRestored, true),
@@ -133,4 +139,24 @@ fn a_report_mentions_only_whole_names() {
     for words in ["consumer-1", "consumer", "group billing", "eu"] {
         assert!(!mentions(&report, words), "{words}");
     }
+}
+
+#[test]
+fn a_plan_stays_valid_when_a_known_flaw_is_prevented() {
+    let era = Era::parse("4.4").unwrap();
+    let is_full = std::env::var_os("TRIAL_FULL").is_some();
+    let mut invalid = std::collections::BTreeMap::new();
+    for profile in Profile::ALL {
+        let question = Question::new(era.clone(), profile);
+        for seed in 1..=if is_full { 60 } else { 4 } {
+            let case = Case::of(&question.plan(seed).0.scenario, &era, seed);
+            for known in KNOWN {
+                let changes = FixingChanges { known: vec![known], ..FixingChanges::default() };
+                if let Some(Err(problem)) = changes.applied_to(&case).map(|fixed| fixed.ready()) {
+                    invalid.insert(known.name, format!("{profile} {seed}: {}", problem.render(false)));
+                }
+            }
+        }
+    }
+    assert!(invalid.is_empty(), "{invalid:#?}");
 }

@@ -106,7 +106,7 @@ impl Application {
         behaviour.matches_at_broker = self.matches_at_broker.unwrap_or(behaviour.matches_at_broker);
     }
 
-    fn changes(&self) -> Vec<String> {
+    pub(crate) fn changes(&self) -> Vec<String> {
         let after = |word| match word {
             AfterExceptionWord::Close => "closes the consumer after an exception",
             AfterExceptionWord::PollAgain => "polls again after an exception",

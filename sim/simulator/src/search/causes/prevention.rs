@@ -5,7 +5,7 @@ use super::change::{has_quorum, rules_of};
 use crate::scenarios::cluster::JournalWord;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::{DiskStep, Fault, Step, When};
+use crate::scenarios::step::{Application, DiskStep, Fault, Step, When};
 use crate::scenarios::words::{Role, Setting, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::{Era, Release};
@@ -136,10 +136,32 @@ pub(super) fn with_classic_protocol(case: &Case) -> Option<Case> {
     for spec in clients.chain([&mut plan.cluster.consumers]) {
         spec.settings.0.retain(|(name, _)| name != "group.protocol" && name != "group.remote.assignor");
     }
-    for application in &mut plan.cluster.application.0 {
+    remove_application_options(&mut plan, |application| {
         application.matches_at_broker = None;
-    }
+        application.revocation_takes = None;
+    });
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Lets each consumer match its pattern itself, so that its coordinator gets only the names of topics.
+pub(super) fn with_local_patterns(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    remove_application_options(&mut plan, |application| application.matches_at_broker = None);
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Applies `remove` to each `application` of a plan. One that has no option left would be invalid, and is dropped.
+fn remove_application_options(plan: &mut Scenario, remove: fn(&mut Application)) {
+    let reduced = |application: &Application| {
+        let mut application = application.clone();
+        remove(&mut application);
+        (!application.changes().is_empty()).then_some(application)
+    };
+    plan.cluster.application.0 = plan.cluster.application.0.iter().filter_map(reduced).collect();
+    plan.steps = replace_steps(&plan.steps, &mut |step| match step {
+        Step::Application(application) => Vec::from_iter(reduced(application).map(Step::Application)),
+        _ => vec![step.clone()],
+    });
 }
 
 pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
@@ -265,7 +287,12 @@ pub(super) fn with_earliest_reset(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     let has_group = |settings: &Table<Setting>| settings.get("group.id").is_some();
     let has_default_group = has_group(&plan.cluster.consumers.settings);
+    let steps = all_steps(&plan.steps);
     for (name, client) in &mut plan.cluster.clients.0 {
+        // A share consumer refuses the setting.
+        if steps.iter().any(|step| matches!(step, Step::ShareSubscribe(share) if share.by.0.contains(name))) {
+            continue;
+        }
         let is_consumer = ClientKind::of_client(name, client) == Some(ClientKind::Consumer);
         if is_consumer && (has_default_group || has_group(&client.settings)) {
             client.settings.replace("auto.offset.reset", "earliest");

@@ -3,6 +3,7 @@
 use super::{Run, mentions};
 use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
+use crate::observers::checkers::exchanges::tap::{Content, Message};
 use crate::observers::checkers::share::account::Fate;
 use crate::simulation::World;
 use kafka::broker::Broker;
@@ -11,8 +12,10 @@ use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::group::consumer::Timeout;
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::messages::Request;
 use kafka::time::Timestamp;
 use std::sync::Arc;
+use std::sync::mpsc::channel;
 
 /// A committed offset of a consumer group without members.
 struct IdleOffset {
@@ -253,4 +256,55 @@ pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> 
             format!("A consumer committed its position {offset} in {partition} after the topic was deleted.")
         })
     })
+}
+
+/// Searches the failing run for a member that has a partition only through a pattern which it has given up.
+pub(super) fn pattern_kept(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let (tap, messages) = channel();
+    let mut groups = Vec::new();
+    let end = run.watch(|world| {
+        world.checks.tap_messages(&tap);
+        groups.extend(messages.try_iter().filter_map(|message| group_with_omitted_pattern(&message)));
+    })?;
+    let name = groups.iter().find(|name| mentions(&violation.report, &format!("group {name}")))?;
+    for (_, broker) in end.nodes.brokers() {
+        let Some(group) = broker.groups().consumer_group(name) else { continue };
+        for member in group.members.values() {
+            let subscription = &member.subscription;
+            if subscription.pattern.is_none() || subscription.topics.is_empty() {
+                continue;
+            }
+            for partition in broker.groups().topics().named(member.assignment.taken()) {
+                let is_related =
+                    violation.property != "consumer-progress" || partition == violation.partition;
+                if is_related && !subscription.topics.contains(partition.topic.name()) {
+                    let client = &subscription.client;
+                    return Some(format!(
+                        "Group {name} assigns {partition} to {client} through its former pattern."
+                    ));
+                }
+            }
+        }
+    }
+    None
+}
+
+/// Returns the group of a full heartbeat that has topics and no pattern, if its member had only a pattern until then.
+fn group_with_omitted_pattern(message: &Message) -> Option<Arc<str>> {
+    let Content::Request(request, _) = &message.content else { return None };
+    let Request::ConsumerGroupHeartbeat(heartbeat) = &**request else { return None };
+    if heartbeat.rebalance_timeout.is_none()
+        || heartbeat.pattern.is_some()
+        || heartbeat.topics.as_ref()?.is_empty()
+    {
+        return None;
+    }
+    let Process::Broker(broker) = &*message.server else { return None };
+    let (_, member) =
+        broker.groups().consumer_group(&heartbeat.group)?.members.iter().find(|(id, member)| {
+            **id == heartbeat.member
+                || heartbeat.instance.is_some() && member.subscription.instance == heartbeat.instance
+        })?;
+    let had_only_pattern = member.subscription.pattern.is_some() && member.subscription.topics.is_empty();
+    had_only_pattern.then(|| heartbeat.group.clone())
 }

@@ -87,6 +87,8 @@ pub enum Evidence {
     CompletionRefused,
     /// A member took a partition after its coordinator had moved it to a later epoch without that partition.
     WithdrawnOfferTaken,
+    /// A member has a partition only through a pattern that its full heartbeat had omitted.
+    PatternKept,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
     /// A share group skipped a record that replaced a lost one.
@@ -129,6 +131,7 @@ impl Evidence {
             Evidence::LeaveReverted => property == "derived-state",
             Evidence::CompletionRefused => property == "operations-finish",
             Evidence::WithdrawnOfferTaken => property == "single-owner",
+            Evidence::PatternKept => property == "consumer-progress",
             Evidence::LargestTimestampLost => property == "retention-allows",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
@@ -190,6 +193,7 @@ impl Evidence {
             Evidence::LeaveReverted => groups::leave_reverted(&run, violation?),
             Evidence::CompletionRefused => transactions::completion_refused(&run, violation?),
             Evidence::WithdrawnOfferTaken => groups::withdrawn_offer_taken(&run, violation?),
+            Evidence::PatternKept => groups::pattern_kept(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
             Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),

@@ -1,8 +1,8 @@
-//! The entries of the known flaws that follow a failed append of a coordinator, or a failed heartbeat.
+//! The entries of the known flaws that concern a failed append of a coordinator, or the fields of a heartbeat.
 
 use super::{End, Known};
 use crate::search::causes::evidence::Evidence;
-use crate::search::causes::prevention::{with_classic_protocol, without_size_limits};
+use crate::search::causes::prevention::{with_classic_protocol, with_local_patterns, without_size_limits};
 use kafka::rules::Subject;
 
 pub(super) const REVERTED_LEAVE: Known = Known {
@@ -39,4 +39,16 @@ pub(super) const OFFERED_PARTITION: Known = Known {
     violates: &["single-owner"],
     evidence: Evidence::WithdrawnOfferTaken,
     without: with_classic_protocol,
+};
+
+pub(super) const KEPT_PATTERN: Known = Known {
+    name: "kept-pattern",
+    source: "KIP-848",
+    about: "A member that joins again with topic names does not clear its former pattern. The coordinator goes on \
+         assigning the matching topics to that member, which does not read them.",
+    end: End::Never,
+    subject: Subject::Coordinators,
+    violates: &["group-converges", "consumer-progress"],
+    evidence: Evidence::PatternKept,
+    without: with_local_patterns,
 };

@@ -660,6 +660,7 @@ pub const KNOWN: &[Known] = &[
     },
     coordinators::REFUSED_COMPLETION,
     coordinators::OFFERED_PARTITION,
+    coordinators::KEPT_PATTERN,
     Known {
         name: "unflushed-time-index",
         source: "KIP-33",
