@@ -395,6 +395,11 @@ impl Consumer {
 
     fn begin_at(&mut self, partition: TopicPartition, committed: &CommittedOffset, env: &mut Env<'_>) {
         let tracks = self.rule.tracks_epochs();
+        let offset_epoch = committed.leader_epoch.filter(|_| tracks);
+        // The member that committed the offset may have known a newer leader (`refreshCommittedOffsets`).
+        if let Some(epoch) = offset_epoch {
+            self.client.metadata.saw_epoch(partition, epoch);
+        }
         let leader = self.client.metadata.leader(partition).filter(|_| tracks);
         let validates = leader.is_some_and(|leader| can_validate(&self.client, leader.node));
         let policy = self.config.auto_offset_reset;
@@ -410,7 +415,6 @@ impl Consumer {
             }
             return;
         }
-        let offset_epoch = committed.leader_epoch.filter(|_| tracks);
         assigned.transition(FetchState::Fetching(Position {
             offset: committed.offset,
             offset_epoch,
