@@ -15,7 +15,9 @@ use kafka::collections::{Collect, SortedMap};
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
+use kafka::consumer::membership::MemberState;
 use kafka::consumer::subscription_state::FetchState;
+use kafka::group::consumer::ConsumerGroupState;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::cell::OnceCell;
@@ -208,6 +210,23 @@ impl Diagnosis<'_> {
         is_cut_off.then(|| "no member can reach the group coordinator".to_owned())
     }
 
+    /// Names a member that still reconciles its assignment, although its coordinator describes the group as stable.
+    fn why_stable_group_waits(&self) -> Option<String> {
+        let nodes = self.seen.nodes;
+        let Reader::Group(name) = &self.reader.reader else { return None };
+        let log = offsets_partition(self.history, nodes, name)?;
+        let coordinator = nodes.broker(log.replicas[log.current_leader()?].node)?;
+        if coordinator.groups().consumer_group(name)?.state() != ConsumerGroupState::Stable {
+            return None;
+        }
+        let (node, _) =
+            self.members().find(|(_, it)| it.membership.member_state() == Some(MemberState::Reconciling))?;
+        Some(format!(
+            "{} has not applied its whole assignment, although the group is stable",
+            nodes.name(node)
+        ))
+    }
+
     fn why_no_owner(&self) -> String {
         let nodes = self.seen.nodes;
         if matches!(self.reader.reader, Reader::Alone(_)) {
@@ -233,6 +252,9 @@ impl Diagnosis<'_> {
             let lasted = nodes.now.since(began);
             if lasted < SHORTEST_STALL {
                 return format!("no member rejoined the group until {} s ago", lasted.millis() / 1000);
+            }
+            if let Some(why) = self.why_stable_group_waits() {
+                return why;
             }
             "the group is still rebalancing"
         } else if self.members().any(|(_, member)| matches!(member.application.doing, Doing::Works { .. })) {
