@@ -92,6 +92,12 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("committed-offset-owner", include_str!("found_plans/commit-before-rejoin.json")),
         ("writes-succeed", include_str!("found_plans/size-limit-ends-late.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
+        ("one-member-per-instance", include_str!("found_plans/late-sync-of-replaced-member.json")),
+        ("transaction-log", include_str!("found_plans/marker-before-resignation.json")),
+        ("acked-durable", include_str!("found_plans/retention-on-diverged-follower.json")),
+        ("coordinator-responses", include_str!("found_plans/coordinator-in-failed-directory.json")),
+        ("share-progress", include_str!("found_plans/share-coordinator-is-down.json")),
+        ("share-stored-state", include_str!("found_plans/late-load-of-share-coordinator.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
@@ -99,6 +105,21 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         let violations = case.first(false).unwrap().result.violations;
         assert!(violations.iter().all(|it| it.property != property), "{}: {violations:?}", scenario.title);
     }
+}
+
+#[test]
+fn a_commit_at_the_end_of_the_run_need_not_be_complete() {
+    assert_no_violation(
+        r#"{ "title": "The run ends while a marker is on its way",
+          "cluster": { "brokers": 2, "clients": { "producer-1": { "transactional.id": "a" } },
+            "topics": { "t": { "assignment": [[1]] }, "__transaction_state": { "assignment": [[0, 1]] } } },
+          "also_check": ["operations-finish"],
+          "steps": [
+            { "init": "producer-1" }, { "run_for": "3m" }, { "begin": "producer-1" },
+            { "produce": { "to": "t-0", "value": "m1" } }, { "commit": "producer-1" },
+            { "run_until": { "transaction": { "id": "a", "is": "PrepareCommit" } } }],
+          "verdicts": { "4.4": "holds" } }"#,
+    );
 }
 
 #[test]

@@ -464,6 +464,7 @@ fn fate(
             // Determine now whether the settings allow the loss, because the batch may not be listed as lost yet. The
             // checkers list it only when a replica that lacks it becomes leader.
             .or_else(|| committed_log.excuse(&batch))
+            .or_else(|| committed_log.excuse_at_deleted_offset(&batch))
             .map(|d| d.name()),
     };
     let damaged = committed_log

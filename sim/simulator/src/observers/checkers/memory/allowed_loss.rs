@@ -54,6 +54,18 @@ impl CommittedLog {
         self.excuse_of(batch, self.minimum_of(batch)).or_else(by_deposition)
     }
 
+    /// Returns the unclean election that explains why a batch at a deleted offset is missing. The elected replica may
+    /// have deleted other records at that offset, and an election lists no batch there as lost.
+    pub(in crate::observers::checkers) fn excuse_at_deleted_offset(
+        &self,
+        batch: &BatchInfo,
+    ) -> Option<Declared> {
+        let is_before_election = self.unclean.is_some_and(|unclean| batch.epoch < unclean);
+        let is_listed = self.lost.iter().any(|(old, _)| old.batch == *batch);
+        (is_before_election && batch.last_offset < self.deleted && !is_listed)
+            .then_some(Declared::UncleanElection)
+    }
+
     /// Returns whether the loss of this batch is allowed because all replicas, or at least `min.insync.replicas`
     /// machines, lost power. If the batch was lost in such a power failure, the result stays true after the machines
     /// have recovered.

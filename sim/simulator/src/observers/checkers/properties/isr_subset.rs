@@ -7,7 +7,7 @@
 //! ZooKeeper controller first writes the new assignment, and only then removes them from the ISR. See
 //! `updateCurrentReassignment` in `KafkaController`.
 //!
-//! No simulated Kafka release, and no combination of rules, violates this property. A controller or leader always takes
+//! Only the known flaw `offline-assignment` violates this property. A controller or leader always takes
 //! the ISR members from a replica assignment. Its write succeeds only if the partition state still has the version that
 //! came with that assignment. The unit tests therefore use hand-made partition states to test the checker.
 

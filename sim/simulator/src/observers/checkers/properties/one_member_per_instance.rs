@@ -58,6 +58,8 @@ impl OneMemberPerInstance {
         let (group, None) = (group.stored, group.consumer) else { return };
         let key = (own.group().clone(), instance.clone());
         let wrong = match event {
+            // A SyncGroup response can arrive after a newer process has replaced the member.
+            RebalanceEvent::Assigned(_) if !group.has(id) => None,
             RebalanceEvent::Assigned(_) => {
                 let ids = Arc::make_mut(&mut self.0).entry(key).or_default();
                 if ids.last() != Some(id) {

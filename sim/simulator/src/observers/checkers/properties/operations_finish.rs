@@ -9,6 +9,7 @@ use kafka::broker::Broker;
 use kafka::coordinator::is_internal;
 use kafka::era::Release;
 use kafka::ids::{Offset, TopicPartition};
+use kafka::time::Timestamp;
 use kafka::transaction::records::TransactionState;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -24,7 +25,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "the property does not apply without an active controller, or to an operation that needs a broker that is \
          down, a partition that cannot be written, or a replica that is throttled. A reassignment that reverses \
-         an unfinished one need not finish",
+         an unfinished one need not finish, nor a transaction that ended in the last second",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -73,8 +74,19 @@ fn of_partition(committed_log: &CommittedLog, history: &History, nodes: &Nodes) 
         coordinator.partition_of(id) == partition
             && matches!(metadata.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort)
             && metadata.now.partitions.iter().all(takes_markers)
+            && !is_recent(metadata.now.last_update, committed_log, nodes)
     })?;
     Some(format!("the transaction of {id} is still in the state {}", metadata.now.state.name()))
+}
+
+/// Returns whether a coordinator has only just made a change, as it does if a producer is still at work. The newest
+/// batch of the coordinator's log relates its wall clock to the time of the run.
+fn is_recent(changed_at: Timestamp, committed_log: &CommittedLog, nodes: &Nodes) -> bool {
+    const TIME_FOR_MARKERS_MILLIS: u64 = 1_000;
+    committed_log.committed.last().is_some_and(|newest| {
+        let age_at_newest = newest.batch.max_timestamp.0.abs_diff(changed_at.0);
+        age_at_newest + nodes.now.since(newest.at).millis() < TIME_FOR_MARKERS_MILLIS
+    })
 }
 
 /// Returns an unfinished operation of one replica, as the predicate of a sentence about its broker.

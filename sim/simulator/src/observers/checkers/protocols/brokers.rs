@@ -135,7 +135,9 @@ impl BrokerSeen {
             deleted_groups: &self.deleted_groups,
         };
         let internal = || finished.changed.iter().copied().filter(|it| is_internal(it.topic.name()));
+        let mut resigned = Vec::new();
         for partition in internal() {
+            resigned.extend(self.logs.remove_if_resigned(partition, broker));
             self.logs.on_change(partition, &step, &mut self.waiting, report);
         }
         for change in broker.share_changes() {
@@ -155,7 +157,7 @@ impl BrokerSeen {
         for effect in finished.effects {
             match effect {
                 Effect::Send { call, request: Request::WriteTxnMarkers(request), .. } => {
-                    self.markers.on_request(*call, request, &self.logs, broker, report);
+                    self.markers.on_request(*call, request, &self.logs, &resigned, broker, report);
                 }
                 Effect::Send { request, .. } => {
                     rebalance_protocol::check_share_initialization(request, initialized, &step, report)

@@ -111,7 +111,8 @@ impl Arrival {
     fn new(partition: TopicPartition, needs_coordinator: bool, broker: &Broker) -> Arrival {
         let led = led(broker, partition).map(|view| (view.leader_epoch, view.log.end_offset()));
         let objection = if led.is_none() {
-            Some(NOT_LEADER)
+            // After its log directory has failed, a coordinator keeps its state until it learns of the next leader.
+            (!needs_coordinator || !broker.is_replica_offline(partition)).then_some(NOT_LEADER)
         } else {
             (needs_coordinator && !broker.coordinates(partition)).then_some(NOT_LOADED)
         };

@@ -45,7 +45,7 @@ impl Contents {
 #[derive(Clone)]
 pub(super) struct LedLog {
     pub epoch: LeaderEpoch,
-    read_to: Offset,
+    pub read_to: Offset,
     pub contents: Contents,
 }
 
@@ -68,6 +68,12 @@ impl LedLogs {
         self.0.get(&partition).map(|log| &log.contents)
     }
 
+    /// Removes and returns the log of a partition, if the broker no longer leads it in that log's epoch.
+    pub fn remove_if_resigned(&mut self, partition: TopicPartition, broker: &Broker) -> Option<LedLog> {
+        let epoch = led(broker, partition).map(|view| view.leader_epoch);
+        if epoch == Some(self.0.get(&partition)?.epoch) { None } else { self.0.remove(&partition) }
+    }
+
     /// Reads and checks the new records of a partition whose replica has changed.
     pub fn on_change(
         &mut self,
@@ -76,10 +82,7 @@ impl LedLogs {
         waiting: &mut [Waiting],
         report: &mut Report<'_>,
     ) {
-        let Some(view) = led(step.broker, partition) else {
-            self.0.remove(&partition);
-            return;
-        };
+        let Some(view) = led(step.broker, partition) else { return };
         let is_new = self.0.get(&partition).is_some_and(|log| log.epoch == view.leader_epoch);
         if !is_new && let Some(contents) = Contents::empty(partition) {
             self.0.insert(partition, LedLog { epoch: view.leader_epoch, read_to: Offset::ZERO, contents });

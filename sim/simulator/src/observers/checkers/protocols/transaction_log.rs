@@ -210,27 +210,28 @@ impl Markers {
         call: CallId,
         request: &WriteTxnMarkersRequest,
         logs: &LedLogs,
+        resigned: &[LedLog],
         broker: &Broker,
         report: &mut Report<'_>,
     ) {
         self.0.push((call, request.markers.clone()));
         for marker in &request.markers {
             let state = if marker.committed { PrepareCommit } else { PrepareAbort };
-            let may_have_outcome =
-                |(partition, log): (&TopicPartition, &LedLog)| match (&log.contents, led(broker, *partition))
-                {
-                    (Contents::Transactions(transactions), Some(view))
-                        if log.epoch.0 == marker.coordinator_epoch =>
-                    {
-                        let mut states = transactions
-                            .ids
-                            .keys()
-                            .flat_map(|id| transactions.committed(id, view.high_watermark));
-                        states.any(|it| it.state == state && it.producer == marker.producer)
-                    }
-                    (contents, _) => matches!(contents, Contents::Unreadable),
-                };
-            if !logs.0.iter().any(may_have_outcome) {
+            let may_have_outcome = |log: &LedLog, below: Offset| match &log.contents {
+                Contents::Transactions(transactions) if log.epoch.0 == marker.coordinator_epoch => {
+                    let mut states = transactions.ids.keys().flat_map(|id| transactions.committed(id, below));
+                    states.any(|it| it.state == state && it.producer == marker.producer)
+                }
+                contents => matches!(contents, Contents::Unreadable),
+            };
+            let is_committed = logs.0.iter().any(|(partition, log)| {
+                may_have_outcome(
+                    log,
+                    led(broker, *partition).map_or(Offset::ZERO, |view| view.high_watermark),
+                )
+            });
+            // A broker can repeat a marker and then resign in one step, after which its high watermark is a follower's.
+            if !is_committed && !resigned.iter().any(|log| may_have_outcome(log, log.read_to)) {
                 let deed = format!(
                     "sends markers for producer id {} in coordinator epoch {}, although no log that it leads in that \
                      epoch has the committed state {} for that producer",

@@ -5,14 +5,16 @@ use super::properties::{share_no_skip, share_progress};
 use super::{PartitionSeen, SharesSeen, offsets_in_words};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::audit::RemovalCause;
+use crate::observers::checkers::excuse::can_write;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::{Checks, Context};
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::{Collect, SharedSort, SortedSet};
 use kafka::consumer::share::ShareConsumer;
+use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use kafka::share::{AcknowledgeType, RecordState, StateCause};
+use kafka::share::{AcknowledgeType, RecordState, SHARE_STATE_TOPIC, StateCause};
 use kafka::time::{Micros, Time};
 use std::ops::Range;
 use std::sync::Arc;
@@ -338,7 +340,11 @@ impl SharesSeen {
             let mut members =
                 share_consumers(context.nodes).filter(|it| it.group() == group && !it.is_closed()).peekable();
             let is_idle = members.peek().is_some() && members.all(|it| !it.is_working());
-            if overdue > 0 && is_idle && account.stalled_for.is_some() {
+            if overdue > 0
+                && is_idle
+                && account.stalled_for.is_some()
+                && !is_coordinator_down(history, context.nodes)
+            {
                 let start = account.start.map_or("No leader has loaded it".to_owned(), |start| {
                     format!("Its start offset is {start}")
                 });
@@ -349,6 +355,15 @@ impl SharesSeen {
             }
         }
     }
+}
+
+/// Returns whether a group coordinator or a share coordinator cannot write because a replica of its log is down.
+fn is_coordinator_down(history: &History, nodes: &Nodes) -> bool {
+    history.committed_logs().any(|log| {
+        [OFFSETS_TOPIC, SHARE_STATE_TOPIC].contains(&log.partition.topic.name())
+            && !can_write(log, nodes)
+            && log.replicas.iter().any(|seen| !seen.alive)
+    })
 }
 
 impl Checks {

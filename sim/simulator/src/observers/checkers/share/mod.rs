@@ -119,7 +119,7 @@ impl Checks {
                 }
                 Change::Committed(commit) => shares.on_commit(broker, commit, history, context),
                 Change::Loaded(partition, end, states) => {
-                    shares.on_load((*partition, *end), states, history, context)
+                    shares.on_load(broker, (*partition, *end), states, history, context)
                 }
                 Change::Pruned(partition, offset) => {
                     let log = history.committed_log_mut(*partition);

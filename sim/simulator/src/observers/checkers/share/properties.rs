@@ -208,8 +208,8 @@ pub(in crate::observers::checkers) mod share_progress {
         kind: PropertyKind::Liveness,
         since: Release::NEXT,
         source: "KIP-932",
-        excused: "the property does not apply to a partition without a leader, or while an application is still \
-             processing records",
+        excused: "the property does not apply to a partition without a leader, while an application is still \
+             processing records, or while a coordinator cannot write because a broker is down",
     };
 
     pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;

@@ -9,6 +9,12 @@ use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 use kafka::messages::share_state::StateCall;
 use kafka::share::{Commit, SharePartitionKey, StoredState};
 
+/// Returns whether the controller has begun a later leader epoch of a partition than this broker knows.
+fn is_deposed(broker: &Broker, partition: TopicPartition, history: &History) -> bool {
+    let newest = history.get(partition).and_then(|log| log.state.as_ref()).map(|state| state.leader_epoch);
+    broker.replica(partition).is_some_and(|replica| Some(replica.leader_epoch) < newest)
+}
+
 impl SharesSeen {
     /// Forgets what has happened to a share-partition, because it starts anew.
     pub(super) fn reset(&mut self, key: &SharePartitionKey) {
@@ -54,11 +60,7 @@ impl SharesSeen {
         }
         // A new coordinator commits the records above its high watermark again, so they can be older than those seen.
         // A deposed coordinator can also learn of a commit after its successor has written more.
-        let newest =
-            history.get(*stored_in).and_then(|log| log.state.as_ref()).map(|state| state.leader_epoch);
-        let is_deposed =
-            broker.replica(*stored_in).is_some_and(|replica| Some(replica.leader_epoch) < newest);
-        let is_repeated = (call.is_none() || is_deposed)
+        let is_repeated = (call.is_none() || is_deposed(broker, *stored_in, history))
             && self.committed_ends.get(stored_in).is_some_and(|seen| end < seen);
         if is_repeated {
             return;
@@ -106,11 +108,17 @@ impl SharesSeen {
     /// Checks a load. If the log has records that were not seen committed, the loaded states replace those seen.
     pub(super) fn on_load(
         &mut self,
+        broker: &Broker,
         (stored_in, end): (TopicPartition, Offset),
         states: &[(SharePartitionKey, StoredState)],
         history: &History,
         context: &mut Context<'_>,
     ) {
+        // A broker can learn of its election, and load its log, after its successor has written more.
+        let is_outdated = self.committed_ends.get(&stored_in).is_some_and(|seen| end < *seen);
+        if is_outdated && is_deposed(broker, stored_in, history) {
+            return;
+        }
         // Two coordinators can load different uncommitted records that end at the same offset.
         let is_committed = history.get(stored_in).is_none_or(|log| end <= log.committed_end());
         if self.committed_ends.insert(stored_in, end) == Some(end)
