@@ -75,6 +75,7 @@ pub(crate) fn shrink_avoiding<C: Executor>(
 ) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
+    let original_steps = case.plan.steps.len();
     let mut bench = Bench::new(case, failure, reason, events, executor, most_tries, go_on)?;
     bench.unwanted = unwanted;
     substitutes::with_own_seed(&mut bench);
@@ -83,8 +84,10 @@ pub(crate) fn shrink_avoiding<C: Executor>(
         reduce::all(&mut bench);
     }
     // If the cause of the failure was not found before shrinking, search again with the shrunk scenario. It often fails
-    // reliably even if the original scenario failed for too few seeds to identify a cause.
-    if bench.reason.fix().is_none() && !bench.stopped {
+    // reliably even if the original scenario failed for too few seeds to identify a cause. After an early stop, only a
+    // much smaller scenario is worth the time.
+    let is_halved = bench.case().plan.steps.len() * 2 <= original_steps;
+    if bench.reason.fix().is_none() && (!bench.stopped || is_halved) {
         (_, bench.reason, _) = diagnose(&bench.case(), Some(&bench.failure))?;
     }
     bench.say("running the shrunk scenario in all releases and with other seeds");
