@@ -8,6 +8,7 @@ use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Time;
+use simulator::base::nodes::Process;
 use simulator::observers::checkers::audit::AuditedRecord;
 use simulator::observers::checkers::ledger::Outcome;
 use simulator::observers::checkers::share::account::Fate;
@@ -147,7 +148,13 @@ impl Simulation {
         self.facts.hash = result.hash;
         self.facts.ended = result.ended;
         for (name, consumed) in &mut self.facts.consumers {
-            consumed.owned = view.owned(nodes.find(name).expect("a consumer is a node")).to_vec();
+            let node = nodes.find(name).expect("a consumer is a node");
+            // A real application's process ends with it, and reports no partitions.
+            let has_ended = matches!(&*nodes.slot(node).process, Process::Consumer(consumer)
+                if consumer.member().is_some_and(|member| member.application.has_ended()));
+            if !has_ended {
+                consumed.owned = view.owned(node).to_vec();
+            }
         }
         for partition in nodes.control_plane().partitions() {
             if kafka::coordinator::is_internal(partition.topic.name()) {
