@@ -176,7 +176,13 @@ impl Support<'_> {
             Produce(_) | Workload(_) | StopWorkload(_) | Init(_) | Begin(_) | Commit(_) | Abort(_) => Ok(()),
             Consume(_) | Subscribe(_) | Process(_) | PauseReading(_) | ReadOn(_) | Seek(_) | Close(_)
             | Unsubscribe(_) => Ok(()),
-            Application(application) => self.without_workers(verb, &application.by.0),
+            Application(application) => {
+                refuse_any(&[(
+                    "the key `commits_leader_epoch`",
+                    application.commits_leader_epoch == Some(true),
+                )])?;
+                self.without_workers(verb, &application.by.0)
+            }
             Transform(transform) => {
                 self.without_workers(verb, transform.by.0.iter().map(|(consumer, _)| consumer))
             }

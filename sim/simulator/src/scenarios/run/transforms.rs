@@ -34,6 +34,7 @@ use kafka::collections::{Collect, SortedMap};
 use kafka::command::{ClientError, Delivery, MemberCommand, NodeCommand, StartAt, TransactionCommand};
 use kafka::consumer::work::RecordRange;
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -51,6 +52,8 @@ pub struct Transform {
     pub from: String,
     /// The partition or topic to which this consume-transform-produce application writes its output records.
     pub to: TopicPartition,
+    /// Whether the committed offsets have the leader epoch of the last polled batch.
+    pub(in crate::scenarios) commits_leader_epoch: bool,
     stage: Stage,
     guarantee: Guarantee,
     output: without_transactions::Output,
@@ -77,7 +80,7 @@ struct Poll {
     began: BTreeMap<TopicPartition, Offset>,
     /// The consumer's position after this `poll` call, in each partition that the call read. The application commits
     /// these offsets in its transaction.
-    ended: BTreeMap<TopicPartition, Offset>,
+    ended: BTreeMap<TopicPartition, OffsetCommitPartition>,
 }
 
 /// The output record that the application produces for an input record.
@@ -129,6 +132,7 @@ impl Transform {
             producer,
             from: from.to_owned(),
             to,
+            commits_leader_epoch: false,
             stage: Stage::Ended,
             guarantee,
             output: Default::default(),
@@ -158,7 +162,11 @@ impl Transform {
                     self.returned.results.push(ToSend { of, key, value, is_done: false });
                 }
                 self.returned.began.entry(*partition).or_insert(*from);
-                self.returned.ended.insert(*partition, *position);
+                let mut offset = next_to_read((*partition, *position));
+                if self.commits_leader_epoch {
+                    offset.leader_epoch = batches.last().map(|batch| batch.header.partition_leader_epoch);
+                }
+                self.returned.ended.insert(*partition, offset);
             }
             Delivery::Worked(RecordRange { partition, from, to }) if reads => {
                 let polls = self.polls.iter_mut().map(|(_, poll)| poll).chain([&mut self.returned]);
@@ -368,7 +376,7 @@ impl Runner<'_> {
         if !poll.results.is_empty() {
             return;
         }
-        let offsets = poll.ended.clone().into_iter().map(next_to_read).collect();
+        let offsets = poll.ended.values().cloned().collect();
         let send_offsets = TransactionCommand::SendOffsets(member.clone(), offsets);
         if has_threads {
             self.command_member(consumer, MemberCommand::Poll(false));

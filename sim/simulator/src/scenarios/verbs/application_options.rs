@@ -51,6 +51,10 @@ pub struct Application {
     /// as Spring does. Requires commits after the work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits_last_record: Option<bool>,
+    /// Whether a transactional `transform` commits each offset with the leader epoch of its last record, as
+    /// `ConsumerRecords.nextOffsets` returns it. The step must follow the `transform`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub commits_leader_epoch: Option<bool>,
     /// How long `onPartitionsRevoked` takes in a rebalance. Requires `group.protocol=consumer`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revocation_takes: Option<Span>,
@@ -132,6 +136,9 @@ impl Application {
             self.after_exception.map(|word| after(word).to_owned()),
             self.attempts.map(|attempts| format!("gives up after {attempts} attempts")),
             self.commits_last_record.map(|is_last| commits(is_last).to_owned()),
+            self.commits_leader_epoch.map(|has_epoch| {
+                format!("commits offsets {} their leader epochs", if has_epoch { "with" } else { "without" })
+            }),
             self.revocation_takes.map(|span| format!("takes {span} to revoke partitions")),
             self.matches_at_broker.map(|is_remote| {
                 format!(
@@ -164,6 +171,10 @@ impl Application {
             (
                 throws && in_transactions,
                 "Trial cannot inject processing exceptions into a transactional `transform`",
+            ),
+            (
+                self.commits_leader_epoch.is_some() && !in_transactions,
+                "`commits_leader_epoch` requires an earlier `transform` with a transactional producer",
             ),
             (
                 behaviour.commits_last_record && !commits_after,
@@ -225,6 +236,11 @@ impl Verb<Application> for verb::Application {
                 .map_err(|problem| Stop::Bad((at.argument.clone(), problem)))?;
             behaviour.seed = seed;
             run.set_application(node, behaviour);
+            if let Some(has_epoch) = application.commits_leader_epoch {
+                for transform in run.applications.transforms.iter_mut().filter(|it| it.consumer == node) {
+                    transform.commits_leader_epoch = has_epoch;
+                }
+            }
         }
         Ok(())
     }
