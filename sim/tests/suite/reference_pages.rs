@@ -227,7 +227,7 @@ If no rule of a later release prevents a failure, `trial why` and `trial explore
 prints a flaw in a terminal. The claims have these limits:
 
 - **Most were found in simulation, and checked against Kafka's source only.** \"Not reproduced\" does not imply that it
-  was tried. Each [confirmed flaw](../flaws/README.md) has a page, and a scenario for `trial confirm`.
+  was tried. Each [confirmed flaw](../flaws/README.md) has a scenario for `trial confirm`.
 - The source that was read is 3.9.2 for clusters with ZooKeeper, and 4.3.0 for the rest. Trial assumes that 4.4.0 does
   the same.
 - A KIP or KAFKA number names the change that introduced or fixed the code, unless the section calls it a report.

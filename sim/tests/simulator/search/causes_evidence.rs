@@ -101,6 +101,20 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("producer/duplicate-in-a-new-epoch", "3.9", Evidence::RetriedBatchDeleted, false),
         ("producer/retry-after-expiry", "4.4", Evidence::RetriedBatchExpired, true),
         ("log/retry-after-retention", "4.4", Evidence::RetriedBatchExpired, false),
+        ("consumer-protocol/join-times-out", "4.4", Evidence::JoinTimedOut, true),
+        ("consumer-protocol/leave-is-reverted", "4.4", Evidence::JoinTimedOut, false),
+        ("groups/only-subscriber-restarts", "4.4", Evidence::UnsubscribedOffsetExpired, true),
+        ("consumer-protocol/idle-offset-expires", "4.4", Evidence::UnsubscribedOffsetExpired, false),
+        ("transactions/offset-without-leader-epoch", "4.4", Evidence::ResetByFormerLeader, true),
+        ("consumer/rebootstrap-forgets-leader-epoch", "4.4", Evidence::ResetByFormerLeader, false),
+        ("transactions/marker-deleted-before-truncation", "4.4", Evidence::DivergenceDeleted, true),
+        ("transactions/marker-lost-in-an-election", "4.4", Evidence::DivergenceDeleted, false),
+        ("replication/high-watermark-of-a-deleted-topic", "4.4", Evidence::HighWatermarkInherited, true),
+        ("log/compaction-hides-epoch-start", "4.4", Evidence::HighWatermarkInherited, false),
+        ("groups/former-coordinator-fences-static-member", "4.4", Evidence::FencedByFormerCoordinator, true),
+        ("groups/static-restart-orphans-partition", "4.4", Evidence::FencedByFormerCoordinator, false),
+        ("quorum/late-assignment-to-failed-directory", "4.4", Evidence::ElectedByAssignment, true),
+        ("consumer-protocol/leave-is-reverted", "4.4", Evidence::ElectedByAssignment, false),
     ];
     for (name, release, evidence, is_there) in cases {
         let case = builtin(name, release);
@@ -122,9 +136,21 @@ fn other_faults_do_not_hide_the_evidence() {
             Evidence::PositionOfDeletedTopic,
         ),
         (include_str!("../checkers/found_plans/two-fences-in-one-commit.json"), Evidence::LossOfLastLeader),
+        (
+            include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json"),
+            Evidence::PositionOfDeletedTopic,
+        ),
+        (
+            include_str!("../checkers/found_plans/epoch-of-deleted-topic.json"),
+            Evidence::PositionOfDeletedTopic,
+        ),
+        (
+            include_str!("../checkers/found_plans/offer-taken-in-next-epoch.json"),
+            Evidence::WithdrawnOfferTaken,
+        ),
     ] {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap_or(0));
         let violation = case.first(false).unwrap().result.violations[0].clone();
         assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{}", scenario.title);
     }
@@ -159,4 +185,22 @@ fn a_plan_stays_valid_when_a_known_flaw_is_prevented() {
         }
     }
     assert!(invalid.is_empty(), "{invalid:#?}");
+}
+
+#[test]
+fn an_offset_with_its_leader_epoch_is_not_reset_by_a_former_leader() {
+    let story = include_str!("../../../../scenarios/transactions/offset-without-leader-epoch.json");
+    let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+    let steps = written["steps"].as_array_mut().unwrap();
+    let transform = steps.iter().rposition(|step| step.get("transform").is_some()).unwrap();
+    let option = serde_json::json!({ "application": { "by": "consumer-1", "commits_leader_epoch": true } });
+    steps.insert(transform + 1, option);
+    // The story waits for the second result.
+    let wait = steps.iter().rposition(|step| step.get("run_until").is_some()).unwrap();
+    steps[wait] = serde_json::json!({ "run_for": "30s" });
+    let text = written.to_string();
+    let scenario = parse(Source::of("epoch.json", &text)).unwrap().scenario;
+    let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
+    assert!(result.unmet.is_none());
+    assert!(result.violations.is_empty(), "{:?}", result.violations);
 }

@@ -21,6 +21,8 @@ mod coordinators;
 #[cfg(feature = "cli")]
 mod details;
 pub mod list;
+mod offsets;
+mod outdated;
 
 pub use list::KNOWN;
 

@@ -122,6 +122,59 @@ pub(super) fn without_size_limits(case: &Case) -> Option<Case> {
     )
 }
 
+/// Keeps the appends of group coordinators from timing out, if a consumer has a `group.protocol`.
+pub(super) fn with_long_commit_timeout(case: &Case) -> Option<Case> {
+    with_classic_protocol(case)?;
+    let mut plan = case.plan.clone();
+    plan.cluster.settings.replace("offsets.commit.timeout.ms", "3600000");
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Makes all members dynamic. A coordinator that does not know such a member lets it join again.
+pub(super) fn without_static_members(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    for (_, client) in &mut plan.cluster.clients.0 {
+        client.settings.0.retain(|(name, _)| name != "group.instance.id");
+    }
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Keeps committed offsets for ten years, if the plan sets their retention.
+pub(super) fn without_offset_expiry(case: &Case) -> Option<Case> {
+    const RETENTION: &str = "offsets.retention.minutes";
+    case.plan.cluster.settings.get(RETENTION)?;
+    let mut plan = case.plan.clone();
+    plan.cluster.settings.replace(RETENTION, "5256000");
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Lets each transactional `transform` commit its offsets with their leader epochs.
+pub(super) fn with_committed_epochs(case: &Case) -> Option<Case> {
+    let mut plan = case.plan.clone();
+    plan.steps = replace_steps(&case.plan.steps, &mut |step| {
+        let mut steps = vec![step.clone()];
+        let Step::Transform(transform) = step else { return steps };
+        for (consumer, producer) in &transform.by.0 {
+            let producer = case.plan.cluster.clients.get(producer);
+            if producer.is_some_and(|it| it.settings.get("transactional.id").is_some()) {
+                let application =
+                    Application { commits_leader_epoch: Some(true), ..Application::of(consumer) };
+                steps.push(Step::Application(application));
+            }
+        }
+        steps
+    });
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// Prevents both losses of committed records that the settings can allow: by unclean elections and by power failures.
+pub(super) fn without_allowed_losses(case: &Case) -> Option<Case> {
+    match with_clean_elections(case) {
+        Some(clean) => written_back_by(&clean, false).or(Some(clean)),
+        None => written_back_by(case, false),
+    }
+}
+
 /// Disables the log cleaner, if a consumer has a `group.protocol` of its own.
 pub(super) fn without_offsets_compaction(case: &Case) -> Option<Case> {
     let mut clients = case.plan.cluster.clients.0.iter();

@@ -5,19 +5,32 @@ use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::exchanges::tap::{Content, Message};
 use crate::observers::checkers::share::account::Fate;
+use crate::search::causes::scenario_causes::defaults::default_in;
 use crate::simulation::World;
 use kafka::broker::Broker;
+use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
-use kafka::consumer::membership::RebalanceEvent;
+use kafka::config::ConfigKind;
+use kafka::consumer::membership::{MemberState, Membership, RebalanceEvent};
+use kafka::error::ErrorCode;
 use kafka::group::consumer::Timeout;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::Request;
-use kafka::time::Timestamp;
+use kafka::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
 
-/// A committed offset of a consumer group without members.
+/// The members whose absence lets a committed offset expire.
+#[derive(Copy, Clone)]
+pub(super) enum Absent {
+    /// All members of a group with the consumer protocol.
+    AllMembers,
+    /// The subscribers of the offset's topic, in a group of either protocol that has other members.
+    Subscribers,
+}
+
+/// A committed offset that no member keeps from expiring.
 struct IdleOffset {
     coordinator: NodeId,
     group: Arc<str>,
@@ -30,8 +43,8 @@ fn is_about(violation: &Violation, group: &str) -> bool {
     violation.report.iter().any(|line| line.starts_with(&format!("group {group} ")))
 }
 
-/// Searches the failing run for an empty group whose offset expired on time, and had not passed the skipped record.
-pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation) -> Option<String> {
+/// Searches the failing run for an unused offset that expired on time, and had not passed the skipped record.
+pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation, absent: Absent) -> Option<String> {
     let partition = violation.partition;
     let mut idle = Vec::<IdleOffset>::new();
     run.first(|world| {
@@ -49,9 +62,18 @@ pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation) -> Option<Str
             let groups = broker.groups();
             for group in groups.groups() {
                 let Some(stored) = group.offsets.get(&partition) else { continue };
-                let is_empty =
-                    groups.committed_consumer_group(&group.name).is_some_and(|it| it.members.is_empty());
-                if is_empty && stored.committed.offset <= violation.offset {
+                let is_unused = match (absent, groups.committed_consumer_group(&group.name)) {
+                    (Absent::AllMembers, consumers) => consumers.is_some_and(|it| it.members.is_empty()),
+                    (Absent::Subscribers, Some(consumers)) => {
+                        let topic = Arc::from(partition.topic.name());
+                        !consumers.members.is_empty() && !consumers.subscribed_topics().contains(&&topic)
+                    }
+                    (Absent::Subscribers, None) => {
+                        let topics = group.subscribed.as_ref();
+                        !group.members.is_empty() && topics.is_some_and(|it| !it.contains(&partition.topic))
+                    }
+                };
+                if is_unused && stored.committed.offset <= violation.offset {
                     let retention = groups.offsets_retention().millis() as i64;
                     let due = Timestamp(stored.committed.commit_timestamp.0 + retention);
                     idle.push(IdleOffset { coordinator, group: group.name.clone(), due });
@@ -59,8 +81,12 @@ pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation) -> Option<Str
             }
         }
         let millis = world.now().millis();
+        let members = match absent {
+            Absent::AllMembers => "members",
+            Absent::Subscribers => "subscriber of the topic",
+        };
         expired.map(|IdleOffset { group, .. }| {
-            format!("Group {group} had no members, and lost its offset of {partition} at {millis} ms.")
+            format!("Group {group} had no {members}, and lost its offset of {partition} at {millis} ms.")
         })
     })
 }
@@ -89,7 +115,8 @@ pub(super) fn reset_before_first_commit(run: &Run<'_>, violation: &Violation) ->
 
 pub(super) fn finished_offsets_reused(world: &World, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
-    world.checks.history.get(partition)?.unclean?;
+    let log = world.checks.history.get(partition).filter(|log| log.has_declared_loss())?;
+    let loss = if log.unclean.is_some() { "an unclean election" } else { "a power failure" };
     world.checks.share_accounts(&world.nodes).iter().find_map(|account| {
         let group = &account.group;
         let is_reported = violation.report.iter().any(|line| line.starts_with(&format!("share group {group} ")));
@@ -97,8 +124,7 @@ pub(super) fn finished_offsets_reused(world: &World, violation: &Violation) -> O
         let is_reused = account.reused.iter().any(|offsets| offsets.contains(&offset));
         (account.partition == partition && is_reported && is_reused).then(|| {
             format!(
-                "Offset {offset} of {partition} got a new record after an unclean election, and group {group} had \
-                 finished it."
+                "Offset {offset} of {partition} got a new record after {loss}, and group {group} had finished it."
             )
         })
     })
@@ -207,12 +233,27 @@ pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> O
 pub(super) fn withdrawn_offer_taken(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     let mut took_late = SortedMap::<NodeId, bool>::new();
+    // The epoch in which each member began to reconcile. It may learn the next one before its listener is called.
+    let mut offered_in = SortedMap::<NodeId, i32>::new();
     let end = run.watch(|world| {
         for (node, delivery) in world.deliveries() {
             if let Delivery::Rebalanced(RebalanceEvent::Assigned(added)) = delivery
                 && added.contains(&partition)
+                && let Some(membership) = membership_of(world, *node)
             {
-                took_late.insert(*node, is_withdrawn(world, *node, partition));
+                let (_, current) = membership.generation();
+                let epoch = offered_in.get(node).copied().unwrap_or(current);
+                took_late.insert(*node, is_withdrawn(world, membership, epoch, partition));
+            }
+        }
+        for node in (0..).map(NodeId).take(world.nodes.slots.len()) {
+            if let Some(membership) = membership_of(world, node)
+                && membership.member_state() == Some(MemberState::Reconciling)
+            {
+                let (_, epoch) = membership.generation();
+                offered_in.entry(node).or_insert(epoch);
+            } else {
+                offered_in.remove(&node);
             }
         }
     })?;
@@ -221,11 +262,14 @@ pub(super) fn withdrawn_offer_taken(run: &Run<'_>, violation: &Violation) -> Opt
     Some(format!("{name} took {partition} after its coordinator had counted that partition as revoked."))
 }
 
-/// Returns whether a coordinator has a member in a later epoch than the member knows, and without a partition.
-fn is_withdrawn(world: &World, node: NodeId, partition: TopicPartition) -> bool {
-    let Process::Consumer(consumer) = &*world.nodes.slot(node).process else { return false };
-    let Some(membership) = consumer.member().map(|member| &member.membership) else { return false };
-    let (id, epoch) = membership.generation();
+fn membership_of(world: &World, node: NodeId) -> Option<&Membership> {
+    let Process::Consumer(consumer) = &*world.nodes.slot(node).process else { return None };
+    consumer.member().map(|member| &member.membership)
+}
+
+/// Returns whether a coordinator has a member in a later epoch than `epoch`, and without a partition.
+fn is_withdrawn(world: &World, membership: &Membership, epoch: i32, partition: TopicPartition) -> bool {
+    let (id, _) = membership.generation();
     world.nodes.brokers().any(|(_, broker)| {
         let known =
             broker.groups().consumer_group(membership.group()).and_then(|group| group.members.get(id));
@@ -241,19 +285,54 @@ pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> 
     let partition = violation.partition;
     let mut first_id = None;
     let mut last_append = None;
+    let (tap, messages) = channel();
+    // The new topic may reach an offset between the arrival of its commit and the replication of that commit.
+    let mut arrived_early = Vec::new();
     run.first(|world| {
         let id = world.nodes.control_plane().topic_id(partition.topic);
         first_id = first_id.or(id);
+        let is_beyond_new_log = |offset: &Offset| {
+            let mut replicas = world.checks.history.get(partition).into_iter().flat_map(|log| &log.replicas);
+            id != first_id && (id.is_none() || replicas.all(|replica| replica.end < *offset))
+        };
+        world.checks.tap_messages(&tap);
+        for message in messages.try_iter() {
+            if let Content::Request(request, _) = &message.content
+                && let Request::OffsetCommit(commit) = &**request
+                && is_about(violation, &commit.group)
+            {
+                let entry = commit.partitions.iter().find(|it| it.partition == partition);
+                arrived_early.extend(entry.map(|it| it.offset).filter(is_beyond_new_log));
+            }
+        }
         let groups = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
         let own = groups.filter(|group| is_about(violation, &group.name));
         let record = own.filter_map(|group| group.offsets.get(&partition)).max_by_key(|it| it.appended_at)?;
         let is_new = Some(record.appended_at) > last_append;
         last_append = last_append.max(Some(record.appended_at));
         let offset = record.committed.offset;
-        let mut replicas = world.checks.history.get(partition).into_iter().flat_map(|log| &log.replicas);
-        let is_beyond_log = replicas.all(|replica| replica.end < offset);
-        (is_new && id != first_id && is_beyond_log && offset > violation.offset).then(|| {
+        let is_of_deleted_topic = is_beyond_new_log(&offset) || arrived_early.contains(&offset);
+        (is_new && is_of_deleted_topic && offset > violation.offset).then(|| {
             format!("A consumer committed its position {offset} in {partition} after the topic was deleted.")
+        })
+    })
+}
+
+/// Looks for a member that ignores a partition's leader, because the committed offset has a leader epoch that the
+/// partition has yet to reach.
+pub(super) fn epoch_of_deleted_topic(world: &World, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let current = world.checks.history.get(partition)?.state.as_ref()?.leader_epoch;
+    world.nodes.slots.iter().find_map(|slot| {
+        let Process::Consumer(consumer) = &*slot.process else { return None };
+        let group = consumer.member()?.membership.group();
+        let epochs = world.nodes.brokers().filter_map(|(_, broker)| {
+            broker.groups().group(group)?.offsets.get(&partition)?.committed.leader_epoch
+        });
+        let epoch = epochs.max()?;
+        let is_reported = is_about(violation, group) || mentions(&violation.report, &slot.name);
+        (is_reported && epoch > current && consumer.metadata().doubts(partition)).then(|| {
+            format!("Group {group} has committed leader epoch {epoch}, but the new {partition} is in epoch {current}.")
         })
     })
 }
@@ -307,4 +386,106 @@ fn group_with_omitted_pattern(message: &Message) -> Option<Arc<str>> {
         })?;
     let had_only_pattern = member.subscription.pattern.is_some() && member.subscription.topics.is_empty();
     had_only_pattern.then(|| heartbeat.group.clone())
+}
+
+/// Searches the failing run for a classic member without a session timer, whose join was not committed in time.
+pub(super) fn join_timed_out(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    const TIMEOUT: &str = "offsets.commit.timeout.ms";
+    let default = default_in(run.case.release, ConfigKind::Broker, TIMEOUT)?;
+    let millis = run.case.plan.cluster.settings.get(TIMEOUT).map_or(default, |given| &given.0);
+    let timeout = Micros::from_millis(millis.parse().ok()?);
+    // For each classic member without a timer: since when it has had none, and whether its join has timed out.
+    let mut timeless = SortedMap::<(NodeId, Arc<str>, Arc<str>), (Time, bool)>::new();
+    run.watch(|world| {
+        let before = std::mem::take(&mut timeless);
+        for (node, broker) in world.nodes.brokers() {
+            let groups = broker.groups();
+            for name in groups.groups().map(|group| &group.name) {
+                let Some(group) = groups.consumer_group(name) else { continue };
+                for (id, member) in group.members.iter() {
+                    let has_timer = groups.timeout_of(name, id, Timeout::Session).is_some();
+                    if has_timer || member.subscription.classic.is_none() {
+                        continue;
+                    }
+                    let key = (node, name.clone(), id.clone());
+                    let (since, was_late) = before.get(&key).copied().unwrap_or((world.now(), false));
+                    let is_committed =
+                        groups.committed_consumer_group(name).is_some_and(|it| it.members.contains_key(id));
+                    let is_late = !is_committed && world.now() >= since + timeout;
+                    timeless.insert(key, (since, was_late || is_late));
+                }
+            }
+        }
+    })?;
+    let ((_, group, id), _) = timeless.iter().find(|((_, group, id), (_, is_late))| {
+        *is_late
+            && (mentions(&violation.report, id) || mentions(&violation.report, &format!("group {group}")))
+    })?;
+    Some(format!("The join of {id} to group {group} timed out, and that member has no session timer."))
+}
+
+/// Searches the failing run for a member whose first position was reset to before the repeated input record, although
+/// only a former leader's log ended before that position.
+pub(super) fn reset_by_former_leader(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    // For each assigned partition from which its member has yet to read: the lowest log end of a former leader so far.
+    let mut unread = SortedMap::<(NodeId, TopicPartition), Option<Offset>>::new();
+    run.first(|world| {
+        for ((_, partition), lowest) in unread.iter_mut() {
+            *lowest = lowest.iter().copied().chain(end_of_former_leader(world, *partition)).min();
+        }
+        for (node, delivery) in world.deliveries() {
+            match delivery {
+                Delivery::Rebalanced(RebalanceEvent::Assigned(added)) => {
+                    unread.extend(added.iter().map(|partition| ((*node, *partition), None)));
+                }
+                Delivery::Polled { partition, .. } => {
+                    unread.remove(&(*node, *partition));
+                }
+                Delivery::PositionReset { partition, from: Some(from), to } => {
+                    let Some(end) = unread.remove(&(*node, *partition)).flatten() else { continue };
+                    let is_valid = *from <= world.checks.history.get(*partition)?.committed_end();
+                    let is_repeated =
+                        |offset| mentions(&violation.report, &format!("input offset {offset} of {partition}"));
+                    if end < *from && is_valid && (to.0..from.0).any(is_repeated) {
+                        let name = world.nodes.name(*node);
+                        return Some(format!(
+                            "{name} reset {partition} from {from} to {to}. The log of a former leader ended at {end}."
+                        ));
+                    }
+                }
+                _ => {}
+            }
+        }
+        None
+    })
+}
+
+/// Returns the lowest log end offset of the replicas that act as leaders, although the controller has replaced them.
+fn end_of_former_leader(world: &World, partition: TopicPartition) -> Option<Offset> {
+    let log = world.checks.history.get(partition)?;
+    let epoch = log.state.as_ref()?.leader_epoch;
+    let leaders = log.replicas.iter().filter(|seen| seen.alive && seen.role == Role::Leader);
+    leaders.filter(|seen| seen.leader_epoch < epoch).map(|seen| seen.end).min()
+}
+
+/// Searches the failing run for a static member that was fenced by a broker which no longer coordinated its group.
+pub(super) fn fenced_by_former_coordinator(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let (tap, messages) = channel();
+    run.first(|world| {
+        world.checks.tap_messages(&tap);
+        messages.try_iter().find_map(|message| {
+            let Content::Response(response) = &message.content else { return None };
+            let Process::Broker(broker) = &*message.server else { return None };
+            response.first_error(None).filter(|error| *error == ErrorCode::FENCED_INSTANCE_ID)?;
+            let state = world.checks.history.get(partition)?.state.as_ref()?;
+            let is_deposed = broker.replica(partition)?.role == Role::Leader
+                && world.nodes.broker_node(state.leader) != Some(message.exchange.server);
+            let member = world.nodes.name(message.exchange.client);
+            (is_deposed && mentions(&violation.report, &format!("{member} is fenced"))).then(|| {
+                let name = world.nodes.name(message.exchange.server);
+                format!("{name} fenced {member} after it had lost the leadership of {partition}.")
+            })
+        })
+    })
 }

@@ -6,7 +6,7 @@ use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::missed_tombstone::Observer;
 use crate::simulation::World;
 use kafka::collections::SortedMap;
-use kafka::ids::NodeId;
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::log::segment;
 
@@ -102,14 +102,15 @@ pub(super) fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<S
 }
 
 /// Searches the failing run for a power failure that left a later rename of a compaction without an earlier one: an old
-/// segment at or below the failed offset is marked as deleted, although its replacement is not ready to be swapped in.
+/// segment at or below the failed offset is deleted, although its replacement is not ready to be swapped in.
 pub(super) fn replaced_segment_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
     if run.case.plan.cluster.disks.journal != JournalWord::Strict {
         return None;
     }
     let partition = violation.partition;
     let directory = format!("/{partition}/");
-    // For each broker, the base offset of the `.swap` segment that it had while it was running.
+    // For each broker, the base offset of the `.swap` segment that it had while it was running, and those of its
+    // other segments at that time.
     let mut swapping = SortedMap::new();
     run.first(|world| {
         for seen in &world.checks.history.get(partition)?.replicas {
@@ -117,13 +118,14 @@ pub(super) fn replaced_segment_lost(run: &Run<'_>, violation: &Violation) -> Opt
             let names = Vec::from_iter(paths.iter().filter_map(|path| Some(path.split_once(&directory)?.1)));
             let bases = |suffix: &'static str| names.iter().filter_map(move |name| segment::base_offset(name, suffix));
             if !seen.lost_power {
-                swapping.insert(seen.node, bases(".log.swap").min());
+                let old = || Vec::from_iter(bases(".log").chain(bases(".log.deleted")));
+                swapping.insert(seen.node, bases(".log.swap").min().map(|first| (first, old())));
                 continue;
             }
-            let Some(first) = swapping.remove(&seen.node).flatten() else { continue };
+            let Some((first, old)) = swapping.remove(&seen.node).flatten() else { continue };
             let is_ready = bases(".log.swap").any(|base| base == first) && !names.iter().any(|it| it.ends_with(".cleaned"));
             let is_gone = |base: &_| (first..=violation.offset).contains(base) && bases(".log").all(|kept| kept != *base);
-            if let Some(base) = bases(".log.deleted").find(is_gone).filter(|_| !is_ready) {
+            if let Some(base) = old.into_iter().find(is_gone).filter(|_| !is_ready) {
                 let broker = world.nodes.name(seen.node);
                 return Some(format!(
                     "After a power failure, {broker} had deleted segment {base} of {partition}, but lacked its \
@@ -157,4 +159,73 @@ pub(super) fn largest_timestamp_lost(run: &Run<'_>, violation: &Violation) -> Op
             )
         })
     })
+}
+
+/// Searches the failing run for a replica whose log ended with an uncommitted batch at a deleted offset. That replica
+/// must have kept the batch, and now lead with a transaction that has been open since before it.
+pub(super) fn divergence_deleted(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut diverged = SortedMap::<NodeId, BatchInfo>::new();
+    let end = run.watch(|world| {
+        let Some(log) = world.checks.history.get(partition) else { return };
+        for seen in &log.replicas {
+            if let Some(last) = seen.batches.last()
+                && last.last_offset < log.deleted
+                && log.committed_with(last.last_offset).is_some_and(|it| it.batch.epoch > last.epoch)
+            {
+                diverged.insert(seen.node, *last);
+            }
+        }
+    })?;
+    let log = end.checks.history.get(partition)?;
+    let leader = log.replicas[log.current_leader()?].node;
+    let batch = diverged.get(&leader)?;
+    let offset = batch.last_offset;
+    let was_truncated = log.cut_at(leader, offset).any(|drop| drop.batch == *batch);
+    let view = end.nodes.broker(leader)?.replica(partition)?;
+    let has_open_transaction = view.log.open_transactions().any(|(.., first)| first <= offset);
+    (has_open_transaction && !was_truncated).then(|| {
+        let name = end.nodes.name(leader);
+        format!("{name} kept its uncommitted batch at offset {offset} of {partition}, which its leader had deleted.")
+    })
+}
+
+/// Searches the failing run for a broker that restarted with a high watermark in its checkpoint that was already there
+/// when its log was empty, and so belongs to a deleted log.
+pub(super) fn high_watermark_inherited(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    // For each broker, its incarnation and its checkpoint at the last time when its log was empty.
+    let mut of_empty_log = SortedMap::<NodeId, (u32, Option<Offset>)>::new();
+    run.first(|world| {
+        for seen in &world.checks.history.get(partition)?.replicas {
+            let checkpointed = || checkpointed_high_watermark(world, seen.node, partition);
+            if seen.end == Offset::ZERO {
+                of_empty_log.insert(seen.node, (seen.life, checkpointed()));
+            } else if let Some((life, Some(inherited))) = of_empty_log.get(&seen.node).copied()
+                && life != seen.life
+                && inherited > violation.offset
+                && checkpointed() == Some(inherited)
+            {
+                let name = world.nodes.name(seen.node);
+                return Some(format!(
+                    "{name} restarted with the high watermark {inherited} of a deleted log of {partition}."
+                ));
+            }
+        }
+        None
+    })
+}
+
+/// Returns the highest high watermark of a partition in the checkpoint files of a broker's log directories.
+fn checkpointed_high_watermark(world: &World, node: NodeId, partition: TopicPartition) -> Option<Offset> {
+    let disk = world.disk(node);
+    let key = format!("{} {} ", partition.topic, partition.partition);
+    let mut highest = None;
+    for path in disk.paths().into_iter().filter(|path| path.ends_with("/replication-offset-checkpoint")) {
+        let bytes = disk.read_path(&path)?;
+        let text = String::from_utf8_lossy(&bytes);
+        highest =
+            highest.max(text.lines().find_map(|line| line.strip_prefix(&key)?.parse().ok()).map(Offset));
+    }
+    highest
 }

@@ -1,14 +1,16 @@
 //! Evidence of the known flaws of KRaft controllers.
 
-use super::Run;
+use super::{Run, mentions};
 use crate::observers::checkers::Violation;
+use crate::observers::checkers::exchanges::tap::Content;
 use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::scope::Scope;
 use kafka::collections::SortedMap;
-use kafka::ids::{NodeId, Offset};
+use kafka::ids::{BrokerId, NodeId, Offset};
 use kafka::messages::Request;
 use kafka::raft::client::RaftClient;
 use kafka::raft::quorum_state::Role;
+use std::sync::mpsc::channel;
 
 /// Searches the failing run for a controller that restarted with a new disk, and still counts as a voter because the
 /// quorum is static.
@@ -103,5 +105,41 @@ pub(super) fn registration_replaced(run: &Run<'_>, violation: &Violation) -> Opt
                 format!("At {millis} ms a previous process of broker {broker} was registered again.")
             })
         })
+    })
+}
+
+/// Searches the failing run for a broker with a failed directory that assigned a replica while its partition had no
+/// leader, and that leads the partition outside the ISR in the next leader epoch.
+pub(super) fn elected_by_assignment(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    // `derived-state` reports the same leader, but as a violation in the metadata partition.
+    let end = run.end()?;
+    let partition = end.checks.violations().iter().find(|it| it.property == "isr-subset")?.partition;
+    if partition != violation.partition && !mentions(&violation.report, &format!("leader of {partition}")) {
+        return None;
+    }
+    let (tap, messages) = channel();
+    let mut elections = Vec::new();
+    run.first(|world| {
+        world.checks.tap_messages(&tap);
+        let state = world.checks.history.get(partition)?.state.as_ref()?;
+        let entry = (world.nodes.control_plane().topic_id(partition.topic)?, partition.partition);
+        for message in messages.try_iter() {
+            if let Content::Request(request, _) = &message.content
+                && let Request::AssignReplicasToDirs(assignment) = &**request
+                && assignment.partitions.contains(&entry)
+                && state.leader == BrokerId::NONE
+            {
+                elections.push((assignment.broker, state.leader_epoch.0 + 1));
+            }
+        }
+        if !elections.contains(&(state.leader, state.leader_epoch.0)) || state.isr.contains(&state.leader) {
+            return None;
+        }
+        let leader = world.nodes.broker_node(state.leader)?;
+        let directory = world.nodes.broker(leader)?.offline_directories().next()?;
+        let name = world.nodes.name(leader);
+        Some(format!(
+            "{name} became the leader of {partition} by assigning a directory after {directory} had failed."
+        ))
     })
 }

@@ -91,6 +91,20 @@ pub enum Evidence {
     PatternKept,
     /// The committed offset of a consumer group without members expired.
     OffsetExpired,
+    /// The committed offset of a topic expired while its group had only members with other topics.
+    UnsubscribedOffsetExpired,
+    /// A classic member of a consumer group has had no session timer since the append of its join timed out.
+    JoinTimedOut,
+    /// A member's first position was committed in the log, but beyond the log of a former leader, and was reset.
+    ResetByFormerLeader,
+    /// The leader with the open transaction never truncated a batch at an offset that another leader had deleted.
+    DivergenceDeleted,
+    /// A broker restarted with a checkpointed high watermark that it already had when its log was empty.
+    HighWatermarkInherited,
+    /// The static member got FENCED_INSTANCE_ID from a broker that the controller had replaced as its coordinator.
+    FencedByFormerCoordinator,
+    /// A broker with a failed directory became a leader outside the ISR through its AssignReplicasToDirs request.
+    ElectedByAssignment,
     /// A share group skipped a record that replaced a lost one.
     FinishedOffsetsReused,
     /// A group that had never committed an offset of the partition applied `auto.offset.reset` a second time, and
@@ -103,6 +117,9 @@ pub enum Evidence {
 /// The correctness properties whose violation means that a record is missing. Such a violation includes the offset of
 /// the missing record.
 const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
+
+/// The properties whose violation means that a consumer has stopped reading a partition.
+const OF_A_STALLED_CONSUMER: &[&str] = &["consumer-progress", "consumers-arrive"];
 
 impl Evidence {
     /// Returns whether this evidence explains a violation of `property` regardless of timing, because it concerns the
@@ -117,8 +134,11 @@ impl Evidence {
             Evidence::MetadataDirectoryLost => {
                 ["committed-metadata", "leader-arrives", "metadata-arrives"].contains(&property)
             }
-            Evidence::PositionOfDeletedTopic => ["no-silent-gap", "at-least-once"].contains(&property),
-            Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind => {
+            Evidence::PositionOfDeletedTopic => {
+                ["no-silent-gap", "at-least-once"].contains(&property)
+                    || OF_A_STALLED_CONSUMER.contains(&property)
+            }
+            Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind | Evidence::DivergenceDeleted => {
                 property == "stable-offset-arrives"
             }
             Evidence::TombstoneMissed => property == "compacted-replicas-agree",
@@ -128,14 +148,20 @@ impl Evidence {
             Evidence::UpgradeMissed => property == "coordinator-loads",
             Evidence::EpochStartMissed => ["log-matching", "prefix-per-epoch"].contains(&property),
             Evidence::PendingOffsetRestored => property == "whole-transaction",
-            Evidence::LeaveReverted => property == "derived-state",
+            Evidence::FencedByFormerCoordinator => property == "one-member-per-instance",
+            Evidence::ElectedByAssignment => ["isr-subset", "derived-state"].contains(&property),
+            Evidence::ResetByFormerLeader => property == "exactly-one-result",
+            Evidence::HighWatermarkInherited => property == "log-matching",
+            Evidence::LeaveReverted | Evidence::JoinTimedOut => property == "derived-state",
             Evidence::CompletionRefused => property == "operations-finish",
             Evidence::WithdrawnOfferTaken => property == "single-owner",
             Evidence::PatternKept => property == "consumer-progress",
             Evidence::LargestTimestampLost => property == "retention-allows",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
-            Evidence::OffsetExpired | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
+            Evidence::OffsetExpired
+            | Evidence::UnsubscribedOffsetExpired
+            | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
             Evidence::FinishedOffsetsReused | Evidence::NoStoredStart => property == "share-no-skip",
             _ => false,
         }
@@ -164,6 +190,9 @@ impl Evidence {
             Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
+            Evidence::PositionOfDeletedTopic if OF_A_STALLED_CONSUMER.contains(&violation?.property) => {
+                groups::epoch_of_deleted_topic(&run.end()?, violation?)
+            }
             Evidence::PositionOfDeletedTopic if violation?.property == "at-least-once" => {
                 groups::commit_for_deleted_topic(&run, violation?)
             }
@@ -195,7 +224,16 @@ impl Evidence {
             Evidence::WithdrawnOfferTaken => groups::withdrawn_offer_taken(&run, violation?),
             Evidence::PatternKept => groups::pattern_kept(&run, violation?),
             Evidence::DirectoryLost => logs::directory_lost(&run, violation?),
-            Evidence::OffsetExpired => groups::offset_expired(&run, violation?),
+            Evidence::OffsetExpired => groups::offset_expired(&run, violation?, groups::Absent::AllMembers),
+            Evidence::UnsubscribedOffsetExpired => {
+                groups::offset_expired(&run, violation?, groups::Absent::Subscribers)
+            }
+            Evidence::JoinTimedOut => groups::join_timed_out(&run, violation?),
+            Evidence::ResetByFormerLeader => groups::reset_by_former_leader(&run, violation?),
+            Evidence::FencedByFormerCoordinator => groups::fenced_by_former_coordinator(&run, violation?),
+            Evidence::ElectedByAssignment => metadata::elected_by_assignment(&run, violation?),
+            Evidence::DivergenceDeleted => logs::divergence_deleted(&run, violation?),
+            Evidence::HighWatermarkInherited => logs::high_watermark_inherited(&run, violation?),
             Evidence::ResetBeforeFirstCommit => groups::reset_before_first_commit(&run, violation?),
             Evidence::FinishedOffsetsReused => groups::finished_offsets_reused(&run.end()?, violation?),
         }

@@ -2,7 +2,9 @@
 
 use super::{End, Known};
 use crate::search::causes::evidence::Evidence;
-use crate::search::causes::prevention::{with_classic_protocol, with_local_patterns, without_size_limits};
+use crate::search::causes::prevention::{
+    with_classic_protocol, with_local_patterns, with_long_commit_timeout, without_size_limits,
+};
 use kafka::rules::Subject;
 
 pub(super) const REVERTED_LEAVE: Known = Known {
@@ -51,4 +53,16 @@ pub(super) const KEPT_PATTERN: Known = Known {
     violates: &["group-converges", "consumer-progress"],
     evidence: Evidence::PatternKept,
     without: with_local_patterns,
+};
+
+pub(super) const TIMED_OUT_JOIN: Known = Known {
+    name: "timed-out-join",
+    source: "KIP-848",
+    about: "If the append times out with which a classic member joins a consumer group, the member stays in the \
+         group without a session timer. It never expires unless it joins again.",
+    end: End::Never,
+    subject: Subject::Coordinators,
+    violates: &["derived-state", "group-converges", "consumer-progress"],
+    evidence: Evidence::JoinTimedOut,
+    without: with_long_commit_timeout,
 };

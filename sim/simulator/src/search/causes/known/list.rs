@@ -1,6 +1,6 @@
 //! The entries of the list of known flaws.
 
-use super::{End, Known, compaction, coordinators};
+use super::{End, Known, compaction, coordinators, offsets, outdated};
 use crate::scenarios::step::Step;
 use crate::search::causes::change::rules_of;
 use crate::search::causes::deleted_producer_state::without_deletion;
@@ -10,8 +10,8 @@ use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
     with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
     with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
-    without_controller_disk_wipes, without_late_markers, without_late_offsets, without_late_requests,
-    without_steps, without_topic_deletion, written_back, written_back_by,
+    without_allowed_losses, without_controller_disk_wipes, without_late_markers, without_late_offsets,
+    without_late_requests, without_steps, without_topic_deletion, written_back, written_back_by,
 };
 use kafka::era::Release;
 use kafka::rules::Subject;
@@ -362,10 +362,11 @@ pub const KNOWN: &[Known] = &[
         source: "KIP-516",
         about: "A consumer tracks its position by topic name. Suppose that the topic is deleted, is \
              created again, and grows beyond that position before the next fetch. The consumer then \
-             skips the first records of the new topic without an error.",
+             skips the first records of the new topic without an error. A late commit of that position \
+             can also stop its group.",
         end: End::Never,
         subject: Subject::Clients,
-        violates: &["no-silent-gap", "at-least-once"],
+        violates: &["no-silent-gap", "at-least-once", "consumer-progress", "consumers-arrive"],
         evidence: Evidence::PositionOfDeletedTopic,
         without: without_topic_deletion,
     },
@@ -477,13 +478,13 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "finished-offsets",
         source: "KIP-932",
-        about: "The state of a share-partition names offsets, not records. After an unclean election, new records \
-             at finished offsets are never delivered.",
+        about: "The state of a share-partition names offsets, not records. After an unclean election or a power \
+             failure, new records at finished offsets are never delivered.",
         end: End::Never,
         subject: Subject::ShareGroups,
         violates: &["share-no-skip"],
         evidence: Evidence::FinishedOffsetsReused,
-        without: |case| with_clean_elections(with_share_groups(case)?),
+        without: |case| without_allowed_losses(with_share_groups(case)?),
     },
     Known {
         name: "uncommitted-transaction-state",
@@ -573,7 +574,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Storing,
         violates: &["log-matching"],
-        evidence: Evidence::Decision,
+        evidence: Evidence::HighWatermarkInherited,
         without: |case| {
             without_topic_deletion(case).and_then(|_| with_rule(case, "deleted-high-watermark", "removed"))
         },
@@ -673,4 +674,20 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::LargestTimestampLost,
         without: |case| written_back_by(case, false),
     },
+    coordinators::TIMED_OUT_JOIN,
+    offsets::UNSUBSCRIBED_EXPIRY,
+    offsets::OFFSET_WITHOUT_EPOCH,
+    Known {
+        name: "deleted-marker",
+        source: "KIP-107",
+        about: "A follower keeps its uncommitted records at offsets that its leader has deleted. If the leader had a \
+             transaction marker there, the transaction stays open on the follower.",
+        end: End::Never,
+        subject: Subject::Storing,
+        violates: &["stable-offset-arrives"],
+        evidence: Evidence::DivergenceDeleted,
+        without: |case| without_deletion(with_transactions(case)?),
+    },
+    outdated::OUTDATED_INSTANCE,
+    outdated::OFFLINE_ASSIGNMENT,
 ];

@@ -51,9 +51,11 @@ pub fn judge(arrival: &Message, departure: &Message, nodes: &Nodes) -> Option<Wr
     let era = &nodes.slot(arrival.exchange.server).era;
     entries(response.parts().0).into_iter().find_map(|entry| {
         let partition = entry.or_else(|| coordinator_partition(before, request))?;
-        let leader_epoch =
-            |broker: &Broker| broker.replica(partition).map(|view| (view.role, view.leader_epoch));
-        if leader_epoch(before) != leader_epoch(after) {
+        // A topic that is created again can have the same leader in the same epoch.
+        let leadership = |broker: &Broker| {
+            broker.replica(partition).map(|view| (view.role, view.leader_epoch, view.log.topic_id()))
+        };
+        if leadership(before) != leadership(after) {
             return None;
         }
         let (answer, because) = match response.first_error(entry) {
@@ -212,7 +214,7 @@ impl Refusal<'_> {
             ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND => {
                 has_enough.then_some("the ISR is large enough")
             }
-            ErrorCode::MESSAGE_TOO_LARGE => {
+            ErrorCode::MESSAGE_TOO_LARGE if !is_transactional => {
                 let config = leader.log.config();
                 let is_stored_as_sent =
                     config.compression.is_none() && records.entries()[0].refusal().is_none();
