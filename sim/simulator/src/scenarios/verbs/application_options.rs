@@ -51,8 +51,14 @@ pub struct Application {
     /// as Spring does. Requires commits after the work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits_last_record: Option<bool>,
-    /// Whether a transactional `transform` commits each offset with the leader epoch of its last record, as
-    /// `ConsumerRecords.nextOffsets` returns it. The step must follow the `transform`.
+    /// Whether a transactional `transform` commits each offset with its leader epoch.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    #[schemars(
+        description = "Whether a transactional `transform` commits each offset with the leader epoch of its last \
+                       record, as `ConsumerRecords.nextOffsets` returns it. The step must follow the `transform`."
+    )]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits_leader_epoch: Option<bool>,
     /// How long `onPartitionsRevoked` takes in a rebalance. Requires `group.protocol=consumer`.
