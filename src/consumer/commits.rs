@@ -397,7 +397,7 @@ impl Consumer {
         let tracks = self.rule.tracks_epochs();
         let offset_epoch = committed.leader_epoch.filter(|_| tracks);
         // The member that committed the offset may have known a newer leader (`refreshCommittedOffsets`).
-        if let Some(epoch) = offset_epoch {
+        if let Some(epoch) = committed.leader_epoch {
             self.client.metadata.saw_epoch(partition, epoch);
         }
         let leader = self.client.metadata.leader(partition).filter(|_| tracks);
