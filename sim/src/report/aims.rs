@@ -9,7 +9,6 @@ use super::subject::Subject;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
-use simulator::observers::outages::coordinator_partition;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::{Budget, first_era, run_within};
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,7 +96,7 @@ impl Roles {
                 covered.extend(partitions.iter().map(|it| it.topic));
             }
         }
-        let coordinator = |topic, id| leader(coordinator_partition(&world.nodes, topic, id)?);
+        let coordinator = |topic, id| leader(world.nodes.coordinator_partition(topic, id)?);
         let setting =
             |client: &str, name| Some(ready.names.client(client)?.spec.settings.get(name)?.0.as_str());
         for group in ready.names.clients.iter().filter_map(|client| setting(&client.name, "group.id")) {

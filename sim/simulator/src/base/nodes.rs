@@ -7,8 +7,9 @@ use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;
+use kafka::coordinator::partition_for;
 use kafka::era::Era;
-use kafka::ids::{BrokerId, ControllerEpoch, NodeId, TopicPartition};
+use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Topic, TopicPartition};
 use kafka::node::{Channel, Env, Input, Node};
 use kafka::producer::Producer;
 use kafka::quorum::QuorumController;
@@ -272,6 +273,19 @@ impl Nodes {
             (Process::Broker(broker), Status::Up | Status::Paused) => Some(broker),
             _ => None,
         }
+    }
+
+    /// Returns the partition of an internal topic that stores a group or a transactional id, if the topic exists.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn coordinator_partition(&self, topic: &str, id: &str) -> Option<TopicPartition> {
+        let topic = Topic::new(topic);
+        let exists = |partition: &i32| {
+            !self.control_plane().assignment(TopicPartition { topic, partition: *partition }).is_empty()
+        };
+        let count = (0..).take_while(exists).last()? + 1;
+        Some(TopicPartition { topic, partition: partition_for(id, count) })
     }
 
     /// Returns the group state and the application of the consumer on a node, if it uses a group.

@@ -29,7 +29,6 @@ mod elections;
 mod errors;
 mod readers;
 
-pub use errors::coordinator_partition;
 pub use readers::Unread;
 
 use crate::base::facts::LifeEvent;

@@ -7,7 +7,6 @@ use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
-use kafka::coordinator::partition_for;
 use kafka::error::{ErrorCode, KafkaError};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
@@ -40,15 +39,6 @@ fn replication_setting(topic: &str) -> Option<&'static str> {
         TRANSACTION_STATE_TOPIC => Some("transaction.state.log.replication.factor"),
         _ => None,
     }
-}
-
-/// Returns the partition of an internal topic that stores a group or a transactional id, if the topic exists.
-pub fn coordinator_partition(nodes: &Nodes, topic: &str, id: &str) -> Option<TopicPartition> {
-    let (topic, metadata) = (Topic::new(topic), nodes.control_plane());
-    let exists =
-        |partition: &i32| metadata.partition_state(TopicPartition { topic, partition: *partition }).is_some();
-    let count = (0..).take_while(exists).count() as i32;
-    (count > 0).then(|| TopicPartition { topic, partition: partition_for(id, count) })
 }
 
 impl Cause {
@@ -85,7 +75,7 @@ impl Cause {
         let causes = members.map(|member| {
             Cause::below_min_isr(
                 nodes,
-                coordinator_partition(nodes, OFFSETS_TOPIC, member.membership.group())?,
+                nodes.coordinator_partition(OFFSETS_TOPIC, member.membership.group())?,
             )
         });
         // `None` is the lowest value, so one group without a cause is enough to return none.
@@ -100,7 +90,7 @@ impl Cause {
             Process::Producer(producer) => (TRANSACTION_STATE_TOPIC, producer.transactional_id()?),
             _ => return None,
         };
-        match (coordinator_partition(nodes, topic, &id), api) {
+        match (nodes.coordinator_partition(topic, &id), api) {
             (None, _) => Some(Cause::NoTopic(Topic::new(topic))),
             (Some(partition), ApiKey::FindCoordinator) => Cause::offline(nodes, partition),
             (Some(_), ApiKey::Heartbeat | ApiKey::OffsetFetch) => None,

@@ -209,7 +209,7 @@ impl WaitContext<'_> {
         };
         let group = member.membership.group();
         let why = match reads_only {
-            true => self.loading_coordinator(self.coordinator_partition(OFFSETS_TOPIC, group)?)?,
+            true => self.loading_coordinator(self.nodes.coordinator_partition(OFFSETS_TOPIC, group)?)?,
             false => self.busy_coordinator(OFFSETS_TOPIC, group)?,
         };
         Some(Stall::new(Need::Coordinator, what, why))
@@ -281,7 +281,7 @@ impl WaitContext<'_> {
     fn of_transaction(&self) -> Option<Stall> {
         let Process::Producer(producer) = &*self.nodes.slot(self.client).process else { return None };
         let id = producer.transactional_id()?;
-        let (_, broker, _) = self.leader(self.coordinator_partition(TRANSACTION_STATE_TOPIC, &id)?)?;
+        let (_, broker, _) = self.leader(self.nodes.coordinator_partition(TRANSACTION_STATE_TOPIC, &id)?)?;
         let coordinator = broker.transactions()?;
         let Some(partition) = coordinator.markers.left_of(&id).next() else {
             let why = self.busy_coordinator(TRANSACTION_STATE_TOPIC, &id)?;
@@ -352,7 +352,7 @@ impl WaitContext<'_> {
 
     /// Returns why the running coordinator of a group id or transactional id cannot store a change.
     fn busy_coordinator(&self, topic: &str, id: &str) -> Option<String> {
-        let partition = self.coordinator_partition(topic, id)?;
+        let partition = self.nodes.coordinator_partition(topic, id)?;
         let unwritable =
             || Some(format!("{partition} cannot be written: {why}", why = self.uncommittable(partition)?));
         self.loading_coordinator(partition).or_else(unwritable)

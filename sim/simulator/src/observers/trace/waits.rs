@@ -21,8 +21,8 @@ use crate::observers::checkers::excuse::known_brokers;
 use kafka::client::Awaited;
 use kafka::collections::SortedMap;
 use kafka::consumer::member::Member;
+use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::DelayedJoin;
-use kafka::group::{OFFSETS_TOPIC, partition_for};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
@@ -353,7 +353,7 @@ impl WaitContext<'_> {
                     leader = leader.client
                 ));
             }
-            let partition = self.coordinator_partition(OFFSETS_TOPIC, own.group())?;
+            let partition = self.nodes.coordinator_partition(OFFSETS_TOPIC, own.group())?;
             let why = self.missing_member(coordinator, partition)?;
             return Some(format!("the assignment is not committed in {partition}: {why}"));
         }
@@ -368,23 +368,13 @@ impl WaitContext<'_> {
         }
     }
 
-    /// Returns the partition of an internal topic that a group id or transactional id maps to, if the topic exists.
-    pub(super) fn coordinator_partition(&self, topic: &str, id: &str) -> Option<TopicPartition> {
-        let topic = Topic::new(topic);
-        let exists = |partition: &i32| {
-            !self.nodes.control_plane().assignment(TopicPartition { topic, partition: *partition }).is_empty()
-        };
-        let count = (0..).take_while(exists).last()? + 1;
-        Some(TopicPartition { topic, partition: partition_for(id, count) })
-    }
-
     fn no_coordinator(&self) -> Option<String> {
         let (topic, name) = match &*self.nodes.slot(self.client).process {
             Process::Consumer(consumer) => (OFFSETS_TOPIC, consumer.member()?.membership.group().clone()),
             Process::Producer(producer) => (TRANSACTION_STATE_TOPIC, producer.transactional_id()?),
             _ => return None,
         };
-        let Some(partition) = self.coordinator_partition(topic, &name) else {
+        let Some(partition) = self.nodes.coordinator_partition(topic, &name) else {
             return Some(format!(
                 "the topic {topic} does not exist, and its creation needs as many brokers as its replication factor"
             ));

@@ -5,7 +5,6 @@
 
 use crate::base::nodes::{Process, Status};
 use crate::base::record_name;
-use crate::observers::outages::coordinator_partition;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::words::Role;
 use crate::simulation::World;
@@ -171,7 +170,7 @@ impl<'a> ClusterView<'a> {
     fn coordinator(self, topic: &str, id: &str) -> Result<NodeId, Problem> {
         let missing =
             |why: String| Problem::new(format!("`{id}` has no coordinator at this moment")).help(why);
-        let partition = coordinator_partition(&self.0.nodes, topic, id);
+        let partition = self.0.nodes.coordinator_partition(topic, id);
         let partition = partition.ok_or_else(|| missing(format!("the topic {topic} does not exist")))?;
         let leader = self.leader(partition).and_then(|broker| self.0.nodes.broker_node(broker));
         leader.ok_or_else(|| missing(format!("{partition} has no leader")))

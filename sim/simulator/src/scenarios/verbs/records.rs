@@ -228,7 +228,11 @@ impl Keys {
 }
 
 impl Records {
-    fn applies_to(&self, producer: &str) -> bool {
+    /// Returns whether the step changes the records of this producer.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn applies_to(&self, producer: &str) -> bool {
         self.by.as_ref().is_none_or(|by| by.0.iter().any(|name| name == producer))
     }
 

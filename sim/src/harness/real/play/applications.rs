@@ -108,7 +108,7 @@ impl Player<'_> {
                 let layout = self.cluster.layout;
                 for node in layout.select(|kind| kind == NodeKind::Producer) {
                     let name = layout.name(node);
-                    if records.by.as_ref().is_none_or(|by| by.0.iter().any(|one| one == name)) {
+                    if records.applies_to(name) {
                         self.generator.styles.set(self.simulation.client_nodes[name], Style::of(records));
                     }
                 }
