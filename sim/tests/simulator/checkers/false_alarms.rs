@@ -146,3 +146,21 @@ fn races_with_the_requests_of_a_zookeeper_controller_are_no_violations() {
         assert!(fails_by.is_empty(), "{release}: {fails_by:?}");
     }
 }
+
+#[test]
+fn only_its_own_coordinator_excuses_a_share_group() {
+    let story = include_str!("../../../../scenarios/share-groups/big-abort.json");
+    let own = kafka::coordinator::partition_for("workers", 2) as usize;
+    for (down, is_reported) in [(own, false), (1 - own, true)] {
+        let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+        let mut assignment = [[0], [0]];
+        assignment[down] = [3];
+        written["cluster"]["brokers"] = 4.into();
+        written["cluster"]["topics"]["__consumer_offsets"]["assignment"] = serde_json::json!(assignment);
+        written["steps"].as_array_mut().unwrap().push(serde_json::json!({ "kill": "broker-3" }));
+        let scenario = parse(Source::of("down.json", &written.to_string())).unwrap().scenario;
+        let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
+        assert!(result.unmet.is_none());
+        assert_eq!(result.violations.iter().any(|it| it.property == "share-progress"), is_reported);
+    }
+}

@@ -112,6 +112,12 @@ pub(super) fn can_write(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
     committed_log.current_leader().is_some() && !is_below_minimum(committed_log, nodes)
 }
 
+/// Returns whether a partition accepts no writes with `acks=all` while one of its replicas is down. A partition that
+/// stays unavailable although all its replicas are running is Kafka's failure.
+pub(super) fn waits_for_replica(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
+    !can_write(committed_log, nodes) && committed_log.replicas.iter().any(|seen| !seen.alive)
+}
+
 /// Returns whether a group belongs to a consume-transform-produce application that cannot finish its transaction,
 /// because its output topic is deleted, or a partition of that topic or a transaction coordinator cannot write.
 pub(super) fn is_blocked_transform(group: &str, history: &History, context: &Context<'_>) -> bool {
@@ -121,12 +127,8 @@ pub(super) fn is_blocked_transform(group: &str, history: &History, context: &Con
             outputs.push(*topic);
         }
     }
-    // A partition that stays unavailable although all its replicas are running is Kafka's failure.
-    let is_blocked = |log: &CommittedLog| {
-        outputs.contains(&log.partition.topic)
-            && !can_write(log, context.nodes)
-            && log.replicas.iter().any(|seen| !seen.alive)
-    };
+    let is_blocked =
+        |log: &CommittedLog| outputs.contains(&log.partition.topic) && waits_for_replica(log, context.nodes);
     writes_to_deleted_topic(group, history, context)
         || history.committed_logs().any(is_blocked)
         || !outputs.is_empty() && !coordinators_can_write(history, context.nodes)

@@ -350,10 +350,22 @@ impl GroupsSeen {
 }
 
 /// Returns the state of a consumer group as stored by its coordinator. If several brokers act as the group's
-/// coordinator, returns the state with the highest generation.
+/// coordinator, returns the state with the highest generation. The rejoin of a static member keeps the generation, so
+/// the leader epoch decides a tie.
 pub(in crate::observers::checkers) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<GroupView<'a>> {
-    let known = nodes.brokers().filter_map(|(_, broker)| GroupView::of(broker.groups(), name));
-    known.max_by_key(|group| group.generation())
+    let leader_epoch = |node: NodeId| {
+        let broker = nodes.broker(node)?;
+        let groups = broker.groups();
+        let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
+        broker.replica(partition).map(|view| view.leader_epoch)
+    };
+    let known =
+        nodes.brokers().filter_map(|(node, broker)| Some((node, GroupView::of(broker.groups(), name)?)));
+    let newest = known.max_by(|(one_node, one), (other_node, other)| {
+        let by_generation = one.generation().cmp(&other.generation());
+        by_generation.then_with(|| leader_epoch(*one_node).cmp(&leader_epoch(*other_node)))
+    });
+    newest.map(|(_, group)| group)
 }
 
 /// Returns the running consumers that are members of a group or are trying to join it.

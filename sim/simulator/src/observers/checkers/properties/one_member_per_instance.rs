@@ -76,8 +76,16 @@ impl OneMemberPerInstance {
             RebalanceEvent::Refused(KafkaError::FencedInstanceId) => {
                 let counted = group.static_member(Some(instance));
                 let ids = self.0.get(&key).map_or(&[][..], Vec::as_slice);
-                is_older(ids, counted.as_ref(), own.latest_id())
-                    .then(|| (node, consumer.member().expect("the consumer is a group member")))
+                let is_outdated = |counted: Option<Name>| is_older(ids, counted.as_ref(), own.latest_id());
+                // If the current coordinator has the member's id, the response came from a former coordinator.
+                let is_wrong = if counted.as_ref() == Some(own.latest_id()) {
+                    let mut copies =
+                        nodes.brokers().filter_map(|(_, broker)| broker.groups().group(&group.name));
+                    copies.any(|copy| is_outdated(copy.static_member(Some(instance))))
+                } else {
+                    is_outdated(counted)
+                };
+                is_wrong.then(|| (node, consumer.member().expect("the consumer is a group member")))
             }
             _ => None,
         };

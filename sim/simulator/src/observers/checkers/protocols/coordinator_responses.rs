@@ -112,7 +112,9 @@ impl Arrival {
         let led = led(broker, partition).map(|view| (view.leader_epoch, view.log.end_offset()));
         let objection = if led.is_none() {
             // After its log directory has failed, a coordinator keeps its state until it learns of the next leader.
-            (!needs_coordinator || !broker.is_replica_offline(partition)).then_some(NOT_LEADER)
+            let keeps_state =
+                needs_coordinator && broker.is_replica_offline(partition) && broker.coordinates(partition);
+            (!keeps_state).then_some(NOT_LEADER)
         } else {
             (needs_coordinator && !broker.coordinates(partition)).then_some(NOT_LOADED)
         };
@@ -229,6 +231,15 @@ fn is_about_state(error: ErrorCode, request: &Request) -> bool {
     }
 }
 
+/// Returns whether a request needs an append even if it repeats an earlier one.
+fn always_appends(request: &Request) -> bool {
+    match request {
+        Request::OffsetCommit(commit) => !commit.partitions.is_empty(),
+        Request::TxnOffsetCommit(_) | Request::WriteShareGroupState(_) => true,
+        _ => false,
+    }
+}
+
 pub(super) fn check(
     waiting: &Waiting,
     response: &Response,
@@ -249,7 +260,10 @@ pub(super) fn check(
             continue;
         }
         let objection = arrival.objection.or_else(|| {
-            let (epoch, end_at_arrival) = arrival.led?;
+            let Some((epoch, end_at_arrival)) = arrival.led else {
+                return always_appends(&waiting.request)
+                    .then_some("its replica of that partition was offline");
+            };
             let view = led(step.broker, partition).filter(|view| view.leader_epoch == epoch)?;
             let success = Success {
                 waiting,

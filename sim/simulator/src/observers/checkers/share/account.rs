@@ -5,7 +5,7 @@ use super::properties::{share_no_skip, share_progress};
 use super::{PartitionSeen, SharesSeen, offsets_in_words};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::audit::RemovalCause;
-use crate::observers::checkers::excuse::can_write;
+use crate::observers::checkers::excuse::waits_for_replica;
 use crate::observers::checkers::memory::history::History;
 use crate::observers::checkers::{Checks, Context};
 use kafka::broker::replica::view::ReplicaView;
@@ -14,7 +14,7 @@ use kafka::consumer::share::ShareConsumer;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use kafka::share::{AcknowledgeType, RecordState, SHARE_STATE_TOPIC, StateCause};
+use kafka::share::{AcknowledgeType, RecordState, SHARE_STATE_TOPIC, SharePartitionKey, StateCause};
 use kafka::time::{Micros, Time};
 use std::ops::Range;
 use std::sync::Arc;
@@ -326,8 +326,9 @@ impl SharesSeen {
     }
 
     pub(in crate::observers::checkers) fn finish(&self, history: &History, context: &mut Context<'_>) {
-        for account in self.accounts(history, context.nodes) {
-            let ShareAccount { ref group, partition, overdue, .. } = account;
+        let accounts = self.accounts(history, context.nodes);
+        for account in &accounts {
+            let ShareAccount { ref group, partition, overdue, .. } = *account;
             if let Some(Entry { offsets, .. }) =
                 account.entries.iter().find(|entry| entry.fate == Fate::Skipped)
             {
@@ -343,7 +344,7 @@ impl SharesSeen {
             if overdue > 0
                 && is_idle
                 && account.stalled_for.is_some()
-                && !is_coordinator_down(history, context.nodes)
+                && !is_coordinator_down(group, &accounts, history, context.nodes)
             {
                 let start = account.start.map_or("No leader has loaded it".to_owned(), |start| {
                     format!("Its start offset is {start}")
@@ -357,13 +358,23 @@ impl SharesSeen {
     }
 }
 
-/// Returns whether a group coordinator or a share coordinator cannot write because a replica of its log is down.
-fn is_coordinator_down(history: &History, nodes: &Nodes) -> bool {
-    history.committed_logs().any(|log| {
-        [OFFSETS_TOPIC, SHARE_STATE_TOPIC].contains(&log.partition.topic.name())
-            && !can_write(log, nodes)
-            && log.replicas.iter().any(|seen| !seen.alive)
-    })
+/// Returns whether a coordinator of a share group cannot write because a replica of its log is down. The coordinators
+/// of all the group's share-partitions count, because one request initializes them together.
+fn is_coordinator_down(
+    group: &Arc<str>,
+    accounts: &[ShareAccount],
+    history: &History,
+    nodes: &Nodes,
+) -> bool {
+    let state_partition = |account: &ShareAccount| {
+        let topic_id = nodes.control_plane().topic_id(account.partition.topic)?;
+        let key =
+            SharePartitionKey { group: group.clone(), partition: (topic_id, account.partition.partition) };
+        nodes.coordinator_partition(SHARE_STATE_TOPIC, &key.coordinator_key())
+    };
+    let own = accounts.iter().filter(|account| account.group == *group);
+    let needed = own.filter_map(state_partition).chain(nodes.coordinator_partition(OFFSETS_TOPIC, group));
+    needed.filter_map(|partition| history.get(partition)).any(|log| waits_for_replica(log, nodes))
 }
 
 impl Checks {

@@ -209,7 +209,7 @@ pub(in crate::observers::checkers) mod share_progress {
         since: Release::NEXT,
         source: "KIP-932",
         excused: "the property does not apply to a partition without a leader, while an application is still \
-             processing records, or while a coordinator cannot write because a broker is down",
+             processing records, or while a coordinator of the group cannot write because a broker is down",
     };
 
     pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Reads;
