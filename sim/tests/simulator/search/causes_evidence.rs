@@ -5,10 +5,12 @@ use kafka::era::Era;
 use kafka::ids::Offset;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
+use simulator::search::causes::attribution::causes;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::evidence::{Evidence, mentions};
+use simulator::search::causes::failure::names_of;
 use simulator::search::causes::fixing_changes::FixingChanges;
-use simulator::search::causes::known::KNOWN;
+use simulator::search::causes::known::{KNOWN, Known};
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
 
@@ -198,9 +200,48 @@ fn an_offset_with_its_leader_epoch_is_not_reset_by_a_former_leader() {
     // The story waits for the second result.
     let wait = steps.iter().rposition(|step| step.get("run_until").is_some()).unwrap();
     steps[wait] = serde_json::json!({ "run_for": "30s" });
-    let text = written.to_string();
-    let scenario = parse(Source::of("epoch.json", &text)).unwrap().scenario;
-    let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
-    assert!(result.unmet.is_none());
-    assert!(result.violations.is_empty(), "{:?}", result.violations);
+    let with_zookeeper = include_str!("../checkers/found_plans/offset-with-leader-epoch.json");
+    for (text, release, is_reset) in
+        [(&*written.to_string(), "4.4", false), (with_zookeeper, "2.2", false), (with_zookeeper, "2.1", true)]
+    {
+        let scenario = parse(Source::of("epoch.json", text)).unwrap().scenario;
+        let result = Case::of(&scenario, &Era::parse(release).unwrap(), 0).first(false).unwrap().result;
+        assert!(result.unmet.is_none());
+        assert_eq!(!result.violations.is_empty(), is_reset, "{release}: {:?}", result.violations);
+    }
+}
+
+#[test]
+fn a_flaw_without_evidence_causes_no_unrelated_violation() {
+    let flaw = Known::named("first-sequence").unwrap();
+    assert!(flaw.can_cause("producer-order", &["producer-order"]));
+    assert!(flaw.can_cause("exactly-once-append", &["exactly-once-append"]));
+    assert!(flaw.can_cause("at-least-once", &["producer-order", "at-least-once"]));
+    assert!(!flaw.can_cause("at-least-once", &["at-least-once"]));
+}
+
+#[test]
+fn a_commit_that_waits_behind_a_heartbeat_is_attributed_to_the_kept_position() {
+    let plan = include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    assert_eq!(
+        causes(&case, &["at-least-once"], &names_of).to_string(),
+        "at-least-once: KIP-516 (kept-position)"
+    );
+}
+
+#[test]
+fn a_former_coordinator_is_recognized_whatever_its_id() {
+    let story = include_str!("../../../../scenarios/groups/former-coordinator-fences-static-member.json");
+    let swapped = story
+        .replace("broker-0", "OTHER")
+        .replace("broker-1", "broker-0")
+        .replace("OTHER", "broker-1")
+        .replace("[[0, 1]]", "[[1, 0]]");
+    let scenario = parse(Source::of("swapped.json", &swapped)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    let violations = case.first(false).unwrap().result.violations;
+    assert_eq!(violations[0].property, "one-member-per-instance");
+    assert!(Evidence::FencedByFormerCoordinator.find(&case, violations.first(), Budget::default()).is_some());
 }

@@ -29,6 +29,7 @@ pub use list::KNOWN;
 use super::case::Case;
 use super::change::has_quorum;
 use super::evidence::Evidence;
+use super::scope::Scope;
 use crate::observers::checkers::{PROPERTIES, PropertyKind, Violation};
 use crate::scenarios::run::Budget;
 use kafka::era::Release;
@@ -120,10 +121,23 @@ impl Known {
 
     /// Returns whether the flaw can be the cause of this failure. A flaw that only stops progress can prepare the
     /// violation of a safety property, for example by keeping an ISR small. It is never the reason for it.
-    pub(super) fn can_cause(&self, failure: &str) -> bool {
+    ///
+    /// The switch of a flaw can hide an unrelated violation with every seed, for example by delaying a record. A flaw
+    /// without evidence must therefore concern the same part of Kafka as the failure, or one of its usual properties
+    /// must be among those that the run has `violated`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn can_cause(&self, failure: &str, violated: &[&str]) -> bool {
         let is_safety =
             |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind != PropertyKind::Liveness);
-        !is_safety(failure) || self.violates.iter().any(|name| is_safety(name))
+        let scope = Scope::of(failure);
+        let is_related = |name: &str| {
+            self.evidence != Evidence::Decision
+                || violated.contains(&name)
+                || scope != Scope::Everything && scope == Scope::of(name)
+        };
+        !is_safety(failure) || self.violates.iter().any(|name| is_safety(name) && is_related(name))
     }
 
     /// Returns the known Kafka bug with this name.

@@ -77,6 +77,8 @@ pub struct CauseSearch<'a> {
     /// The failure whose cause is being searched for, as the first violation of its correctness property in the run.
     /// `None` if the failure is of another kind than a property violation.
     violation: Option<Violation>,
+    /// The failures in `left`, and the properties that the run has violated before the first of them.
+    violated: Vec<&'static str>,
     /// If set, a violation in another partition does not count as a recurrence of the failure.
     only_partition: Option<TopicPartition>,
     /// The progress of the failing run up to its failure. Each entry is a simulated time and the number of events
@@ -157,7 +159,8 @@ impl<'a> CauseSearch<'a> {
         let passes = |result: &RunResult| !judge(result).contains(&left[0]);
         let gone =
             base.go(Going { budget, ..Going::default() }, &mut onlooker, ends_early.then_some(&passes));
-        let violation = gone.and_then(|gone| gone.result.violations.iter().find(is_it).cloned());
+        let violations = gone.map(|gone| gone.result.violations).unwrap_or_default();
+        let violation = violations.iter().find(is_it).cloned();
         let until = violation.as_ref().map_or(Time::NEVER, |violation| violation.at);
         CauseSearch {
             base,
@@ -166,6 +169,7 @@ impl<'a> CauseSearch<'a> {
             budget,
             failed_at,
             violation,
+            violated: violations.iter().map(|it| it.property).chain(left.iter().copied()).collect(),
             only_partition: None,
             schedule,
             alike: OnceCell::new(),
@@ -369,7 +373,7 @@ impl<'a> CauseSearch<'a> {
         changes.retain(|change| scope.depends_on(change.subject()));
         let applies = |known: &&Known| {
             scope.depends_on(known.subject)
-                && known.can_cause(self.left[0])
+                && known.can_cause(self.left[0], &self.violated)
                 && known.prevented_in(self.base).is_some()
         };
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();

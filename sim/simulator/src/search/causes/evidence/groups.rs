@@ -9,13 +9,13 @@ use crate::search::causes::scenario_causes::defaults::default_in;
 use crate::simulation::World;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
-use kafka::collections::SortedMap;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::config::ConfigKind;
 use kafka::consumer::membership::{MemberState, Membership, RebalanceEvent};
 use kafka::error::ErrorCode;
 use kafka::group::consumer::Timeout;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::Request;
 use kafka::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
@@ -102,8 +102,7 @@ pub(super) fn reset_before_first_commit(run: &Run<'_>, violation: &Violation) ->
         }
         world.deliveries().iter().find_map(|(node, delivery)| {
             let Delivery::PositionReset { partition: of, from: None, to } = delivery else { return None };
-            let Process::Consumer(consumer) = &*world.nodes.slot(*node).process else { return None };
-            let group = consumer.member().filter(|_| *of == partition)?.membership.group();
+            let group = membership_of(world, *node).filter(|_| *of == partition)?.group();
             let earlier = starts.insert(group.clone(), *to)?;
             ((earlier..*to).contains(&violation.offset) && is_about(violation, group)).then(|| {
                 let millis = world.now().millis();
@@ -158,37 +157,66 @@ pub(super) fn upgrade_missed(run: &Run<'_>) -> Option<String> {
 pub(super) fn leave_reverted(run: &Run<'_>, violation: &Violation) -> Option<String> {
     /// The records that remove a member are larger than this.
     const REMOVAL_BYTES: u64 = 128;
-    // For each member without a timer, whether its coordinator's appends were refused when it lost that timer.
-    let mut timeless = SortedMap::<(NodeId, Arc<str>, Arc<str>), bool>::new();
-    run.watch(|world| {
-        let before = std::mem::take(&mut timeless);
-        for (node, broker) in world.nodes.brokers() {
-            let groups = broker.groups();
-            for name in groups.groups().map(|group| &group.name) {
-                let consumers = groups.consumer_group(name).into_iter().flat_map(|it| it.members.keys());
-                let sharers = groups.share_group(name).into_iter().flat_map(|it| it.members.keys());
-                for id in consumers
-                    .chain(sharers)
-                    .filter(|id| groups.timeout_of(name, id, Timeout::Session).is_none())
-                {
-                    let partition =
-                        TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
-                    let limit = broker.replica(partition).map(|view| view.log.config().max_message_bytes);
-                    let key = (node, name.clone(), id.clone());
-                    let was_refused =
-                        before.get(&key).copied().unwrap_or(limit.is_some_and(|it| it < REMOVAL_BYTES));
-                    timeless.insert(key, was_refused);
-                }
-            }
-        }
-    })?;
-    let ((_, group, id), _) = timeless.iter().find(|((_, group, id), was_refused)| {
-        **was_refused
-            && (mentions(&violation.report, id) || mentions(&violation.report, &format!("group {group}")))
+    let Untimed { group, id, .. } = find_untimed_member(run, violation, &|member, broker, untimed_for| {
+        let groups = broker.groups();
+        let partition =
+            TopicPartition { topic: groups.topic(), partition: groups.partition_of(&member.group) };
+        let limit = broker.replica(partition).map(|view| view.log.config().max_message_bytes);
+        untimed_for == Micros::ZERO && limit.is_some_and(|it| it < REMOVAL_BYTES)
     })?;
     Some(format!(
         "The coordinator of group {group} could not append the removal of {id}, which has no session timer."
     ))
+}
+
+/// A member of a consumer group or a share group for which its coordinator has no session timer.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Untimed {
+    coordinator: NodeId,
+    group: Arc<str>,
+    id: Arc<str>,
+}
+
+fn untimed_members(coordinator: NodeId, broker: &Broker) -> Vec<Untimed> {
+    let groups = broker.groups();
+    let mut members = Vec::new();
+    for group in groups.groups().map(|group| &group.name) {
+        let consumers = groups.consumer_group(group).into_iter().flat_map(|it| it.members.keys());
+        let sharers = groups.share_group(group).into_iter().flat_map(|it| it.members.keys());
+        for id in consumers.chain(sharers) {
+            if groups.timeout_of(group, id, Timeout::Session).is_none() {
+                members.push(Untimed { coordinator, group: group.clone(), id: id.clone() });
+            }
+        }
+    }
+    members
+}
+
+/// Finds a member that the violation concerns, and for which `has_reason` has held since it last had a session timer.
+/// `has_reason` gets the member, its coordinator, and the time for which it has had no timer.
+fn find_untimed_member(
+    run: &Run<'_>,
+    violation: &Violation,
+    has_reason: &dyn Fn(&Untimed, &Broker, Micros) -> bool,
+) -> Option<Untimed> {
+    let mut untimed = SortedMap::<Untimed, (Time, bool)>::new();
+    run.watch(|world| {
+        let before = std::mem::take(&mut untimed);
+        for (node, broker) in world.nodes.brokers() {
+            for member in untimed_members(node, broker) {
+                let (since, had_reason) = before.get(&member).copied().unwrap_or((world.now(), false));
+                let is_explained = had_reason || has_reason(&member, broker, world.now().since(since));
+                untimed.insert(member, (since, is_explained));
+            }
+        }
+    })?;
+    let is_reported = |member: &Untimed| {
+        mentions(&violation.report, &member.id)
+            || mentions(&violation.report, &format!("group {}", member.group))
+    };
+    let (member, _) =
+        untimed.iter().find(|(member, (_, is_explained))| *is_explained && is_reported(member))?;
+    Some(member.clone())
 }
 
 /// Searches the failing run for a transaction that appends one of its earlier offsets again, after a newer one.
@@ -263,8 +291,7 @@ pub(super) fn withdrawn_offer_taken(run: &Run<'_>, violation: &Violation) -> Opt
 }
 
 fn membership_of(world: &World, node: NodeId) -> Option<&Membership> {
-    let Process::Consumer(consumer) = &*world.nodes.slot(node).process else { return None };
-    consumer.member().map(|member| &member.membership)
+    world.nodes.member(node).map(|member| &member.membership)
 }
 
 /// Returns whether a coordinator has a member in a later epoch than `epoch`, and without a partition.
@@ -285,9 +312,8 @@ pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> 
     let partition = violation.partition;
     let mut first_id = None;
     let mut last_append = None;
-    let (tap, messages) = channel();
-    // The new topic may reach an offset between the arrival of its commit and the replication of that commit.
-    let mut arrived_early = Vec::new();
+    // The new topic may reach an offset while its commit waits behind another request, or for replication.
+    let mut sent_early = SortedSet::new();
     run.first(|world| {
         let id = world.nodes.control_plane().topic_id(partition.topic);
         first_id = first_id.or(id);
@@ -295,15 +321,8 @@ pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> 
             let mut replicas = world.checks.history.get(partition).into_iter().flat_map(|log| &log.replicas);
             id != first_id && (id.is_none() || replicas.all(|replica| replica.end < *offset))
         };
-        world.checks.tap_messages(&tap);
-        for message in messages.try_iter() {
-            if let Content::Request(request, _) = &message.content
-                && let Request::OffsetCommit(commit) = &**request
-                && is_about(violation, &commit.group)
-            {
-                let entry = commit.partitions.iter().find(|it| it.partition == partition);
-                arrived_early.extend(entry.map(|it| it.offset).filter(is_beyond_new_log));
-            }
+        if id != first_id {
+            sent_early.extend(commits_under_way(world, violation).into_iter().filter(is_beyond_new_log));
         }
         let groups = world.nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
         let own = groups.filter(|group| is_about(violation, &group.name));
@@ -311,11 +330,31 @@ pub(super) fn commit_for_deleted_topic(run: &Run<'_>, violation: &Violation) -> 
         let is_new = Some(record.appended_at) > last_append;
         last_append = last_append.max(Some(record.appended_at));
         let offset = record.committed.offset;
-        let is_of_deleted_topic = is_beyond_new_log(&offset) || arrived_early.contains(&offset);
+        let is_of_deleted_topic = is_beyond_new_log(&offset) || sent_early.contains(&offset);
         (is_new && is_of_deleted_topic && offset > violation.offset).then(|| {
             format!("A consumer committed its position {offset} in {partition} after the topic was deleted.")
         })
     })
+}
+
+/// Returns the offsets that the violation's group has sent for its partition, and that no broker has handled yet.
+fn commits_under_way(world: &World, violation: &Violation) -> Vec<Offset> {
+    let mut offsets = Vec::new();
+    world.under_way(&mut |request| {
+        if let Request::OffsetCommit(commit) = request
+            && is_about(violation, &commit.group)
+        {
+            let entry = commit.partitions.iter().find(|it| it.partition == violation.partition);
+            offsets.extend(entry.map(|it| it.offset));
+        }
+    });
+    offsets
+}
+
+/// Returns the highest leader epoch that a coordinator has with a group's committed offset.
+fn committed_epoch(world: &World, group: &str, partition: TopicPartition) -> Option<LeaderEpoch> {
+    let copies = world.nodes.brokers().filter_map(|(_, broker)| broker.groups().group(group));
+    copies.filter_map(|copy| copy.offsets.get(&partition)?.committed.leader_epoch).max()
 }
 
 /// Looks for a member that ignores a partition's leader, because the committed offset has a leader epoch that the
@@ -326,10 +365,7 @@ pub(super) fn epoch_of_deleted_topic(world: &World, violation: &Violation) -> Op
     world.nodes.slots.iter().find_map(|slot| {
         let Process::Consumer(consumer) = &*slot.process else { return None };
         let group = consumer.member()?.membership.group();
-        let epochs = world.nodes.brokers().filter_map(|(_, broker)| {
-            broker.groups().group(group)?.offsets.get(&partition)?.committed.leader_epoch
-        });
-        let epoch = epochs.max()?;
+        let epoch = committed_epoch(world, group, partition)?;
         let is_reported = is_about(violation, group) || mentions(&violation.report, &slot.name);
         (is_reported && epoch > current && consumer.metadata().doubts(partition)).then(|| {
             format!("Group {group} has committed leader epoch {epoch}, but the new {partition} is in epoch {current}.")
@@ -394,44 +430,35 @@ pub(super) fn join_timed_out(run: &Run<'_>, violation: &Violation) -> Option<Str
     let default = default_in(run.case.release, ConfigKind::Broker, TIMEOUT)?;
     let millis = run.case.plan.cluster.settings.get(TIMEOUT).map_or(default, |given| &given.0);
     let timeout = Micros::from_millis(millis.parse().ok()?);
-    // For each classic member without a timer: since when it has had none, and whether its join has timed out.
-    let mut timeless = SortedMap::<(NodeId, Arc<str>, Arc<str>), (Time, bool)>::new();
-    run.watch(|world| {
-        let before = std::mem::take(&mut timeless);
-        for (node, broker) in world.nodes.brokers() {
-            let groups = broker.groups();
-            for name in groups.groups().map(|group| &group.name) {
-                let Some(group) = groups.consumer_group(name) else { continue };
-                for (id, member) in group.members.iter() {
-                    let has_timer = groups.timeout_of(name, id, Timeout::Session).is_some();
-                    if has_timer || member.subscription.classic.is_none() {
-                        continue;
-                    }
-                    let key = (node, name.clone(), id.clone());
-                    let (since, was_late) = before.get(&key).copied().unwrap_or((world.now(), false));
-                    let is_committed =
-                        groups.committed_consumer_group(name).is_some_and(|it| it.members.contains_key(id));
-                    let is_late = !is_committed && world.now() >= since + timeout;
-                    timeless.insert(key, (since, was_late || is_late));
-                }
-            }
-        }
-    })?;
-    let ((_, group, id), _) = timeless.iter().find(|((_, group, id), (_, is_late))| {
-        *is_late
-            && (mentions(&violation.report, id) || mentions(&violation.report, &format!("group {group}")))
+    let Untimed { group, id, .. } = find_untimed_member(run, violation, &|member, broker, untimed_for| {
+        let groups = broker.groups();
+        let known = groups.consumer_group(&member.group).and_then(|it| it.members.get(&member.id));
+        let is_classic = known.is_some_and(|it| it.subscription.classic.is_some());
+        let is_committed = groups
+            .committed_consumer_group(&member.group)
+            .is_some_and(|it| it.members.contains_key(&member.id));
+        is_classic && !is_committed && untimed_for >= timeout
     })?;
     Some(format!("The join of {id} to group {group} timed out, and that member has no session timer."))
 }
 
-/// Searches the failing run for a member whose first position was reset to before the repeated input record, although
-/// only a former leader's log ended before that position.
+/// Searches the failing run for a member that went back to before the repeated input record, because a former leader
+/// had rejected its first position. That position must have been committed without a leader epoch.
 pub(super) fn reset_by_former_leader(run: &Run<'_>, violation: &Violation) -> Option<String> {
-    // For each assigned partition from which its member has yet to read: the lowest log end of a former leader so far.
-    let mut unread = SortedMap::<(NodeId, TopicPartition), Option<Offset>>::new();
+    // For each assigned partition from which its member has yet to read: the former leader that has rejected a fetch.
+    let mut unread = SortedMap::<(NodeId, TopicPartition), Option<NodeId>>::new();
+    let (tap, messages) = channel();
     run.first(|world| {
-        for ((_, partition), lowest) in unread.iter_mut() {
-            *lowest = lowest.iter().copied().chain(end_of_former_leader(world, *partition)).min();
+        world.checks.tap_messages(&tap);
+        for message in messages.try_iter() {
+            let Content::Response(response) = &message.content else { continue };
+            for ((member, partition), rejected_by) in unread.iter_mut() {
+                if *member == message.exchange.client
+                    && response.first_error(Some(*partition)) == Some(ErrorCode::OFFSET_OUT_OF_RANGE)
+                {
+                    *rejected_by = is_of_former_leader(&message, *partition, world).then_some(message.exchange.server);
+                }
+            }
         }
         for (node, delivery) in world.deliveries() {
             match delivery {
@@ -442,14 +469,18 @@ pub(super) fn reset_by_former_leader(run: &Run<'_>, violation: &Violation) -> Op
                     unread.remove(&(*node, *partition));
                 }
                 Delivery::PositionReset { partition, from: Some(from), to } => {
-                    let Some(end) = unread.remove(&(*node, *partition)).flatten() else { continue };
+                    let Some(leader) = unread.remove(&(*node, *partition)).flatten() else { continue };
                     let is_valid = *from <= world.checks.history.get(*partition)?.committed_end();
-                    let is_repeated =
-                        |offset| mentions(&violation.report, &format!("input offset {offset} of {partition}"));
-                    if end < *from && is_valid && (to.0..from.0).any(is_repeated) {
-                        let name = world.nodes.name(*node);
+                    let epoch = committed_epoch(world, membership_of(world, *node)?.group(), *partition);
+                    let is_repeated = |offset| {
+                        mentions(&violation.report, &format!("input offset {offset} of {partition}"))
+                    };
+                    if is_valid && epoch.is_none() && (to.0..from.0).any(is_repeated) {
                         return Some(format!(
-                            "{name} reset {partition} from {from} to {to}. The log of a former leader ended at {end}."
+                            "{member} reset {partition} from {from} to {to}, after the former leader {leader} had \
+                             rejected that position.",
+                            member = world.nodes.name(*node),
+                            leader = world.nodes.name(leader)
                         ));
                     }
                 }
@@ -460,32 +491,34 @@ pub(super) fn reset_by_former_leader(run: &Run<'_>, violation: &Violation) -> Op
     })
 }
 
-/// Returns the lowest log end offset of the replicas that act as leaders, although the controller has replaced them.
-fn end_of_former_leader(world: &World, partition: TopicPartition) -> Option<Offset> {
-    let log = world.checks.history.get(partition)?;
-    let epoch = log.state.as_ref()?.leader_epoch;
-    let leaders = log.replicas.iter().filter(|seen| seen.alive && seen.role == Role::Leader);
-    leaders.filter(|seen| seen.leader_epoch < epoch).map(|seen| seen.end).min()
+/// Returns whether the server of a message acts as a partition's leader, although the controller has replaced it.
+fn is_of_former_leader(message: &Message, partition: TopicPartition, world: &World) -> bool {
+    let Process::Broker(broker) = &*message.server else { return false };
+    let Some((state, _)) = world.nodes.control_plane().partition_state(partition) else { return false };
+    broker
+        .replica(partition)
+        .is_some_and(|view| view.role == Role::Leader && view.leader_epoch < state.leader_epoch)
 }
 
-/// Searches the failing run for a static member that was fenced by a broker which no longer coordinated its group.
+/// Returns evidence if the last broker that fenced the static member no longer coordinated its group.
 pub(super) fn fenced_by_former_coordinator(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     let (tap, messages) = channel();
-    run.first(|world| {
+    let mut evidence = None;
+    run.watch(|world| {
         world.checks.tap_messages(&tap);
-        messages.try_iter().find_map(|message| {
-            let Content::Response(response) = &message.content else { return None };
-            let Process::Broker(broker) = &*message.server else { return None };
-            response.first_error(None).filter(|error| *error == ErrorCode::FENCED_INSTANCE_ID)?;
-            let state = world.checks.history.get(partition)?.state.as_ref()?;
-            let is_deposed = broker.replica(partition)?.role == Role::Leader
-                && world.nodes.broker_node(state.leader) != Some(message.exchange.server);
+        for message in messages.try_iter() {
             let member = world.nodes.name(message.exchange.client);
-            (is_deposed && mentions(&violation.report, &format!("{member} is fenced"))).then(|| {
-                let name = world.nodes.name(message.exchange.server);
-                format!("{name} fenced {member} after it had lost the leadership of {partition}.")
-            })
-        })
-    })
+            if let Content::Response(response) = &message.content
+                && response.first_error(None) == Some(ErrorCode::FENCED_INSTANCE_ID)
+                && mentions(&violation.report, &format!("{member} is fenced"))
+            {
+                evidence = is_of_former_leader(&message, partition, world).then(|| {
+                    let name = world.nodes.name(message.exchange.server);
+                    format!("{name} fenced {member} after it had lost the leadership of {partition}.")
+                });
+            }
+        }
+    })?;
+    evidence
 }

@@ -161,8 +161,8 @@ pub(super) fn largest_timestamp_lost(run: &Run<'_>, violation: &Violation) -> Op
     })
 }
 
-/// Searches the failing run for a replica whose log ended with an uncommitted batch at a deleted offset. That replica
-/// must have kept the batch, and now lead with a transaction that has been open since before it.
+/// Searches the failing run for a replica whose log ended with an uncommitted batch at a deleted offset, and lacked a
+/// marker. That replica must have kept the batch, and now lead with a transaction that has been open since before it.
 pub(super) fn divergence_deleted(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     let mut diverged = SortedMap::<NodeId, BatchInfo>::new();
@@ -172,6 +172,11 @@ pub(super) fn divergence_deleted(run: &Run<'_>, violation: &Violation) -> Option
             if let Some(last) = seen.batches.last()
                 && last.last_offset < log.deleted
                 && log.committed_with(last.last_offset).is_some_and(|it| it.batch.epoch > last.epoch)
+                && log.committed.iter().any(|it| {
+                    it.batch.is_control
+                        && it.batch.epoch > last.epoch
+                        && it.batch.last_offset <= last.last_offset
+                })
             {
                 diverged.insert(seen.node, *last);
             }

@@ -7,7 +7,7 @@ use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
-use kafka::ids::{BrokerId, ConnectionId, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
+use kafka::ids::{BrokerId, ConnectionId, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition, ZkVersion};
 use kafka::log::leader_epochs::EpochEntry;
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Response;
@@ -28,8 +28,8 @@ pub(super) struct Replicas {
 struct Partition {
     topic_id: Option<TopicId>,
     leader_epoch: Option<LeaderEpoch>,
-    /// The brokers that a clean election can choose: the ISR with its proposed members, the eligible leader replicas
-    /// and the last known leader.
+    partition_epoch: Option<ZkVersion>,
+    /// The brokers that a clean election can choose: the ISR, the eligible leader replicas and the last known leader.
     candidates: Vec<BrokerId>,
     /// The number of entries of [`CommittedLog::drops`] that have been read.
     drops: usize,
@@ -79,7 +79,7 @@ impl Replicas {
                 *before = Partition { topic_id, ..Partition::default() };
             }
             let findings = [
-                (Subject::Controlling, before.election(log)),
+                (Subject::Controlling, before.election(log, world)),
                 (Subject::Copying, before.truncation(log)),
                 (Subject::Committing, before.high_watermark(log)),
             ];
@@ -94,7 +94,12 @@ impl Replicas {
 }
 
 impl Partition {
-    fn election(&self, log: &CommittedLog) -> Option<(BrokerId, String)> {
+    fn election(&self, log: &CommittedLog, world: &World) -> Option<(BrokerId, String)> {
+        // A KRaft controller can commit several changes together. The candidates before the last one are then unknown.
+        let (_, partition_epoch) = world.nodes.control_plane().partition_state(log.partition)?;
+        if partition_epoch.0 > self.partition_epoch?.0 + 1 {
+            return None;
+        }
         let state = log.state.as_ref()?;
         let is_elected = state.leader != BrokerId::NONE && state.leader_epoch > self.leader_epoch?;
         let is_allowed = self.candidates.contains(&state.leader) || log.unclean == Some(state.leader_epoch);
@@ -135,10 +140,9 @@ impl Partition {
     fn update(&mut self, log: &CommittedLog, world: &World) {
         let control_plane = world.nodes.control_plane();
         self.leader_epoch = log.state.as_ref().map(|state| state.leader_epoch);
+        self.partition_epoch = control_plane.partition_state(log.partition).map(|(_, epoch)| epoch);
         self.candidates.clear();
         self.candidates.extend(log.state.iter().flat_map(|state| &state.isr));
-        // A KRaft controller can commit an ISR change and the next election together.
-        self.candidates.extend(log.replicas.iter().flat_map(|seen| &seen.maximal_isr));
         self.candidates.extend(control_plane.eligible(log.partition));
         self.candidates.extend(control_plane.last_known_leader(log.partition));
         self.drops = log.drops.len();
