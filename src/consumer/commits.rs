@@ -218,10 +218,7 @@ impl Consumer {
                 | KafkaError::RequestTimedOut),
             ) => {
                 member.membership.on_lost(ApiKey::OffsetCommit, env.now);
-                return match member.membership.is_classic() {
-                    true => self.on_commit_lost(sent, env),
-                    false => self.try_again(sent, CommitError::Kafka(error), env),
-                };
+                return self.try_again(sent, CommitError::Kafka(error), env);
             }
             Some(error @ KafkaError::CoordinatorLoadInProgress) => {
                 return self.try_again(sent, CommitError::Kafka(error), env);

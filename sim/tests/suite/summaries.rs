@@ -132,3 +132,17 @@ fn a_search_runs_the_files_workload_and_has_the_worst_figures() {
     assert!(!errors.contains("NOT RUN") && text.contains("commits failed"), "{text}{errors}");
     assert!(text.contains("worst client figures") && text.contains("longest rebalance, ms"), "{text}");
 }
+
+#[test]
+fn a_failed_commit_has_the_error_that_the_coordinator_returned() {
+    let scenario = r#"{ "title": "A coordinator's directory is full",
+      "cluster": { "brokers": 2, "controllers": 1,
+        "settings": { "log.dirs": "/a,/b", "metadata.log.dir": "/m" },
+        "topics": { "t": { "assignment": [[1]] }, "__consumer_offsets": { "assignment": [[0, 1]] } },
+        "clients": { "consumer-1": { "group.id": "g", "subscribe": "t", "auto.commit.interval.ms": 100 } } },
+      "steps": [
+        { "run_for": "6s" }, { "log_dir": { "at": "broker-0", "dir": "/a", "fault": "full" } }, { "run_for": "1s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    let ran = Folder::with(&[("full.json", scenario)]).trial("run full.json --summary");
+    ran.says(0, &["1 offset commit FAILED (NOT_COORDINATOR)"]);
+}

@@ -191,10 +191,7 @@ impl Consumer {
                 if let Err(error) = answer.coordinator {
                     self.throw_if_denied(error);
                     self.back_off(Failed::Search, env);
-                    self.fail_waiting_commits(
-                        if error.is_denial() { CommitError::Kafka(error) } else { CommitError::Disconnected },
-                        env,
-                    );
+                    self.fail_waiting_commits(CommitError::Kafka(error), env);
                 } else {
                     member.on_success(Failed::Search);
                 }
