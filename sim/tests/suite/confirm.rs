@@ -91,7 +91,7 @@ fn a_service_is_checked_without_starting_it() {
     for (chaos, step, expected_code, expected) in [
         ("none", r#"{"kill_instance": {}}"#, 0, "can be played on Kafka 4.4.0"),
         ("none", r#"{"age": "1d"}"#, 2, "with a service, the step `age`"),
-        ("everything", r#"{"run_for": "1s"}"#, 2, "leaves its faults to chance"),
+        ("everything", r#"{"run_for": "1s"}"#, 2, "would add random faults to"),
     ] {
         let text = format!(
             r#"{{"cluster": {{"brokers": 3, "topics": {{"orders": {{}}}}}}, "verdicts": {{"4.4": "holds"}},

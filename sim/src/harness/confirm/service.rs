@@ -67,9 +67,9 @@ impl<'a> ServiceCase<'a> {
     pub fn check(search: &SeedSearch<'_>) -> Result<(), Problem> {
         let ready = search.plan.setup.validate()?;
         if search.chaos.profile != Profile::None {
-            let problem = Problem::new(format!("{} leaves its faults to chance", ready.parsed.source.name));
-            let help =
-                r#"give a file that `trial test` has saved, or add "chaos": "none" to its `service` step"#;
+            let problem =
+                Problem::new(format!("`trial test` would add random faults to {}", ready.parsed.source.name));
+            let help = r#"give a file that `trial test` has saved, or one with a `service` step that has "chaos": "none""#;
             return Err(problem.help(help));
         }
         support::check(&ready, &search.plan.setup.era).map_err(|found| ready.place(found))

@@ -256,6 +256,8 @@ impl Support<'_> {
                 Fault::Lose(path) => file(path),
                 _ => Err(refusal("the step `disk` with errors or delays")),
             },
+            ExpectClients(_) => Err(refusal("the step `expect_clients`")
+                .help("replace it with `run_for`; `trial confirm` compares failed, lost and repeated records by itself")),
             _ if self.ready.scenario().service().is_some() => self.step_of_service(step),
             _ => Err(refusal(&format!("the step `{verb}`"))),
         }
