@@ -419,10 +419,10 @@ impl Broker {
     }
 
     /// Returns whether the log directory of this partition's replica has failed. Unlike [`Broker::is_replica_offline`],
-    /// this also holds for the failure that halts the broker.
+    /// this holds from the first disk error on, and also for the failure that halts the broker.
     #[doc(hidden)]
     pub fn has_failed_directory(&self, partition: TopicPartition) -> bool {
-        self.is_replica_offline(partition) || self.data.replicas.is_in_fatal_directory(partition)
+        self.data.replicas.is_offline(partition) || self.data.replicas.is_in_fatal_directory(partition)
     }
 
     /// Returns whether the broker has two logs for this partition, because it found logs with different topic ids at

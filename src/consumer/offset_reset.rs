@@ -132,12 +132,15 @@ impl Consumer {
         broker: BrokerId,
         env: &mut Env<'_>,
     ) {
+        let mut leader = self.client.metadata.leader(partition).filter(|_| self.rule.tracks_epochs());
         if self.rule.tracks_epochs()
             && let Some(epoch) = listed.leader_epoch
         {
             self.client.metadata.saw_epoch(partition, epoch);
+            if !self.era.rules.listed_leader.is_kept() {
+                leader = self.client.metadata.leader(partition);
+            }
         }
-        let leader = self.client.metadata.leader(partition).filter(|_| self.rule.tracks_epochs());
         let offset = listed.offset;
         let Some(assigned) = self.subscriptions.find(partition) else { return };
         let FetchState::AwaitReset { to, from, by_policy } = assigned.state else { return };

@@ -5,6 +5,7 @@ use super::batch::MessageFormat;
 use crate::era::{Era, Release};
 use crate::hash_order::HashOrder;
 use crate::rules::cleanable_end::CleanableEnd;
+use crate::rules::cleanable_start::CleanableStart;
 use crate::rules::cleaned_aborts::CleanedAborts;
 use crate::rules::cleaned_transactions::CleanedTransactions;
 use crate::rules::compacted_start::CompactedStart;
@@ -146,6 +147,7 @@ pub(super) struct LifecycleRules {
     pub log_size: LogSize,
     pub compacted_start: CompactedStart,
     pub tombstone_expiry: TombstoneExpiry,
+    pub cleanable_start: CleanableStart,
     pub cleanable_end: CleanableEnd,
     pub last_batch: LastBatch,
     pub cleaned_transactions: CleanedTransactions,
@@ -164,6 +166,7 @@ impl LifecycleRules {
             log_size: era.rules.log_size,
             compacted_start: era.rules.compacted_start,
             tombstone_expiry: era.rules.tombstone_expiry,
+            cleanable_start: era.rules.cleanable_start,
             cleanable_end: era.rules.cleanable_end,
             last_batch: era.rules.last_batch,
             cleaned_transactions: era.rules.cleaned_transactions,

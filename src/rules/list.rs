@@ -465,6 +465,7 @@ rules! {
     planted_in_groups: group::planted::PlantedInGroups,
     planted_in_quorum: quorum::planted::PlantedInQuorum,
     eligible_replicas: quorum::eligible_replicas::EligibleReplicas,
+    cleanable_start: cleanable_start::CleanableStart,
     [minor]
     client_append_time: client_append_time::ClientAppendTime,
     offset_gaps: offset_gaps::OffsetGaps,
@@ -522,4 +523,5 @@ rules! {
     adjacent_producer_ids: adjacent_producer_ids::AdjacentProducerIds,
     pending_transition: pending_transition::PendingTransition,
     marker_acl: marker_acl::MarkerAcl,
+    listed_leader: listed_leader::ListedLeader,
 }

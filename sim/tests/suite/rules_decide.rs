@@ -77,6 +77,8 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         &["acknowledges", "fails-them"],
         "the simulated application holds no records of a broker while its session with that broker is reset",
     ),
+    ("listed-leader", &["awaited", "kept"], IN_NO_STORY),
+    ("cleanable-start", &["first-segment"], "no story of those releases reaches it; `false_alarms.rs` does"),
     ("wrapped-sequence", &["in-order"], PREVENTS_A_FLAW),
     ("batch-fails-in-commit", &["new-epoch"], PREVENTS_A_FLAW),
     ("replaced-pending-offset", &["after-append"], PREVENTS_A_FLAW),

@@ -85,17 +85,23 @@ impl PartitionLog {
         self.lifecycle.replacements
     }
 
-    /// Returns whether the log's entry in `cleaner-offset-checkpoint` is below the log start offset or above the log
+    /// Returns the start of the log as the cleaner sees it (rule `cleanable-start`).
+    fn cleanable_start(&self) -> Offset {
+        let first_segment = self.closed.first().unwrap_or(&self.active);
+        self.lifecycle.rules.cleanable_start.offset(first_segment.base, self.start)
+    }
+
+    /// Returns whether the log's entry in `cleaner-offset-checkpoint` is below the start of the log or above the log
     /// end offset.
     pub fn has_invalid_cleaner_checkpoint(&self) -> bool {
-        let is_outside = |offset| !(self.start..=self.end).contains(&offset);
+        let is_outside = |offset| !(self.cleanable_start()..=self.end).contains(&offset);
         LogCheck::InvalidCleanerCheckpoint.decides(self.lifecycle.first_dirty.is_some_and(is_outside))
     }
 
-    /// Resets the log's cleaner checkpoint to the log start offset, if the checkpointed offset is out of range.
+    /// Resets the log's cleaner checkpoint to the start of the log, if the checkpointed offset is out of range.
     pub fn reset_invalid_cleaner_checkpoint(&mut self) {
         if self.has_invalid_cleaner_checkpoint() {
-            self.lifecycle.first_dirty = Some(self.start);
+            self.lifecycle.first_dirty = Some(self.cleanable_start());
         }
     }
 
@@ -119,7 +125,7 @@ impl PartitionLog {
     pub fn cleanable(&self, high_watermark: Offset, wall: Timestamp, disk: &dyn Disk) -> Cleanable {
         let config = &*self.config;
         let checkpoint = self.lifecycle.first_dirty.filter(|_| !self.has_invalid_cleaner_checkpoint());
-        let first_dirty = checkpoint.unwrap_or(self.start);
+        let first_dirty = checkpoint.unwrap_or(self.cleanable_start());
         let dirty = self.closed_between(first_dirty, self.active.base);
         let ago = |lag: Micros| Timestamp(wall.0.saturating_sub(lag.millis() as i64));
 

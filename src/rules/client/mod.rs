@@ -17,6 +17,7 @@ pub mod keyless_records;
 pub mod large_batch;
 pub mod late_fetch;
 pub mod least_loaded;
+pub mod listed_leader;
 pub mod lost_metadata;
 pub mod lost_requests;
 pub mod lost_sequence;

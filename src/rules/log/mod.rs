@@ -1,6 +1,7 @@
 //! Release-dependent behaviour of retention and log compaction.
 
 pub mod cleanable_end;
+pub mod cleanable_start;
 pub mod cleaned_aborts;
 pub mod cleaned_transactions;
 pub mod cleaner_buffer;

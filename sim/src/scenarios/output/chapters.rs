@@ -82,6 +82,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "eligible-leader-replica",
             "both-replicas-stop-uncleanly",
             "empty-eligible-replica-elected",
+            "eligible-replica-added-again",
             "shutdown-waits-for-paused-broker",
             "enable-unclean-election",
             "reassignment-with-dead-replica",
@@ -216,6 +217,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "quiet-group-starts-over",
             "cleaner-died-long-ago",
             "consumer-stuck-at-gap",
+            "deleted-key-returns-after-crash",
             "replicas-differ-deleted-key-returns",
             "replicas-differ-aborted-record-commits",
             "replicas-differ-committed-record-aborts",
@@ -292,6 +294,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "slow-link-threshold",
             "read-replica-unreachable",
             "position-in-a-deleted-topic",
+            "listed-epoch-of-a-deleted-topic",
         ],
     },
     Chapter {

@@ -164,3 +164,19 @@ fn only_its_own_coordinator_excuses_a_share_group() {
         assert_eq!(result.violations.iter().any(|it| it.property == "share-progress"), is_reported);
     }
 }
+
+#[test]
+fn the_listed_epoch_of_a_deleted_topic_does_not_stop_a_consumer() {
+    // The consumer of real Kafka 4.4.0 reads the record too.
+    assert_no_violation(include_str!("found_plans/late-offset-of-deleted-topic.json"));
+}
+
+#[test]
+fn the_cleaner_applies_a_deleted_tombstone_before_2_3_1() {
+    let plan = include_str!("found_plans/deleted-tombstone-before-2.3.1.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    for (release, is_skipped) in [("2.3.0", false), ("2.3.1", true)] {
+        let result = Case::of(&scenario, &Era::parse(release).unwrap(), 0).first(false).unwrap().result;
+        assert_eq!(result.violations.iter().any(|it| it.property == "compaction-keeps-latest"), is_skipped);
+    }
+}

@@ -245,3 +245,51 @@ fn a_former_coordinator_is_recognized_whatever_its_id() {
     assert_eq!(violations[0].property, "one-member-per-instance");
     assert!(Evidence::FencedByFormerCoordinator.find(&case, violations.first(), Budget::default()).is_some());
 }
+
+#[test]
+fn only_a_deleted_offset_counts_as_skipped_by_the_cleaner() {
+    let case = builtin("log/deleted-key-returns-after-crash", "4.4");
+    let mut violation = case.first(false).unwrap().result.violations[0].clone();
+    assert!(Evidence::TombstoneSkipped.find(&case, Some(&violation), Budget::default()).is_some());
+    violation.offset = Offset(2);
+    assert_eq!(Evidence::TombstoneSkipped.find(&case, Some(&violation), Budget::default()), None);
+}
+
+#[test]
+fn a_listed_epoch_is_evidence_only_for_the_partition_that_the_consumer_ignores() {
+    let case = builtin("consumer/listed-epoch-of-a-deleted-topic", "4.4");
+    let mut violation = case.first(false).unwrap().result.violations[0].clone();
+    assert!(Evidence::PositionOfDeletedTopic.find(&case, Some(&violation), Budget::default()).is_some());
+    violation.partition.partition = 1;
+    assert_eq!(Evidence::PositionOfDeletedTopic.find(&case, Some(&violation), Budget::default()), None);
+}
+
+#[test]
+fn a_missing_record_at_a_reused_offset_is_attributed_although_other_timing_avoids_it() {
+    let plan = include_str!("../checkers/found_plans/reused-offsets-with-rare-timing.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+    assert_eq!(
+        causes(&case, &["candidate-completeness"], &names_of).to_string(),
+        "candidate-completeness: KIP-107 (reused-offsets)"
+    );
+}
+
+#[test]
+fn a_restored_batch_at_a_reused_offset_is_evidence_for_each_violation() {
+    let case = builtin("replication/deleted-offset-reused", "4.4");
+    let violations = case.first(false).unwrap().result.violations;
+    assert!(violations.iter().any(|it| it.property == "acked-durable"));
+    for violation in &violations {
+        let evidence = Evidence::OffsetsReused.find(&case, Some(violation), Budget::default());
+        assert!(evidence.is_some(), "{}", violation.property);
+    }
+}
+
+#[test]
+fn a_consumer_that_cannot_look_up_the_end_offset_is_reported_too() {
+    let story = include_str!("../../../../scenarios/consumer/listed-epoch-of-a-deleted-topic.json");
+    let scenario = parse(Source::of("latest.json", &story.replace("earliest", "latest"))).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    assert_eq!(case.first(false).unwrap().result.violations[0].property, "consumers-arrive");
+}

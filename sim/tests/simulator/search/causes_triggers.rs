@@ -440,6 +440,31 @@ fn the_wrong_order_of_wrapped_sequence_numbers_is_a_flaw_of_kafka() {
 }
 
 #[test]
+fn a_replica_may_be_elected_in_the_change_that_adds_it_to_the_isr() {
+    let era = Era::parse("4.4").unwrap();
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/quorum/eligible-replica-added-again.json");
+    let ready = crate::files::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
+    assert_eq!(first_wrong(&Case::of(ready.scenario(), &era, 0), |_| Vec::new()), None);
+}
+
+#[test]
+fn a_coordinator_may_refuse_the_write_that_finds_its_directory_full() {
+    let steps = r#"{ "subscribe": { "by": "consumer-1", "to": "t" } }, { "run_for": "6s" },
+        { "log_dir": { "at": "broker-0", "dir": "/a", "fault": "full" } }, { "run_for": "1s" }"#;
+    // The failure of the directory with the metadata log halts the broker.
+    for metadata in ["/a", "/m"] {
+        let cluster = format!(
+            r#""brokers": 2, "controllers": 1,
+            "settings": {{
+              "log.dirs": "/a,/b", "metadata.log.dir": "{metadata}", "group.coordinator.append.linger.ms": 0 }},
+            "topics": {{ "t": {{ "assignment": [[1]] }}, "__consumer_offsets": {{ "assignment": [[0, 1]] }} }},
+            "clients": {{ "consumer-1": {{ "group.id": "g", "auto.commit.interval.ms": 100 }} }}"#
+        );
+        assert_eq!(first_wrong(&scenario("4.4", &cluster, steps), |_| Vec::new()), None, "{metadata}");
+    }
+}
+
+#[test]
 fn random_trials_have_no_wrong_trigger() {
     let era = Era::parse("4.4").unwrap();
     let is_full = std::env::var_os("TRIAL_FULL").is_some();

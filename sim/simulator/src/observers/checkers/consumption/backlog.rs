@@ -17,6 +17,7 @@ use crate::observers::checkers::ledger::Send;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::transactions::End;
 use crate::observers::checkers::numbering::Number;
+use crate::observers::checkers::properties::consumers_arrive::awaited_offset;
 use crate::observers::checkers::spans::Spans;
 use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::SendId;
@@ -24,6 +25,7 @@ use kafka::config::OffsetReset;
 use kafka::consumer::Consumer;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
+use kafka::consumer::subscription_state;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::time::Time;
 use std::collections::BTreeSet;
@@ -196,7 +198,12 @@ impl Checks {
             let committed =
                 group.and_then(|group| group.committed.get(&partition)).map(|(offset, _)| *offset);
             let resumes_at = owners.get(&partition).and_then(|owner| owner.position).or(committed);
-            if let Some(start) = resumes_at.or((is_subscribed && resets_to_earliest).then_some(log.deleted)) {
+            let cannot_begin = owners.get(&partition).is_some_and(|owner| {
+                owner.consumer.metadata().doubts(partition)
+                    && awaited_offset(owner.consumer, partition) == Some(subscription_state::End::Earliest)
+            });
+            let reads_from_start = cannot_begin || is_subscribed && resets_to_earliest;
+            if let Some(start) = resumes_at.or(reads_from_start.then_some(log.deleted)) {
                 // The application may have chosen this position at any time.
                 let progress = Progress { expects_sent_from: Time::NEVER, ..Progress::new(start, since) };
                 measurements.partitions.entry(partition).or_insert(progress);

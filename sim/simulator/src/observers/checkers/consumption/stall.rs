@@ -325,6 +325,8 @@ impl Diagnosis<'_> {
             format!("{name} keeps receiving {error}")
         } else if application.is_some_and(|it| matches!(it.doing, Doing::Commits { .. })) {
             joined(&format!("{name} waits for an offset commit"), ", and ", self.why_no_coordinator())
+        } else if consumer.metadata().doubts(log.partition) {
+            format!("{name} ignores the partition's leader, because it has seen a higher leader epoch")
         } else {
             format!("`poll` returns none of the records to {name}")
         })

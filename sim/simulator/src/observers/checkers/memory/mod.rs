@@ -13,7 +13,7 @@ pub mod history;
 pub mod logical_log;
 mod logs;
 pub mod quorum_seen;
-pub(in crate::observers::checkers) mod reused_offsets;
+pub(crate) mod reused_offsets;
 pub(in crate::observers::checkers) mod seen;
 pub mod shared_index;
 pub mod shared_list;

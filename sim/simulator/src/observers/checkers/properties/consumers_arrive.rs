@@ -6,9 +6,11 @@ use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::excuse::{is_blocked_transform, knows_nobody};
 use crate::observers::checkers::memory::groups_seen::led_offsets_partition;
 use crate::observers::checkers::memory::history::History;
+use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;
+use kafka::consumer::subscription_state::{End, FetchState};
 use kafka::era::Release;
-use kafka::ids::NodeId;
+use kafka::ids::{NodeId, TopicPartition};
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::PropertyIndex::consumers_arrive as usize,
@@ -21,10 +23,21 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "a consumer need not catch up if: the partition has no leader; every broker that the consumer \
          knows is down; its group has no coordinator; its application has stopped; or its application writes \
-         its output to a deleted or unavailable topic, or waits for a transaction coordinator that cannot write",
+         its output to a deleted or unavailable topic, or waits for a transaction coordinator that cannot write. \
+         A consumer without a position is checked only if it is to read from the beginning, or ignores the leader",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
+
+/// Returns the offset that a consumer has yet to look up with ListOffsets, before it can read a partition.
+pub(in crate::observers::checkers) fn awaited_offset(
+    consumer: &Consumer,
+    partition: TopicPartition,
+) -> Option<End> {
+    let assigned = consumer.assigned().iter().find(|assigned| assigned.partition == partition)?;
+    let FetchState::AwaitReset { to, .. } = assigned.state else { return None };
+    Some(to)
+}
 
 pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let nodes = context.nodes;
@@ -53,6 +66,12 @@ pub(in crate::observers::checkers) fn finish(history: &History, context: &mut Co
             };
             let stable = last_stable(committed_log, nodes).filter(|_| consumer.reads_committed());
             let end = stable.unwrap_or(leader.high_watermark);
+            // A consumer that seeks to the end is not behind, unless it cannot even ask for that offset.
+            let is_behind = |to: End| to == End::Earliest || consumer.metadata().doubts(partition);
+            if leader.start < end && awaited_offset(consumer, partition).is_some_and(is_behind) {
+                let line = format!("{} still has no position in {partition}.", slot.name);
+                context.find(&INFO, committed_log, leader.start, || vec![line]);
+            }
             let Some(position) = consumer.position(partition).filter(|at| *at < end) else { continue };
             let limit_name =
                 if end < leader.high_watermark { "last stable offset" } else { "high watermark" };

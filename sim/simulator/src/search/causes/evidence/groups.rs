@@ -16,7 +16,7 @@ use kafka::consumer::membership::{MemberState, Membership, RebalanceEvent};
 use kafka::error::ErrorCode;
 use kafka::group::consumer::Timeout;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use kafka::messages::Request;
+use kafka::messages::{Request, Response};
 use kafka::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 use std::sync::mpsc::channel;
@@ -371,6 +371,51 @@ pub(super) fn epoch_of_deleted_topic(world: &World, violation: &Violation) -> Op
             format!("Group {group} has committed leader epoch {epoch}, but the new {partition} is in epoch {current}.")
         })
     })
+}
+
+/// Searches the failing run for a consumer that ignores a partition's leader, because a ListOffsets response had a
+/// leader epoch that the partition has yet to reach.
+pub(super) fn listed_epoch_of_deleted_topic(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let partition = violation.partition;
+    let mut highest_listed = SortedMap::<NodeId, LeaderEpoch>::new();
+    // The consumers that have accepted a lower epoch since. One that never accepts the new topic has another flaw.
+    let mut accepted = SortedSet::new();
+    let (tap, messages) = channel();
+    let end = run.watch(|world| {
+        world.checks.tap_messages(&tap);
+        for message in messages.try_iter() {
+            if let Some(epoch) = listed_epoch(&message, partition) {
+                let highest = highest_listed.entry(message.exchange.client).or_insert(epoch);
+                *highest = epoch.max(*highest);
+            }
+        }
+        for (node, listed) in &highest_listed {
+            let Process::Consumer(consumer) = &*world.nodes.slot(*node).process else { continue };
+            let used = consumer.metadata().leader(partition).and_then(|leader| leader.epoch);
+            if used.is_some_and(|used| used < *listed) {
+                accepted.insert(*node);
+            }
+        }
+    })?;
+    let current = end.checks.history.get(partition)?.state.as_ref()?.leader_epoch;
+    accepted.iter().find_map(|node| {
+        let Process::Consumer(consumer) = &*end.nodes.slot(*node).process else { return None };
+        let name = end.nodes.name(*node);
+        let listed = highest_listed[node];
+        let is_reported = mentions(&violation.report, name)
+            || consumer.member().is_some_and(|member| is_about(violation, member.membership.group()));
+        (is_reported && listed > current && consumer.metadata().doubts(partition)).then(|| {
+            format!("ListOffsets gave {name} leader epoch {listed}, but the new {partition} is in epoch {current}.")
+        })
+    })
+}
+
+/// Returns the leader epoch that a ListOffsets response has for a partition.
+fn listed_epoch(message: &Message, partition: TopicPartition) -> Option<LeaderEpoch> {
+    let Content::Response(response) = &message.content else { return None };
+    let Response::ListOffsets(response) = response.parts().0 else { return None };
+    let (_, listed) = response.partitions.iter().find(|(of, _)| *of == partition)?;
+    listed.as_ref().ok()?.leader_epoch
 }
 
 /// Searches the failing run for a member that has a partition only through a pattern which it has given up.

@@ -2,6 +2,7 @@
 
 use super::{OF_A_MISSING_RECORD, Run, mentions};
 use crate::observers::checkers::Violation;
+use crate::observers::checkers::memory::reused_offsets::Reuse;
 use crate::scenarios::cluster::JournalWord;
 use crate::search::causes::missed_tombstone::Observer;
 use crate::simulation::World;
@@ -80,7 +81,7 @@ pub(super) fn directory_lost(run: &Run<'_>, violation: &Violation) -> Option<Str
 pub(super) fn offsets_reused(world: &World, violation: &Violation) -> Option<String> {
     let is_about_record = OF_A_MISSING_RECORD.contains(&violation.property);
     let mut reuses = world.checks.history.reused.of(violation.partition).rev();
-    let reuse = reuses.find(|reuse| !is_about_record || reuse.offsets.contains(&violation.offset))?;
+    let reuse = reuses.find(|reuse| !is_about_record || misses_reuse(world, violation, reuse))?;
     Some(format!(
         "{leader} became the leader of {partition} in epoch {epoch} without the records from offset {from} on. \
          Another replica had deleted the records below offset {to}.",
@@ -92,6 +93,19 @@ pub(super) fn offsets_reused(world: &World, violation: &Violation) -> Option<Str
     ))
 }
 
+/// Returns whether the violation's offset was reused, and a member of the ISR still has its state from before that:
+/// the offset is deleted, or a crash has restored the deleted batch.
+fn misses_reuse(world: &World, violation: &Violation, reuse: &Reuse) -> bool {
+    let offset = violation.offset;
+    let Some(log) = world.checks.history.get(violation.partition) else { return false };
+    let mut members = log.replicas.iter().filter(|it| it.node != reuse.leader && log.in_controller_isr(it));
+    reuse.offsets.contains(&offset)
+        && members.any(|member| {
+            let batch = member.batches.iter().find(|batch| batch.last_offset >= offset);
+            member.start > offset || batch.is_some_and(|batch| batch.epoch < reuse.epoch)
+        })
+}
+
 pub(super) fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let mut observer = Observer::new(violation.partition);
     run.first(|world| {
@@ -99,6 +113,32 @@ pub(super) fn tombstone_missed(run: &Run<'_>, violation: &Violation) -> Option<S
         None
     });
     observer.evidence((violation.property == "compacted-replicas-agree").then_some(violation.offset))
+}
+
+/// Searches the failing run for a cleaner whose checkpoint passed the removed tombstone while that was below the log
+/// start offset. The tombstone must be back in the log after a restart.
+pub(super) fn tombstone_skipped(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let Violation { partition, offset, .. } = *violation;
+    let line = violation.report.iter().find(|line| line.contains("but kept the key's value"))?;
+    let mut was_dirty = true;
+    // The incarnation of the broker's process in which the checkpoint has passed the deleted tombstone.
+    let mut skipped_in = None;
+    run.first(|world| {
+        let is_reported = |node| line.contains(&format!("the cleaner of {} ", world.nodes.name(node)));
+        let (node, broker) = world.nodes.brokers().find(|(node, _)| is_reported(*node))?;
+        let log = broker.replica(partition)?.log;
+        let life = world.nodes.slot(node).life;
+        let is_deleted = offset < log.start_offset();
+        let is_dirty = log.cleaner_checkpoint().is_none_or(|checkpoint| checkpoint <= offset);
+        if was_dirty && !is_dirty {
+            skipped_in = is_deleted.then_some(life);
+        }
+        was_dirty = is_dirty;
+        (skipped_in? != life && !is_deleted && !is_dirty).then(|| {
+            let name = world.nodes.name(node);
+            format!("The cleaner of {name} skipped the deleted offset {offset} of {partition}, and a crash restored it.")
+        })
+    })
 }
 
 /// Searches the failing run for a power failure that left a later rename of a compaction without an earlier one: an old

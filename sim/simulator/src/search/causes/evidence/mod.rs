@@ -62,6 +62,8 @@ pub enum Evidence {
     PositionOfDeletedTopic,
     /// A replica never copied a tombstone or a transaction marker, because the leader's log cleaner had removed it.
     TombstoneMissed,
+    /// A cleaner's checkpoint passed a tombstone below the log start offset, and a restart then lowered that offset.
+    TombstoneSkipped,
     /// A leader's epoch cache has too high a start offset for a leader epoch. This happens if the broker, as a
     /// follower, copied the log after compaction had removed the first batches of that epoch.
     EpochStartMissed,
@@ -126,7 +128,9 @@ impl Evidence {
     /// same record, offset or log as the violation. Such a cause needs no reruns that reproduce the violation.
     pub(super) fn explains(self, property: &str) -> bool {
         match self {
-            Evidence::LossInIsr | Evidence::LossOfLastLeader => OF_A_MISSING_RECORD.contains(&property),
+            Evidence::LossInIsr | Evidence::LossOfLastLeader | Evidence::OffsetsReused => {
+                OF_A_MISSING_RECORD.contains(&property)
+            }
             Evidence::ReplacedSegmentLost => {
                 OF_A_MISSING_RECORD.contains(&property) || property == "restart-keeps"
             }
@@ -141,6 +145,7 @@ impl Evidence {
             Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind | Evidence::DivergenceDeleted => {
                 property == "stable-offset-arrives"
             }
+            Evidence::TombstoneSkipped => property == "compaction-keeps-latest",
             Evidence::TombstoneMissed => property == "compacted-replicas-agree",
             Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired => {
                 property == "exactly-once-append"
@@ -192,6 +197,7 @@ impl Evidence {
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
             Evidence::PositionOfDeletedTopic if OF_A_STALLED_CONSUMER.contains(&violation?.property) => {
                 groups::epoch_of_deleted_topic(&run.end()?, violation?)
+                    .or_else(|| groups::listed_epoch_of_deleted_topic(&run, violation?))
             }
             Evidence::PositionOfDeletedTopic if violation?.property == "at-least-once" => {
                 groups::commit_for_deleted_topic(&run, violation?)
@@ -202,6 +208,7 @@ impl Evidence {
             Evidence::NoStoredStart => {
                 violation?.report.iter().find(|line| line.contains(NO_STORED_START)).cloned()
             }
+            Evidence::TombstoneSkipped => logs::tombstone_skipped(&run, violation?),
             Evidence::TombstoneMissed => logs::tombstone_missed(&run, violation?),
             Evidence::EpochStartMissed => {
                 let violation = violation?;

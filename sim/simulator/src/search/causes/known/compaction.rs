@@ -4,7 +4,7 @@ use super::{End, Known};
 use crate::search::causes::evidence::Evidence;
 use crate::search::causes::missed_epoch_start::without_compaction;
 use crate::search::causes::missed_tombstone::with_tombstones_kept;
-use crate::search::causes::prevention::{with_ordered_journal, without_offsets_compaction};
+use crate::search::causes::prevention::{with_ordered_journal, with_rule, without_offsets_compaction};
 use kafka::rules::Subject;
 
 pub(super) const MISSED_TOMBSTONE: Known = Known {
@@ -63,4 +63,16 @@ pub(super) const MISSED_UPGRADE: Known = Known {
     violates: &["coordinator-loads"],
     evidence: Evidence::UpgradeMissed,
     without: without_offsets_compaction,
+};
+
+pub(super) const SKIPPED_TOMBSTONE: Known = Known {
+    name: "skipped-tombstone",
+    source: "KIP-107",
+    about: "The cleaner does not apply a tombstone below the log start offset. If a crash soon after DeleteRecords \
+         lowers that offset, the tombstone expires, and the value that it had deleted remains.",
+    end: End::Never,
+    subject: Subject::Compacting,
+    violates: &["compaction-keeps-latest"],
+    evidence: Evidence::TombstoneSkipped,
+    without: |case| with_rule(case, "restored-records", "at-once"),
 };

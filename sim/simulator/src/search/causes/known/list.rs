@@ -230,8 +230,8 @@ pub const KNOWN: &[Known] = &[
         name: "eligible-replicas",
         source: "KIP-966",
         about: "A replica that was in sync remains an eligible leader replica when its partition is \
-             reassigned to other brokers. If the partition is reassigned back while the ISR is empty and \
-             that broker is down, it is elected with an empty log when it returns.",
+             reassigned to other brokers. If the partition is reassigned back, and the ISR is empty before \
+             that replica has caught up, it is elected without the records.",
         end: End::Never,
         subject: Subject::Controlling,
         violates: &[
@@ -362,8 +362,8 @@ pub const KNOWN: &[Known] = &[
         source: "KIP-516",
         about: "A consumer tracks its position by topic name. Suppose that the topic is deleted, is \
              created again, and grows beyond that position before the next fetch. The consumer then \
-             skips the first records of the new topic without an error. A late commit of that position \
-             can also stop its group.",
+             skips the first records of the new topic without an error. A leader epoch of the deleted \
+             topic, in a late commit or ListOffsets response, can also stop the consumer.",
         end: End::Never,
         subject: Subject::Clients,
         violates: &["no-silent-gap", "at-least-once", "consumer-progress", "consumers-arrive"],
@@ -690,4 +690,5 @@ pub const KNOWN: &[Known] = &[
     },
     outdated::OUTDATED_INSTANCE,
     outdated::OFFLINE_ASSIGNMENT,
+    compaction::SKIPPED_TOMBSTONE,
 ];

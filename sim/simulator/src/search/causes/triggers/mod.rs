@@ -164,6 +164,7 @@ impl Triggers {
                 if !self.is_damaged {
                     self.producers.on_request(&message, request, world, &mut self.wrong);
                 }
+                self.replicas.on_request(request);
                 self.members.on_request(request);
                 self.brokers.on_request(&message, request);
                 if self.unanswered.len() == MOST_UNANSWERED {

@@ -10,7 +10,7 @@ use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, ConnectionId, LeaderEpoch, NodeId, Offset, TopicId, TopicPartition, ZkVersion};
 use kafka::log::leader_epochs::EpochEntry;
 use kafka::log::partition_log::BatchInfo;
-use kafka::messages::Response;
+use kafka::messages::{Request, Response};
 use kafka::rules::Subject;
 
 /// A follower may ignore a response because its state has changed, but not this many in a row.
@@ -31,6 +31,9 @@ struct Partition {
     partition_epoch: Option<ZkVersion>,
     /// The brokers that a clean election can choose: the ISR, the eligible leader replicas and the last known leader.
     candidates: Vec<BrokerId>,
+    /// The ISR that the leader has last proposed in each partition epoch. A proposal that completes a reassignment can
+    /// add a replica to the ISR and elect it in one change.
+    proposed: SortedMap<ZkVersion, Vec<BrokerId>>,
     /// The number of entries of [`CommittedLog::drops`] that have been read.
     drops: usize,
     replicas: SortedMap<NodeId, Replica>,
@@ -44,6 +47,15 @@ struct Replica {
 }
 
 impl Replicas {
+    pub fn on_request(&mut self, request: &Request) {
+        let Request::AlterPartition(request) = request else { return };
+        for change in &request.partitions {
+            if let Some(partition) = self.partitions.get_mut(&change.partition) {
+                partition.proposed.insert(change.zk_version, change.new_isr.clone());
+            }
+        }
+    }
+
     /// Finds a follower that keeps fetching with the records beyond a diverging epoch.
     pub fn on_response(
         &mut self,
@@ -102,7 +114,12 @@ impl Partition {
         }
         let state = log.state.as_ref()?;
         let is_elected = state.leader != BrokerId::NONE && state.leader_epoch > self.leader_epoch?;
-        let is_allowed = self.candidates.contains(&state.leader) || log.unclean == Some(state.leader_epoch);
+        let is_proposed = self.proposed.get(&self.partition_epoch?).is_some_and(|isr| {
+            let completes_reassignment = isr.iter().any(|member| !state.assigned.contains(member));
+            completes_reassignment && isr.contains(&state.leader)
+        });
+        let is_allowed =
+            self.candidates.contains(&state.leader) || is_proposed || log.unclean == Some(state.leader_epoch);
         (is_elected && !is_allowed).then(|| {
             (state.leader, "is elected from outside the ISR, although nothing allows that".to_owned())
         })

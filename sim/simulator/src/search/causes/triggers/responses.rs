@@ -58,6 +58,10 @@ pub fn judge(arrival: &Message, departure: &Message, nodes: &Nodes) -> Option<Wr
         if leadership(before) != leadership(after) {
             return None;
         }
+        // A broker keeps the replicas of a failed directory until it takes the directory offline, or halts.
+        if after.has_failed_directory(partition) {
+            return None;
+        }
         let (answer, because) = match response.first_error(entry) {
             Some(error) => {
                 let refusal = Refusal { request, version: *version, entry, error, is_immediate, era };
