@@ -175,9 +175,16 @@ fn check_classic_group(group: &Group, logged: Option<&GroupMetadataValue>) -> Ch
         "group {name} is {state:?}"
     );
     if state == GroupState::Stable {
-        let kept = group.members.iter().map(|member| (&member.id, &member.assignment)).collect_map();
+        // A static member is compared by its instance id. If the write of its new member id times out, Kafka returns to
+        // the old one in memory, although the record can still be committed.
+        let kept = group
+            .members
+            .iter()
+            .map(|it| (it.instance.as_ref().unwrap_or(&it.id), &it.assignment))
+            .collect_map();
         let members = logged.into_iter().flat_map(|logged| &logged.members);
-        let logged = members.map(|member| (&member.member, &member.assignment)).collect_map();
+        let logged =
+            members.map(|it| (it.instance.as_ref().unwrap_or(&it.member), &it.assignment)).collect_map();
         require_equal!((group.generation, kept), (stored, logged), "the generation of group {name}");
     }
     let has_leader = group.members.iter().any(|member| Some(&member.id) == group.leader.as_ref());

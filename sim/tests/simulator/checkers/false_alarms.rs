@@ -39,7 +39,8 @@ const DEPOSED_LEADER: &str = r#"{ "title": "A deposed leader acknowledges the of
 
 fn assert_no_violation(scenario: &str) {
     let parsed = parse(Source::of("case.json", scenario)).unwrap();
-    let result = Case::of(&parsed.scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
+    let seed = parsed.scenario.seed.unwrap_or(0);
+    let result = Case::of(&parsed.scenario, &Era::parse("4.4").unwrap(), seed).first(false).unwrap().result;
     assert!(result.unmet.is_none(), "the run does not reach its end");
     assert!(result.violations.is_empty(), "{:?}", result.violations);
 }
@@ -179,4 +180,15 @@ fn the_cleaner_applies_a_deleted_tombstone_before_2_3_1() {
         let result = Case::of(&scenario, &Era::parse(release).unwrap(), 0).first(false).unwrap().result;
         assert_eq!(result.violations.iter().any(|it| it.property == "compaction-keeps-latest"), is_skipped);
     }
+}
+
+#[test]
+fn a_late_request_to_join_or_to_leave_may_take_a_partition_from_its_member() {
+    assert_no_violation(include_str!("found_plans/late-leave-releases-partition.json"));
+    assert_no_violation(include_str!("found_plans/late-join-during-revocation.json"));
+}
+
+#[test]
+fn a_static_member_keeps_its_old_id_if_the_write_of_the_new_one_times_out() {
+    assert_no_violation(include_str!("found_plans/static-member-id-times-out.json"));
 }

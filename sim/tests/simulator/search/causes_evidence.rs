@@ -293,3 +293,14 @@ fn a_consumer_that_cannot_look_up_the_end_offset_is_reported_too() {
     let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
     assert_eq!(case.first(false).unwrap().result.violations[0].property, "consumers-arrive");
 }
+
+#[test]
+fn the_last_leader_may_have_lost_its_records_with_a_log_directory() {
+    let plan = include_str!("../checkers/found_plans/last-leader-without-directory.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    assert_eq!(
+        causes(&case, &["acked-durable"], &names_of).to_string(),
+        "acked-durable: KIP-966 (last-leader)"
+    );
+}

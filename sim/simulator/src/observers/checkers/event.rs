@@ -154,6 +154,7 @@ impl Checks {
                 reset_for_cause,
                 groups,
                 one_member_per_instance,
+                late_heartbeats,
                 lost_heartbeat,
                 at_least_once,
                 client_side,
@@ -179,8 +180,9 @@ impl Checks {
             end_offset_monotone.on_delivery(*node, delivery, history, &mut context);
             start_is_told::on_delivery(*node, delivery, end_offset_monotone, history, &mut context);
             definite_error.on_delivery(*node, delivery, history, &mut context);
-            single_owner::on_delivery(*node, delivery, history, &mut context);
-            lost_heartbeat.on_delivery(*node, delivery, history, &mut context);
+            late_heartbeats.on_delivery(*node, delivery, nodes);
+            single_owner::on_delivery(*node, delivery, late_heartbeats, history, &mut context);
+            lost_heartbeat.on_delivery(*node, delivery, late_heartbeats, history, &mut context);
             committed_offset_owner::on_delivery(*node, delivery, groups, history, &mut context);
             one_member_per_instance.on_delivery(*node, delivery, history, &mut context);
             at_least_once.on_delivery(*node, &received[index].1, history, nodes);

@@ -226,6 +226,7 @@ impl Checks {
         self.pass_to_tap(|| {
             Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
         });
+        self.late_heartbeats.on_request(exchange.client, request.0, nodes);
         self.owed_responses.extend(OwedResponse::of(exchange, request.0, nodes));
         let Exchanges { latest, immediate, waiting, .. } = &mut self.exchanges;
         let server = nodes.slot(exchange.server);

@@ -258,6 +258,7 @@ pub struct Checks {
     #[doc(hidden)]
     pub groups: groups_seen::GroupsSeen,
     one_member_per_instance: one_member_per_instance::OneMemberPerInstance,
+    late_heartbeats: memory::late_heartbeats::LateHeartbeats,
     lost_heartbeat: lost_heartbeat::LostHeartbeat,
     at_least_once: at_least_once::AtLeastOnce,
     shares: Arc<share::SharesSeen>,
@@ -304,6 +305,7 @@ impl Default for Checks {
             bounded_poll_rate: Default::default(),
             groups: Default::default(),
             one_member_per_instance: Default::default(),
+            late_heartbeats: Default::default(),
             lost_heartbeat: Default::default(),
             at_least_once: Default::default(),
             shares: Arc::default(),

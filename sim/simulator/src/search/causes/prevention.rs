@@ -5,7 +5,7 @@ use super::change::{has_quorum, rules_of};
 use crate::scenarios::cluster::JournalWord;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::{Application, DiskStep, Fault, Step, When};
+use crate::scenarios::step::{Application, DiskStep, Fault, LogDirFault, LogDirStep, Step, When};
 use crate::scenarios::words::{Role, Setting, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::{Era, Release};
@@ -20,13 +20,18 @@ pub(super) fn written_back(case: &Case) -> Option<Case> {
 }
 
 /// Changes the test case so that each broker flushes its page cache before a power loss (see [`written_back`]), and no
-/// file is damaged. Returns `None` if the cluster never uses eligible leader replicas.
+/// file or log directory is damaged. Returns `None` if the cluster never uses eligible leader replicas.
 pub(super) fn last_leader_written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) == Some(false) {
         return None;
     }
-    let is_damage =
-        |step: &Step| matches!(step, Step::Disk(DiskStep { fault: Fault::Rot(_) | Fault::Lose(_), .. }));
+    let is_damage = |step: &Step| {
+        matches!(
+            step,
+            Step::Disk(DiskStep { fault: Fault::Rot(_) | Fault::Lose(_), .. })
+                | Step::LogDir(LogDirStep { fault: LogDirFault::Broken, .. })
+        )
+    };
     match without_steps(case, is_damage) {
         Some(intact) => written_back_by(&intact, false).or(Some(intact)),
         None => written_back_by(case, false),

@@ -7,6 +7,7 @@
 use super::cleanup::CleanupHistory;
 use super::committed_log::{CommittedLog, Deletion, Drop, Seen, StateChange, StateSeen};
 use super::deleted_topics::DeletedTopics;
+use super::drop_cause::drop_cause;
 use super::logical_log::{CleanupHistories, Task};
 use super::reused_offsets::ReusedOffsets;
 use super::seen::share_log;
@@ -611,7 +612,7 @@ impl History {
             if restarted && committed_log.damaged.contains(&node) {
                 committed_log.lossy.insert(node);
             }
-            let (why, by_loss) = drop_cause(committed_log, node, &view);
+            let (why, by_loss) = drop_cause(committed_log, node, broker, &view);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
             committed_log.drops.extend(dropped.into_iter().map(drop));
         }
@@ -677,17 +678,4 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
         return Vec::new();
     }
     now.iter().copied().filter(|member| !before.contains(member)).collect()
-}
-
-/// Returns a description of why a replica truncated or lost batches, and whether the cause was a power loss or disk
-/// damage.
-fn drop_cause(committed_log: &CommittedLog, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
-    match view.last_cut {
-        Some(decided) if view.role != Role::Idle => {
-            (format!("rule {} {}", decided.rule, decided.value).into(), false)
-        }
-        _ if !committed_log.lossy.contains(&node) => ("log recovery".into(), false),
-        _ if committed_log.damaged.contains(&node) => ("disk damage".into(), true),
-        _ => ("a power loss".into(), true),
-    }
 }

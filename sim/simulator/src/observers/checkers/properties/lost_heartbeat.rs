@@ -5,6 +5,7 @@
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::observers::checkers::memory::groups_seen::{current, offsets_partition};
 use crate::observers::checkers::memory::history::History;
+use crate::observers::checkers::memory::late_heartbeats::LateHeartbeats;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -22,7 +23,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-848",
     excused: "Kafka refuses a static member whose first response is lost with UNRELEASED_INSTANCE_ID, which is not \
          reported here. The property is not checked after __consumer_offsets has lost committed records or has \
-         had an unclean leader election",
+         had an unclean leader election, or after a late request of the member to join or to leave",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -38,6 +39,7 @@ impl LostHeartbeat {
         &mut self,
         node: NodeId,
         delivery: &Delivery,
+        late_heartbeats: &LateHeartbeats,
         history: &History,
         context: &mut Context<'_>,
     ) {
@@ -53,6 +55,9 @@ impl LostHeartbeat {
         let Some(log) = offsets_partition(history, context.nodes, own.group()) else { return };
         // A leader that an unclean election has replaced can go on alone, and give out epochs that its successor lacks.
         if !log.lost.is_empty() || log.unclean.is_some() {
+            return;
+        }
+        if late_heartbeats.has_arrived_in(node, fenced.epoch) {
             return;
         }
         // A delayed request of a static member to leave is another reason for the error.

@@ -8,6 +8,7 @@ use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::groups::GroupView;
 use crate::observers::checkers::memory::groups_seen::{current, members, offsets_partition};
 use crate::observers::checkers::memory::history::History;
+use crate::observers::checkers::memory::late_heartbeats::LateHeartbeats;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::member::Member;
@@ -26,7 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "",
     excused: "the property does not apply to a consumer that was removed from the group or missed a rebalance, and \
-         has not noticed that yet",
+         has not noticed that yet. Nor does it apply to a partition that a member still owns after its own late \
+         request to join or to leave",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -36,6 +38,7 @@ pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::C
 pub(in crate::observers::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
+    late_heartbeats: &LateHeartbeats,
     history: &History,
     context: &mut Context<'_>,
 ) {
@@ -66,6 +69,9 @@ pub(in crate::observers::checkers) fn on_delivery(
         let Some((other, _)) = unfenced.iter().find(|(other, member)| *other != node && owns(member)) else {
             continue;
         };
+        if [node, *other].iter().any(|owner| late_heartbeats.has_released(*owner, *partition)) {
+            continue;
+        }
         let Some(committed_log) = history.get(*partition) else { continue };
         let (consumer_name, other_consumer) = (nodes.name(node), nodes.name(*other));
         let line = format!(

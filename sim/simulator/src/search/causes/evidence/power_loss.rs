@@ -7,6 +7,7 @@
 use super::{OF_A_MISSING_RECORD, Run, can_explain};
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Drop, Seen, StateSeen, find};
+use crate::observers::checkers::memory::drop_cause::FAILED_DIRECTORY;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
@@ -128,7 +129,8 @@ impl Observer {
                 has_led: false,
             });
         };
-        for drop in log.drops.iter_from(self.drops.min(log.drops.len())).filter(|drop| drop.by_loss) {
+        let is_loss = |drop: &&Drop| drop.by_loss || &*drop.why == FAILED_DIRECTORY;
+        for drop in log.drops.iter_from(self.drops.min(log.drops.len())).filter(is_loss) {
             if let Some(seen) = log.replica(drop.node) {
                 add(seen, Missing::Batch(drop.batch));
             }

@@ -219,7 +219,7 @@ pub const KNOWN: &[Known] = &[
         source: "KIP-966",
         about: "If none of the in-sync replicas has shut down cleanly, there is no eligible leader \
              replica, and the last known leader is elected again. That broker may have lost the records \
-             in its page cache, even though another replica has every record.",
+             in its page cache or in a failed directory, even though another replica has every record.",
         end: End::Never,
         subject: Subject::Controlling,
         violates: &["acked-durable", "leader-completeness", "candidate-completeness", "end-offset-monotone"],

@@ -1,0 +1,54 @@
+//! Tracks the members of consumer groups whose request to join or to leave has arrived after they had joined again.
+//!
+//! A member keeps its id when it rejoins, so the coordinator cannot tell that such a request is late. It takes the
+//! member to own no partition, and its response goes to a closed connection.
+
+use crate::base::nodes::Nodes;
+use kafka::collections::SortedMap;
+use kafka::command::Delivery;
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::messages::Request;
+
+/// The state of a member when its last late request arrived.
+#[derive(Clone, Debug)]
+struct Overtaken {
+    epoch: i32,
+    /// The partitions that the member owned then, and has not given up since.
+    partitions: Vec<TopicPartition>,
+}
+
+#[derive(Clone, Default, Debug)]
+pub(in crate::observers::checkers) struct LateHeartbeats(SortedMap<NodeId, Overtaken>);
+
+impl LateHeartbeats {
+    #[inline]
+    pub fn on_request(&mut self, client: NodeId, request: &Request, nodes: &Nodes) {
+        let Request::ConsumerGroupHeartbeat(heartbeat) = request else { return };
+        let Some(member) = nodes.member(client) else { return };
+        let (id, epoch) = member.membership.generation();
+        let joins_or_leaves = heartbeat.epoch <= 0;
+        if joins_or_leaves && epoch > 0 && *id == heartbeat.member {
+            self.0.insert(client, Overtaken { epoch, partitions: member.membership.assigned().to_vec() });
+        }
+    }
+
+    #[inline]
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
+        if let Delivery::Rebalanced(_) = delivery
+            && let Some(overtaken) = self.0.get_mut(&node)
+            && let Some(member) = nodes.member(node)
+        {
+            overtaken.partitions.retain(|partition| member.membership.assigned().contains(partition));
+        }
+    }
+
+    /// Returns whether a late request of a member has arrived while the member was in this epoch.
+    pub fn has_arrived_in(&self, node: NodeId, epoch: i32) -> bool {
+        self.0.get(&node).is_some_and(|overtaken| overtaken.epoch == epoch)
+    }
+
+    /// Returns whether a late request has told the coordinator that a member does not own this partition.
+    pub fn has_released(&self, node: NodeId, partition: TopicPartition) -> bool {
+        self.0.get(&node).is_some_and(|overtaken| overtaken.partitions.contains(&partition))
+    }
+}
