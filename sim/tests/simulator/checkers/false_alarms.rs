@@ -1,9 +1,15 @@
 //! Correct runs that resemble a violation, and in which no property may report one.
 
 use crate::files::parse;
+use kafka::command::Delivery;
+use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
+use kafka::messages::Request;
+use simulator::observers::checkers::memory::late_heartbeats::LateHeartbeats;
+use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
+use simulator::simulation::World;
 
 const EXPIRY_AT_LOAD: &str = r#"{ "title": "A slow coordinator lets an offset expire in the step in which it loads it",
   "cluster": { "brokers": 3,
@@ -91,6 +97,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("lost-heartbeat", include_str!("found_plans/fenced-by-late-join.json")),
         ("lost-heartbeat", include_str!("found_plans/fenced-before-next-epoch.json")),
         ("committed-offset-owner", include_str!("found_plans/commit-before-rejoin.json")),
+        ("committed-offset-owner", include_str!("found_plans/response-of-deposed-coordinator.json")),
         ("writes-succeed", include_str!("found_plans/size-limit-ends-late.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
         ("one-member-per-instance", include_str!("found_plans/late-sync-of-replaced-member.json")),
@@ -191,4 +198,38 @@ fn a_late_request_to_join_or_to_leave_may_take_a_partition_from_its_member() {
 #[test]
 fn a_static_member_keeps_its_old_id_if_the_write_of_the_new_one_times_out() {
     assert_no_violation(include_str!("found_plans/static-member-id-times-out.json"));
+}
+
+#[test]
+fn a_late_request_to_join_does_not_excuse_the_next_process_of_its_consumer() {
+    let written = r#"{ "title": "A member restarts",
+      "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]] } },
+        "clients": { "consumer-1": { "group.id": "g", "group.protocol": "consumer" } } },
+      "steps": [
+        { "subscribe": { "by": "consumer-1", "to": "t" } }, { "run_for": "10s" },
+        { "kill": "consumer-1" }, { "restart": "consumer-1" }, { "run_for": "1m" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    let scenario = parse(Source::of("restart.json", written)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    let mut late = LateHeartbeats::default();
+    let mut first_join = None;
+    let mut excused = Vec::new();
+    case.watched(Budget::default(), &mut |world: &World| {
+        world.under_way(&mut |request| {
+            if let Request::ConsumerGroupHeartbeat(_) = request {
+                first_join.get_or_insert_with(|| request.clone());
+            }
+        });
+        for (node, delivery) in world.deliveries() {
+            if let Delivery::Rebalanced(RebalanceEvent::Assigned(added)) = delivery
+                && let Some(partition) = added.first()
+            {
+                late.on_delivery(*node, delivery, &world.nodes);
+                late.on_request(*node, first_join.as_ref().unwrap(), &world.nodes);
+                excused.push(late.has_released(*node, *partition));
+            }
+        }
+        true
+    });
+    assert_eq!(excused, [true, false]);
 }

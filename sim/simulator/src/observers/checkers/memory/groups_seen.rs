@@ -120,6 +120,17 @@ impl GroupSeen {
         }
     }
 
+    /// Returns the group as the coordinator has it that was observed last. Only the offsets in the log of that broker
+    /// can be compared with `owners_from`, because a deposed coordinator may still append to its own log.
+    pub(in crate::observers::checkers) fn at_observed_coordinator<'a>(
+        &self,
+        name: &str,
+        nodes: &'a Nodes,
+    ) -> Option<GroupView<'a>> {
+        let ((_, node, _), _) = self.committed_version?;
+        GroupView::of(nodes.broker(node)?.groups(), name)
+    }
+
     /// Updates the observed state of a group from its coordinator. Returns the partitions whose committed offset may
     /// have changed.
     fn observe(

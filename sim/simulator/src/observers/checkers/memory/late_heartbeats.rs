@@ -8,17 +8,19 @@ use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::Request;
+use std::sync::Arc;
 
 /// The state of a member when its last late request arrived.
 #[derive(Clone, Debug)]
 struct Overtaken {
+    member_id: Arc<str>,
     epoch: i32,
     /// The partitions that the member owned then, and has not given up since.
     partitions: Vec<TopicPartition>,
 }
 
 #[derive(Clone, Default, Debug)]
-pub(in crate::observers::checkers) struct LateHeartbeats(SortedMap<NodeId, Overtaken>);
+pub struct LateHeartbeats(SortedMap<NodeId, Overtaken>);
 
 impl LateHeartbeats {
     #[inline]
@@ -28,7 +30,8 @@ impl LateHeartbeats {
         let (id, epoch) = member.membership.generation();
         let joins_or_leaves = heartbeat.epoch <= 0;
         if joins_or_leaves && epoch > 0 && *id == heartbeat.member {
-            self.0.insert(client, Overtaken { epoch, partitions: member.membership.assigned().to_vec() });
+            let partitions = member.membership.assigned().to_vec();
+            self.0.insert(client, Overtaken { member_id: id.clone(), epoch, partitions });
         }
     }
 
@@ -38,7 +41,13 @@ impl LateHeartbeats {
             && let Some(overtaken) = self.0.get_mut(&node)
             && let Some(member) = nodes.member(node)
         {
-            overtaken.partitions.retain(|partition| member.membership.assigned().contains(partition));
+            let (id, _) = member.membership.generation();
+            if *id == overtaken.member_id {
+                overtaken.partitions.retain(|partition| member.membership.assigned().contains(partition));
+            } else {
+                // A restarted consumer is a new member, which the late request does not concern.
+                self.0.remove(&node);
+            }
         }
     }
 

@@ -11,7 +11,7 @@ mod deleted_topics;
 pub(crate) mod drop_cause;
 pub mod groups_seen;
 pub mod history;
-pub(in crate::observers::checkers) mod late_heartbeats;
+pub mod late_heartbeats;
 pub mod logical_log;
 mod logs;
 pub mod quorum_seen;

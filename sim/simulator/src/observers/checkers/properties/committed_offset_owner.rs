@@ -5,7 +5,7 @@
 
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::nodes::Process;
-use crate::observers::checkers::memory::groups_seen::{GroupSeen, GroupsSeen, Owner, current};
+use crate::observers::checkers::memory::groups_seen::{GroupSeen, GroupsSeen, Owner};
 use crate::observers::checkers::memory::history::History;
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -46,10 +46,8 @@ pub(in crate::observers::checkers) fn on_delivery(
         // while the group is empty.
         return;
     }
-    let (Some(group), Some(seen)) = (current(nodes, membership.group()), groups.get(membership.group()))
-    else {
-        return;
-    };
+    let Some(seen) = groups.get(membership.group()) else { return };
+    let Some(group) = seen.at_observed_coordinator(membership.group(), nodes) else { return };
     // A member of a consumer group that has lost its epoch commits as a consumer outside the group does.
     // A join after that commit may still be in the coordinator's open batch, so that the log shows no owner yet.
     if membership.member_state().is_some() && (group.members().next().is_none() || seen.owners.is_empty()) {
