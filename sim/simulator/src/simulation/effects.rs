@@ -105,10 +105,12 @@ impl World {
         let Packet::Request { call, expects_answer, ref request, .. } = packet else {
             unreachable!("the caller passes only requests");
         };
-        if let Request::Produce(produce) = &**request
-            && !expects_answer
-        {
-            self.checks.ledger.leaves_unanswered(produce);
+        if let Request::Produce(produce) = &**request {
+            if expects_answer {
+                self.checks.ledger.retried.on_request(&self.nodes.slot(node).process, produce);
+            } else {
+                self.checks.ledger.leaves_unanswered(produce);
+            }
         }
         let network = &mut self.kernel.network;
         let Some((connection, alive)) = network.call(node, to, channel, expects_answer.then_some(call))

@@ -291,7 +291,13 @@ fn a_consumer_that_cannot_look_up_the_end_offset_is_reported_too() {
     let story = include_str!("../../../../scenarios/consumer/listed-epoch-of-a-deleted-topic.json");
     let scenario = parse(Source::of("latest.json", &story.replace("earliest", "latest"))).unwrap().scenario;
     let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
-    assert_eq!(case.first(false).unwrap().result.violations[0].property, "consumers-arrive");
+    let result = case.first(false).unwrap().result;
+    assert_eq!(result.violations[0].property, "consumers-arrive");
+    let stalls = result.experience().stalls_in_words().join("\n");
+    assert!(
+        stalls.contains("1 record waiting") && stalls.contains("ignores the partition's leader"),
+        "{stalls}"
+    );
 }
 
 #[test]
@@ -302,5 +308,18 @@ fn the_last_leader_may_have_lost_its_records_with_a_log_directory() {
     assert_eq!(
         causes(&case, &["acked-durable"], &names_of).to_string(),
         "acked-durable: KIP-966 (last-leader)"
+    );
+}
+
+#[test]
+fn a_duplicate_that_is_appended_after_its_batch_has_expired_is_reported_and_attributed() {
+    let plan = include_str!("../checkers/found_plans/duplicate-of-expired-batch.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+    // The segments of u-0 have the same three records at offset 30 in epoch 2, and at offset 36 in epoch 4.
+    assert_eq!(case.first(false).unwrap().result.violations[0].offset, Offset(36));
+    assert_eq!(
+        causes(&case, &["exactly-once-append"], &names_of).to_string(),
+        "exactly-once-append: KIP-360 (new-epoch)"
     );
 }

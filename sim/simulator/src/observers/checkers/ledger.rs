@@ -17,6 +17,7 @@ pub use names::acks_name;
 
 use super::memory::committed_log::holding;
 use super::memory::history::History;
+use super::memory::retried_batches::RetriedBatches;
 use super::memory::shared_list::SharedList;
 use super::memory::transactions::Transactions;
 use super::unanswered::Unanswered;
@@ -185,6 +186,7 @@ pub struct Ledger {
     names: Arc<SortedMap<SendId, Vec<RecordName>>>,
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
+    pub(crate) retried: RetriedBatches,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
     under_way: SortedSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches exactly as the producer sent them. The producer receives no

@@ -198,12 +198,10 @@ impl Checks {
             let committed =
                 group.and_then(|group| group.committed.get(&partition)).map(|(offset, _)| *offset);
             let resumes_at = owners.get(&partition).and_then(|owner| owner.position).or(committed);
-            let cannot_begin = owners.get(&partition).is_some_and(|owner| {
-                owner.consumer.metadata().doubts(partition)
-                    && awaited_offset(owner.consumer, partition) == Some(subscription_state::End::Earliest)
-            });
-            let reads_from_start = cannot_begin || is_subscribed && resets_to_earliest;
-            if let Some(start) = resumes_at.or(reads_from_start.then_some(log.deleted)) {
+            let intended =
+                owners.get(&partition).and_then(|owner| intended_start(owner.consumer, log, since));
+            let by_policy = (is_subscribed && resets_to_earliest).then_some(log.deleted);
+            if let Some(start) = resumes_at.or(intended).or(by_policy) {
                 // The application may have chosen this position at any time.
                 let progress = Progress { expects_sent_from: Time::NEVER, ..Progress::new(start, since) };
                 measurements.partitions.entry(partition).or_insert(progress);
@@ -364,6 +362,21 @@ impl Checks {
             unprocessed_since_send: reader.unprocessed_since_send,
         }
     }
+}
+
+/// Returns the offset at which a consumer would have begun at the time `since`, if it cannot look up that offset
+/// because it ignores the partition's leader.
+fn intended_start(consumer: &Consumer, log: &CommittedLog, since: Time) -> Option<Offset> {
+    if !consumer.metadata().doubts(log.partition) {
+        return None;
+    }
+    let mut batches = log.committed.iter();
+    let first = match awaited_offset(consumer, log.partition)? {
+        subscription_state::End::Earliest => return Some(log.deleted),
+        subscription_state::End::Latest => batches.find(|it| it.at >= since),
+        subscription_state::End::Since(timestamp) => batches.find(|it| it.batch.max_timestamp >= timestamp),
+    };
+    first.map(|it| it.batch.base_offset.max(log.deleted))
 }
 
 fn has_lost_records(log: &CommittedLog) -> bool {

@@ -1,12 +1,20 @@
 //! Says why batches have left the log of a replica.
 
-use super::committed_log::CommittedLog;
+use super::committed_log::{CommittedLog, Drop};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{NodeId, Offset};
 use std::sync::Arc;
 
-pub(crate) const FAILED_DIRECTORY: &str = "a failed log directory";
+const FAILED_DIRECTORY: &str = "a failed log directory";
+
+impl Drop {
+    /// Returns whether the batch was in a log directory that has failed. The fields of [`Drop`] are released, so this
+    /// cause cannot have a field of its own.
+    pub(crate) fn is_by_failed_directory(&self) -> bool {
+        &*self.why == FAILED_DIRECTORY
+    }
+}
 
 /// Returns a description of why a replica truncated or lost batches, and whether the cause was a power loss or disk
 /// damage.

@@ -4,13 +4,12 @@
 //! committed batches with equal content are one batch that was appended twice. (A record that the *application* sends
 //! again is a new record with a new timestamp, and Kafka does not deduplicate it.)
 //!
-//! An idempotent producer may give a batch a new sequence number, and so a new CRC, before a retry. The simulated
-//! producer keeps the batch's earlier CRCs until the batch completes, and the checker looks for those too.
+//! An idempotent producer may give a batch a new sequence number, and so a new CRC, before a retry. The checker
+//! looks for the batch's earlier CRCs too.
 //!
 //! The property is checked only for idempotent producers, unless a scenario explicitly enables it for all producers.
 
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
-use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
@@ -77,7 +76,7 @@ pub(crate) fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 
-/// Checks whether a batch that an idempotent producer is still retrying was committed twice. If so, returns the offsets
+/// Checks whether a batch that an idempotent producer has retried was committed twice. If so, returns the offsets
 /// of the original and the duplicate. The producer may have given the batch new sequence numbers, which changes its
 /// CRC, so the batch's earlier CRCs are compared too.
 fn sent_again(
@@ -86,27 +85,10 @@ fn sent_again(
     context: &Context<'_>,
 ) -> Option<(Offset, Offset)> {
     let again = committed_log.committed.get(index)?.batch;
-    let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {
-        Process::Producer(producer) if slot.status != Status::Down && producer.is_idempotent() => {
-            Some(producer)
-        }
-        _ => None,
-    });
-    let partition = committed_log.partition;
-    let mut waiting = producers.flat_map(|producer| producer.unfinished(partition));
-    let (waits, _) = waiting.find(|(batch, _)| {
-        batch
-            .records
-            .entries()
-            .iter()
-            .any(|entry| (entry.header.crc, entry.size()) == (again.crc, again.size.into()))
-    })?;
-    let mut stood = |crcs: &[u32]| {
-        let first = committed_log.first_committed(index, crcs, |old| has_size_and_time_of(old, &again));
-        first.map(|old| old.base_offset)
-    };
-    let (same, earlier) = (stood(&[again.crc]), stood(&waits.earlier_crcs));
-    Some((same.into_iter().chain(earlier).min()?, again.base_offset))
+    let retry = context.ledger.retried.get(committed_log.partition, again.crc)?;
+    let crcs = [&retry.earlier_crcs[..], &[again.crc]].concat();
+    let first = committed_log.first_committed(index, &crcs, |old| has_size_and_time_of(old, &again))?;
+    Some((first.base_offset, again.base_offset))
 }
 
 impl CommittedLog {

@@ -357,25 +357,9 @@ fn committed_epoch(world: &World, group: &str, partition: TopicPartition) -> Opt
     copies.filter_map(|copy| copy.offsets.get(&partition)?.committed.leader_epoch).max()
 }
 
-/// Looks for a member that ignores a partition's leader, because the committed offset has a leader epoch that the
-/// partition has yet to reach.
-pub(super) fn epoch_of_deleted_topic(world: &World, violation: &Violation) -> Option<String> {
-    let partition = violation.partition;
-    let current = world.checks.history.get(partition)?.state.as_ref()?.leader_epoch;
-    world.nodes.slots.iter().find_map(|slot| {
-        let Process::Consumer(consumer) = &*slot.process else { return None };
-        let group = consumer.member()?.membership.group();
-        let epoch = committed_epoch(world, group, partition)?;
-        let is_reported = is_about(violation, group) || mentions(&violation.report, &slot.name);
-        (is_reported && epoch > current && consumer.metadata().doubts(partition)).then(|| {
-            format!("Group {group} has committed leader epoch {epoch}, but the new {partition} is in epoch {current}.")
-        })
-    })
-}
-
-/// Searches the failing run for a consumer that ignores a partition's leader, because a ListOffsets response had a
-/// leader epoch that the partition has yet to reach.
-pub(super) fn listed_epoch_of_deleted_topic(run: &Run<'_>, violation: &Violation) -> Option<String> {
+/// Searches the failing run for a consumer that ignores a partition's leader, because a committed offset or a
+/// ListOffsets response had a leader epoch that the partition has yet to reach.
+pub(super) fn epoch_of_deleted_topic(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
     let mut highest_listed = SortedMap::<NodeId, LeaderEpoch>::new();
     // The consumers that have accepted a lower epoch since. One that never accepts the new topic has another flaw.
@@ -398,16 +382,28 @@ pub(super) fn listed_epoch_of_deleted_topic(run: &Run<'_>, violation: &Violation
         }
     })?;
     let current = end.checks.history.get(partition)?.state.as_ref()?.leader_epoch;
-    accepted.iter().find_map(|node| {
-        let Process::Consumer(consumer) = &*end.nodes.slot(*node).process else { return None };
-        let name = end.nodes.name(*node);
-        let listed = highest_listed[node];
-        let is_reported = mentions(&violation.report, name)
-            || consumer.member().is_some_and(|member| is_about(violation, member.membership.group()));
-        (is_reported && listed > current && consumer.metadata().doubts(partition)).then(|| {
-            format!("ListOffsets gave {name} leader epoch {listed}, but the new {partition} is in epoch {current}.")
-        })
-    })
+    for (node, slot) in (0..).map(NodeId).zip(&end.nodes.slots) {
+        let Process::Consumer(consumer) = &*slot.process else { continue };
+        let name = &slot.name;
+        let group = consumer.member().map(|member| member.membership.group());
+        let is_reported =
+            mentions(&violation.report, name) || group.is_some_and(|it| is_about(violation, it));
+        if !is_reported || !consumer.metadata().doubts(partition) {
+            continue;
+        }
+        let source = if let Some(group) = group
+            && let Some(epoch) = committed_epoch(&end, group, partition)
+            && epoch > current
+        {
+            format!("Group {group} has committed leader epoch {epoch}")
+        } else if accepted.contains(&node) && highest_listed[&node] > current {
+            format!("ListOffsets gave {name} leader epoch {}", highest_listed[&node])
+        } else {
+            continue;
+        };
+        return Some(format!("{source}, but the new {partition} is in epoch {current}."));
+    }
+    None
 }
 
 /// Returns the leader epoch that a ListOffsets response has for a partition.

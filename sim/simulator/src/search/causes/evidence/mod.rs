@@ -147,7 +147,7 @@ impl Evidence {
             }
             Evidence::TombstoneSkipped => property == "compaction-keeps-latest",
             Evidence::TombstoneMissed => property == "compacted-replicas-agree",
-            Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired => {
+            Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired | Evidence::ResentInNewEpoch => {
                 property == "exactly-once-append"
             }
             Evidence::UpgradeMissed => property == "coordinator-loads",
@@ -196,8 +196,7 @@ impl Evidence {
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
             Evidence::PositionOfDeletedTopic if OF_A_STALLED_CONSUMER.contains(&violation?.property) => {
-                groups::epoch_of_deleted_topic(&run.end()?, violation?)
-                    .or_else(|| groups::listed_epoch_of_deleted_topic(&run, violation?))
+                groups::epoch_of_deleted_topic(&run, violation?)
             }
             Evidence::PositionOfDeletedTopic if violation?.property == "at-least-once" => {
                 groups::commit_for_deleted_topic(&run, violation?)

@@ -7,7 +7,6 @@
 use super::{OF_A_MISSING_RECORD, Run, can_explain};
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Drop, Seen, StateSeen, find};
-use crate::observers::checkers::memory::drop_cause::FAILED_DIRECTORY;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
@@ -129,7 +128,7 @@ impl Observer {
                 has_led: false,
             });
         };
-        let is_loss = |drop: &&Drop| drop.by_loss || &*drop.why == FAILED_DIRECTORY;
+        let is_loss = |drop: &&Drop| drop.by_loss || drop.is_by_failed_directory();
         for drop in log.drops.iter_from(self.drops.min(log.drops.len())).filter(is_loss) {
             if let Some(seen) = log.replica(drop.node) {
                 add(seen, Missing::Batch(drop.batch));

@@ -5,7 +5,7 @@ use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::ledger::{Outcome, Send};
 use crate::simulation::World;
-use kafka::collections::{SortedMap, SortedSet};
+use kafka::collections::SortedSet;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::producer::batches::ProducerBatch;
 
@@ -22,18 +22,11 @@ fn unfinished(world: &World, partition: TopicPartition) -> impl Iterator<Item = 
 /// second copy must be at the offset of the violation.
 pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let partition = violation.partition;
-    // The producer id, epoch and sequence number are part of a batch's CRC.
-    let mut earlier_crcs = SortedMap::new();
-    let world = run.watch(|world| {
-        for batch in unfinished(world, partition).filter(|batch| !batch.earlier_crcs.is_empty()) {
-            for entry in batch.records.entries() {
-                earlier_crcs.insert(entry.header.crc, batch.earlier_crcs.clone());
-            }
-        }
-    })?;
+    let world = run.end()?;
     let log = world.checks.history.get(partition)?;
     let again = log.committed_with(violation.offset)?.batch;
-    let earlier = earlier_crcs.get(&again.crc)?;
+    // The producer id, epoch and sequence number are part of a batch's CRC.
+    let earlier = &world.checks.ledger.retried.get(partition, again.crc)?.earlier_crcs;
     let mut before = log.committed.iter().map(|it| it.batch).take_while(|batch| *batch != again);
     let first = before.find(|batch| batch.crc != again.crc && earlier.contains(&batch.crc))?;
     Some(format!(
