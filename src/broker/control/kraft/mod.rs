@@ -509,7 +509,10 @@ impl KRaftControl {
                 (ControlPlaneRequest::InternalTopic(topic), _) => {
                     self.create_internal_topic(topic, data, env)
                 }
-                (ControlPlaneRequest::ProducerIds, None) => data.producer_ids.on_block(None, env),
+                // Kafka sends the request without a broker epoch, and the controller refuses it.
+                (ControlPlaneRequest::ProducerIds, None) => {
+                    data.producer_ids.on_allocated(Err(KafkaError::StaleBrokerEpoch), env)
+                }
                 (ControlPlaneRequest::WriteIsr(_), _) => {
                     unreachable!("a KRaft broker cannot write an ISR to ZooKeeper")
                 }
