@@ -26,6 +26,7 @@
 //! the hash of a run.
 
 mod elections;
+pub(crate) mod empty_isr;
 mod errors;
 mod readers;
 

@@ -83,6 +83,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "both-replicas-stop-uncleanly",
             "empty-eligible-replica-elected",
             "eligible-replica-added-again",
+            "removed-replica-blocks-election",
             "shutdown-waits-for-paused-broker",
             "enable-unclean-election",
             "reassignment-with-dead-replica",

@@ -14,6 +14,7 @@ use super::memory::committed_log::{CommittedLog, Deletion, Seen};
 use super::memory::history::History;
 use super::properties::stable_offset_arrives::coordinators_can_write;
 use crate::base::nodes::{Nodes, Process, Status};
+use crate::observers::outages::empty_isr::EmptyIsr;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 
 /// A partition that is unavailable although Kafka behaves correctly, for example because its whole ISR is down.
@@ -72,7 +73,11 @@ pub fn excuse(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
         return None;
     }
     if state.isr.is_empty() {
-        return excuse_for_empty_isr(committed_log, nodes);
+        let is_running = |broker: &BrokerId| {
+            committed_log.replicas.iter().any(|seen| seen.alive && seen.broker == *broker)
+        };
+        let reason = EmptyIsr::of(committed_log.partition, nodes, &is_running)?;
+        return reason.is_intended().then(|| reason.to_string());
     }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
     let isr_members = isr.join(",");
@@ -81,21 +86,6 @@ pub fn excuse(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
     } else {
         format!("every member of the ISR [{isr_members}] is down, and no other replica may be elected")
     })
-}
-
-/// With an empty ISR, the controller elects an eligible leader replica, or the last known leader if there is none.
-fn excuse_for_empty_isr(committed_log: &CommittedLog, nodes: &Nodes) -> Option<String> {
-    let is_running =
-        |broker: &BrokerId| committed_log.replicas.iter().any(|seen| seen.alive && seen.broker == *broker);
-    let eligible = nodes.control_plane().eligible(committed_log.partition);
-    let reason = match nodes.control_plane().last_known_leader(committed_log.partition) {
-        _ if eligible.iter().any(is_running) => return None,
-        _ if !eligible.is_empty() => "every eligible leader replica is down",
-        Some(leader) if is_running(&leader) => return None,
-        Some(_) => "the last known leader is down",
-        None => "only an unclean election can choose a leader",
-    };
-    Some(format!("the ISR is empty, and {reason}"))
 }
 
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.

@@ -3,6 +3,7 @@
 //! An error code alone rarely names its cause. For example, a coordinator returns COORDINATOR_NOT_AVAILABLE if its own
 //! write gets NOT_ENOUGH_REPLICAS. The state of the partition is therefore read when the error arrives.
 
+use super::empty_isr::EmptyIsr;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
@@ -28,6 +29,8 @@ pub(crate) enum Cause {
     BelowMinIsr { topic: Topic, in_sync: usize, replicas: usize, minimum: usize },
     /// A partition has no leader, and no member of its ISR is available.
     Offline { topic: Topic, replicas: usize },
+    /// A partition has no leader, although its last known leader is available.
+    NotElected { topic: Topic, reason: EmptyIsr },
     /// The internal topic of a coordinator does not exist.
     NoTopic(Topic),
 }
@@ -64,9 +67,17 @@ impl Cause {
         let runs =
             |id: &BrokerId| nodes.broker_node(*id).is_some_and(|node| nodes.slot(node).status == Status::Up);
         let is_available = |id: &BrokerId| runs(id) && metadata.is_registered(*id);
-        let replicas = metadata.assignment(partition).len();
-        let has_candidate = state.isr.iter().chain(metadata.eligible(partition)).any(is_available);
-        (!has_candidate).then_some(Cause::Offline { topic: partition.topic, replicas })
+        let topic = partition.topic;
+        if state.isr.iter().any(is_available) {
+            return None;
+        }
+        if state.isr.is_empty() {
+            let reason = EmptyIsr::of(partition, nodes, &is_available)?;
+            if !reason.is_intended() {
+                return Some(Cause::NotElected { topic, reason });
+            }
+        }
+        Some(Cause::Offline { topic, replicas: metadata.assignment(partition).len() })
     }
 
     /// Returns the reason why no group can commit offsets. This stands in for a group whose id is not known.
@@ -130,6 +141,7 @@ impl fmt::Display for Cause {
             Cause::Offline { topic, .. } => {
                 write!(f, "no in-sync replica of a partition of {topic} is available")
             }
+            Cause::NotElected { topic, reason } => write!(f, "in a partition of {topic}, {reason}"),
             Cause::NoTopic(topic) => write!(
                 f,
                 "{topic} does not exist, and Kafka creates it only with as many brokers as {} requires",

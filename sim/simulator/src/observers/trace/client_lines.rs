@@ -357,8 +357,9 @@ pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wordin
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {
-            let (error, message) = (refused.name(context.era()), &refused.message);
-            plain(Zoom::Story, format!("REJECTED: {error}: {message}"))
+            let error = refused.name(context.era());
+            let separator = if refused.message.is_empty() { "" } else { ": " };
+            plain(Zoom::Story, format!("REJECTED: {error}{separator}{}", refused.message))
         }
     };
     Some(wording)

@@ -18,6 +18,7 @@ use crate::base::facts::Wait;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::engine::net::Network;
 use crate::observers::checkers::excuse::known_brokers;
+use crate::observers::outages::empty_isr::EmptyIsr;
 use kafka::client::Awaited;
 use kafka::collections::SortedMap;
 use kafka::consumer::member::Member;
@@ -278,6 +279,9 @@ impl WaitContext<'_> {
         let node = |broker: BrokerId| self.nodes.broker_node(broker);
         let is_absent = |broker: &BrokerId| node(*broker).is_some_and(|node| self.absence(node).is_some());
         if state.leader == BrokerId::NONE {
+            if let Some(reason) = EmptyIsr::of(partition, self.nodes, &|broker| !is_absent(broker)) {
+                return Some(reason.to_string());
+            }
             let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
             let members = isr.join(",");
             let why = if isr.len() == 1 {
@@ -285,13 +289,13 @@ impl WaitContext<'_> {
             } else {
                 format!("every member of the ISR {{{members}}} is down, and no other replica is eligible")
             };
-            if state.isr.iter().all(is_absent) {
+            if !isr.is_empty() && state.isr.iter().all(is_absent) {
                 return Some(why);
             }
             let is_registered = |broker: &BrokerId| self.nodes.control_plane().is_registered(*broker);
             return match self.no_controller() {
                 Some(why) => Some(format!("none can be elected, because {why}")),
-                None if state.isr.iter().any(is_registered) => None,
+                None if isr.is_empty() || state.isr.iter().any(is_registered) => None,
                 None => Some(format!(
                     "no member of the ISR {{{members}}} has a session, and no other replica is eligible"
                 )),
