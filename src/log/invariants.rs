@@ -187,7 +187,13 @@ impl PartitionLog {
         let entries = whole_file(segment.time_index.file, disk)?;
         let expected = segment.time_index.entries * TIME_ENTRY;
         require_equal!(expected, entries.len() as u64, "the size of the time index of segment {base}");
+        // Closing, rolling and recovering a segment can write its time index without a flush. After a power failure,
+        // the next process can therefore load zeros, or too low a timestamp.
+        let is_new = self.lifecycle.first_loaded.is_none_or(|first_loaded| base > first_loaded);
         for entry in entries.chunks(TIME_ENTRY as usize) {
+            if !is_new && entry.iter().all(|byte| *byte == 0) {
+                continue;
+            }
             let (timestamp, offset) = (number(&entry[..8]), base + number(&entry[8..]));
             let batch = infos.get(infos.partition_point(|info| info.last_offset < offset));
             let is_there = batch.is_some_and(|info| info.max_timestamp.0 == timestamp);
@@ -196,9 +202,6 @@ impl PartitionLog {
                 "the time index has the timestamp {timestamp} for offset {offset}, which has another"
             );
         }
-        // Closing a log adds the last entry of the time index without a flush. After a power failure, the next process
-        // can therefore load too low a timestamp.
-        let is_new = self.lifecycle.first_loaded.is_none_or(|first_loaded| base > first_loaded);
         if let Some(largest) = infos.iter().map(|info| info.max_timestamp).max().filter(|_| is_new) {
             require_equal!(
                 segment.largest_timestamp.timestamp,

@@ -98,6 +98,11 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("lost-heartbeat", include_str!("found_plans/fenced-before-next-epoch.json")),
         ("committed-offset-owner", include_str!("found_plans/commit-before-rejoin.json")),
         ("committed-offset-owner", include_str!("found_plans/response-of-deposed-coordinator.json")),
+        ("committed-offset-owner", include_str!("found_plans/two-coordinators-in-one-generation.json")),
+        ("committed-offset-owner", include_str!("found_plans/commit-before-downgrade.json")),
+        ("derived-state", include_str!("found_plans/zeros-in-time-index.json")),
+        ("offset-retention", include_str!("found_plans/static-member-adds-topic.json")),
+        ("needed-revocation", include_str!("found_plans/reverted-revocation.json")),
         ("writes-succeed", include_str!("found_plans/size-limit-ends-late.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),
         ("one-member-per-instance", include_str!("found_plans/late-sync-of-replaced-member.json")),
@@ -232,4 +237,14 @@ fn a_late_request_to_join_does_not_excuse_the_next_process_of_its_consumer() {
         true
     });
     assert_eq!(excused, [true, false]);
+}
+
+#[test]
+fn the_only_replica_may_lose_its_records_with_its_log_directory() {
+    assert_no_violation(include_str!("found_plans/only-replica-without-directory.json"));
+}
+
+#[test]
+fn a_producer_gets_its_id_from_a_broker_that_was_registering_again() {
+    assert_no_violation(include_str!("found_plans/producer-id-without-broker-epoch.json"));
 }

@@ -31,7 +31,7 @@ pub use removed::Removed;
 
 use super::ledger::{Ledger, Names, Outcome, Send};
 use super::memory::cleanup::CleanupHistory;
-use super::memory::committed_log::{CommittedLog, Deletion, Seen, duplicate, find};
+use super::memory::committed_log::{CommittedLog, Declared, Deletion, Seen, duplicate, find};
 use super::memory::history::History;
 use super::memory::reused_offsets::ReusedOffsets;
 use super::memory::transactions::{Decided, End, Written, decided, written};
@@ -489,5 +489,23 @@ fn fate(
         _ if copies.is_empty() => "no replica has the record".to_owned(),
         _ => "the current leader never had the record's batch".to_owned(),
     };
-    RecordFate::Lost { declared, how }
+    RecordFate::Lost { declared, how: how + &earlier_loss(committed_log, &batch, declared, nodes) }
+}
+
+/// Names the fault that permits a loss by `power-loss`, if the last copy was truncated later. That term also covers
+/// faults of a disk. Returns an empty text for other losses.
+fn earlier_loss(
+    committed_log: &CommittedLog,
+    batch: &BatchInfo,
+    declared: Option<&str>,
+    nodes: &Nodes,
+) -> String {
+    let is_truncated = committed_log.last_drop(batch).is_some_and(|drop| !drop.by_loss);
+    if declared != Some(Declared::PowerLoss.name()) || !is_truncated {
+        return String::new();
+    }
+    match committed_log.drops.iter().rev().find(|drop| drop.by_loss && drop.batch == *batch) {
+        Some(drop) => format!(", after {} had lost it due to {}", nodes.name(drop.node), drop.why),
+        None => String::new(),
+    }
 }

@@ -42,10 +42,6 @@ pub(super) fn observe(
         report(&single_owner::INFO, single_owner::at_coordinator(group, newest));
         report(&complete_target::INFO, complete_target::check(group, newest));
         report(&group_epoch_monotone::INFO, group_epoch_monotone::out_of_order(newest));
-        report(
-            &needed_revocation::INFO,
-            own.and_then(|own| needed_revocation::check(group, &own.newest, newest)),
-        );
     }
     let earlier =
         before.as_ref().and_then(|before| before.committed.as_ref()).filter(|_| log.lost.is_empty());
@@ -53,6 +49,9 @@ pub(super) fn observe(
         report(&group_epoch_monotone::INFO, group_epoch_monotone::fallen(earlier, now));
         if own.is_none() {
             report(&coordinator_loads::INFO, coordinator_loads::other_targets(earlier, now));
+        } else if **earlier != *now {
+            // Only committed states follow from each other: a failed append can take back the end of a revocation.
+            report(&needed_revocation::INFO, needed_revocation::check(group, earlier, now));
         }
     }
     // Until the high watermark has caught up once, the committed state may be that of a former group of this name.

@@ -42,6 +42,8 @@ pub struct GroupSeen {
     /// The offset in the group's `__consumer_offsets` partition at which the group's latest partition assignment
     /// (`owners`) took effect.
     pub owners_from: Offset,
+    /// Whether `owners` is the assignment of a consumer group (KIP-848). It outlasts a downgrade of the group.
+    pub(in crate::observers::checkers) has_owners_by_topic_id: bool,
     /// The version of the group's partition assignment from which the `owners` field was last computed. The field is
     /// computed again when the version changes.
     assignment_version: Option<AssignmentVersion>,
@@ -113,6 +115,7 @@ impl GroupSeen {
             stored: SortedMap::new(),
             owners: SortedMap::new(),
             owners_from: Offset::ZERO,
+            has_owners_by_topic_id: false,
             assignment_version: None,
             committed_version: None,
             stored_version: None,
@@ -142,10 +145,16 @@ impl GroupSeen {
     ) -> Vec<TopicPartition> {
         let (group, generation) = (view.stored, view.generation());
         let assignment_version = (by, generation, group.state, group.state_since, group.changes.shares);
-        if self.generation != generation {
+        // A deposed coordinator can reach the same generation as its successor, with other members.
+        let is_other_coordinator = self.committed_version.is_some_and(|(before, _)| before != by);
+        if self.generation != generation || is_other_coordinator {
             self.assignment_version = None;
-            (self.generation, self.since) = (generation, at);
-            (self.owners, self.owners_from) = (SortedMap::new(), Offset(i64::MAX));
+            self.owners = SortedMap::new();
+            self.owners_from = Offset(i64::MAX);
+        }
+        if self.generation != generation {
+            self.generation = generation;
+            self.since = at;
         }
         if (view.consumer.is_some() || group.state == GroupState::Stable)
             && self.assignment_version.replace(assignment_version) != Some(assignment_version)
@@ -157,6 +166,7 @@ impl GroupSeen {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
+            self.has_owners_by_topic_id = view.consumer.is_some();
             // Compare the assignments too, because partitions can move between members while the generation id stays
             // the same. If `__consumer_offsets` loses the group's state, the group uses its earlier generation ids
             // again.

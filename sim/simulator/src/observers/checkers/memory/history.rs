@@ -557,11 +557,8 @@ impl History {
                     .any(|(out, epoch)| *out == seen.broker && *epoch >= seen.leader_epoch)
         };
         let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
-        let may_be_shorter = || {
-            committed_log.damaged.contains(&node)
-                || was_removed()
-                || restart_keeps::is_substitute(broker, view.log)
-        };
+        let is_substitute = restarted && restart_keeps::is_substitute(broker, view.log);
+        let may_be_shorter = || committed_log.damaged.contains(&node) || was_removed() || is_substitute;
         let lost_over_restart = if restarted && seen.life > 0 && !may_be_shorter() {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
@@ -609,10 +606,10 @@ impl History {
         }
         if !dropped.is_empty() {
             // Damage to a file can go unnoticed through a clean restart, until a later log recovery reads that file.
-            if restarted && committed_log.damaged.contains(&node) {
+            if restarted && committed_log.damaged.contains(&node) || is_substitute {
                 committed_log.lossy.insert(node);
             }
-            let (why, by_loss) = drop_cause(committed_log, node, broker, &view);
+            let (why, by_loss) = drop_cause(committed_log, node, &view, is_substitute);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
             committed_log.drops.extend(dropped.into_iter().map(drop));
         }

@@ -62,7 +62,7 @@ pub(in crate::observers::checkers) fn on_delivery(
     let committer = Owner::of(membership.instance(), membership.client());
     for (partition, offset) in offsets {
         // A consumer group owns partitions by topic id, but a commit names the topic.
-        if group.consumer.is_some() && history.deleted.get(*partition).is_some() {
+        if seen.has_owners_by_topic_id && history.deleted.get(*partition).is_some() {
             continue;
         }
         if is_unaware && membership.assigned().contains(partition) {

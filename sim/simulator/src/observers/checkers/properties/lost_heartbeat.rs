@@ -23,7 +23,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-848",
     excused: "Kafka refuses a static member whose first response is lost with UNRELEASED_INSTANCE_ID, which is not \
          reported here. The property is not checked after __consumer_offsets has lost committed records or has \
-         had an unclean leader election, or after a late request of the member to join or to leave",
+         had an unclean leader election, or in the epoch in which a late request to join or to leave arrives",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;

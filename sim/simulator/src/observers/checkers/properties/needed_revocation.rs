@@ -15,7 +15,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(4, 0, 0),
     source: "KIP-848",
-    excused: "a classic member with an eager assignor revokes all its partitions by itself",
+    excused: "a classic member with an eager assignor revokes all its partitions by itself. The property is not \
+         checked after __consumer_offsets has lost committed records",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;

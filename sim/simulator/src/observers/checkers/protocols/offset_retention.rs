@@ -29,7 +29,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "KIP-211, KIP-496",
     excused: "brokers before 4.0 and damaged logs are not checked. An operator may delete offsets, groups and \
-         topics. In 4.0.0, a group may expire while its only offsets are in an open transaction (KAFKA-19163)",
+         topics. In 4.0.0, a group may expire while its only offsets are in an open transaction (KAFKA-19163). A topic \
+         that a static member adds without a rebalance does not count as subscribed",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -51,6 +52,9 @@ pub(super) struct LoggedGroup {
     pending: SortedMap<(TopicPartition, i64), Commit>,
     /// The latest record of a classic group, and the offset of the first record of its generation.
     pub classic: Option<(GroupMetadataValue, Offset)>,
+    /// The topics that have a subscriber in every record of the classic group's generation. A static member can rejoin
+    /// with other topics in the same generation, and a coordinator does not update the group's topics then.
+    classic_topics: Vec<Topic>,
     /// The members of a consumer group.
     members: SortedMap<Arc<str>, Arc<Subscription>>,
 }
@@ -116,9 +120,7 @@ impl OffsetsLog {
                 }
                 (Key::Group { group }, Some(value)) => {
                     let value = GroupMetadataValue::read(value).ok()?;
-                    let classic = &mut self.groups.entry(group).or_default().classic;
-                    let same = classic.take().filter(|(before, _)| before.generation == value.generation);
-                    *classic = Some((value, same.map_or(record.offset, |(_, since)| since)));
+                    self.groups.entry(group).or_default().on_classic_record(value, record.offset);
                 }
                 (Key::Group { group: name }, None) => {
                     let Some(group) = self.groups.get_mut(&name) else { continue };
@@ -179,6 +181,22 @@ impl LoggedGroup {
         self.pending.keys().any(|(of, _)| *of == partition)
     }
 
+    fn on_classic_record(&mut self, value: GroupMetadataValue, offset: Offset) {
+        let mut topics = Vec::new();
+        for member in &value.members {
+            topics.extend(read_topics(&member.subscription, Topic::existing).unwrap_or_default());
+        }
+        let mut since = offset;
+        if let Some((before, first)) = &self.classic
+            && before.generation == value.generation
+        {
+            since = *first;
+            topics.retain(|topic| self.classic_topics.contains(topic));
+        }
+        self.classic = Some((value, since));
+        self.classic_topics = topics;
+    }
+
     fn end_transaction(&mut self, producer_id: i64, is_commit: bool) {
         self.pending.retain(|(partition, of), commit| {
             let is_newest = self.offsets.get(partition).is_none_or(|it| it.appended_at < commit.appended_at);
@@ -199,6 +217,7 @@ impl LoggedGroup {
         let (Some((logged, _)), Some(group)) = (&self.classic, groups.group(name)) else { return false };
         let mut members = logged.members.iter().filter(|it| group.has(&it.member));
         logged.generation == group.generation
+            && self.classic_topics.contains(&topic)
             && members.any(|it| {
                 read_topics(&it.subscription, Topic::existing).is_ok_and(|all| all.contains(&topic))
             })

@@ -128,8 +128,7 @@ impl Observer {
                 has_led: false,
             });
         };
-        let is_loss = |drop: &&Drop| drop.by_loss || drop.is_by_failed_directory();
-        for drop in log.drops.iter_from(self.drops.min(log.drops.len())).filter(is_loss) {
+        for drop in log.drops.iter_from(self.drops.min(log.drops.len())).filter(|drop| drop.by_loss) {
             if let Some(seen) = log.replica(drop.node) {
                 add(seen, Missing::Batch(drop.batch));
             }
