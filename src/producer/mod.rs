@@ -244,6 +244,14 @@ impl Producer {
         all.map(|(batch, now)| (batch, batch.attempts + now))
     }
 
+    /// Returns the batches in flight that have been sent before.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn retries_in_flight(&self) -> impl Iterator<Item = &ProducerBatch> {
+        self.in_flight.iter().flat_map(InFlightProduce::batches).filter(|batch| batch.attempts > 0)
+    }
+
     /// Returns the approximate memory use of the records that are waiting to be sent, in bytes.
     pub fn held(&self) -> u64 {
         self.accumulator.held + self.held_by_blocked

@@ -107,7 +107,7 @@ impl World {
         };
         if let Request::Produce(produce) = &**request {
             if expects_answer {
-                self.checks.ledger.retried.on_request(&self.nodes.slot(node).process, produce);
+                self.checks.ledger.retried.on_request(&self.nodes.slot(node).process);
             } else {
                 self.checks.ledger.leaves_unanswered(produce);
             }

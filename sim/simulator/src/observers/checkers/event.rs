@@ -125,6 +125,11 @@ impl Checks {
             if change.role_changed || change.isr_changed || change.minimum_changed {
                 role_or_isr_changed.push((*node, *partition));
             }
+            if view.role == Role::Leader && !change.cut {
+                for batch in committed_log.replicas[change.index].batches.iter_from(change.kept) {
+                    ledger.rewritten.on_append(*node, view.log, batch);
+                }
+            }
             if view.role == Role::Leader && ledger.awaits_appends(*partition) {
                 ledger.on_append(
                     *partition,

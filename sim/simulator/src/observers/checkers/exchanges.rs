@@ -226,6 +226,9 @@ impl Checks {
         self.pass_to_tap(|| {
             Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
         });
+        if let Request::Produce(produce) = request.0 {
+            self.ledger.rewritten.on_request(exchange.server, produce, nodes);
+        }
         self.late_heartbeats.on_request(exchange.client, request.0, nodes);
         self.owed_responses.extend(OwedResponse::of(exchange, request.0, nodes));
         let Exchanges { latest, immediate, waiting, .. } = &mut self.exchanges;

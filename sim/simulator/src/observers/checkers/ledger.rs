@@ -18,6 +18,7 @@ pub use names::acks_name;
 use super::memory::committed_log::holding;
 use super::memory::history::History;
 use super::memory::retried_batches::RetriedBatches;
+use super::memory::rewritten_batches::RewrittenBatches;
 use super::memory::shared_list::SharedList;
 use super::memory::transactions::Transactions;
 use super::unanswered::Unanswered;
@@ -187,6 +188,7 @@ pub struct Ledger {
     /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
     pub(crate) retried: RetriedBatches,
+    pub(crate) rewritten: RewrittenBatches,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
     under_way: SortedSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches exactly as the producer sent them. The producer receives no

@@ -8,7 +8,7 @@
 use super::case::Case;
 use super::prevention::replace_steps;
 use crate::observers::checkers::Violation;
-use crate::observers::checkers::properties::has_size_and_time_of;
+use crate::observers::checkers::properties::were_sent_alike;
 use crate::scenarios::step::Step;
 use crate::simulation::World;
 
@@ -61,7 +61,7 @@ pub(super) fn evidence(world: &World, violation: &Violation) -> Option<String> {
     );
     let mut deleted =
         committed_log.committed.iter().map(|old| old.batch).take_while(|old| old.last_offset < leader.start);
-    let first = deleted.find(|old| has_size_and_time_of(old, &again))?;
+    let first = deleted.find(|old| were_sent_alike(partition, old, &again, &world.checks.ledger))?;
     Some(format!(
         "The batch at offset {offset} of {partition} was deleted before its retry arrived: the log of the leader, \
          {broker}, starts at offset {start}.",

@@ -3,7 +3,7 @@
 
 use super::case::Case;
 use crate::observers::checkers::Violation;
-use crate::observers::checkers::properties::has_size_and_time_of;
+use crate::observers::checkers::properties::were_sent_alike;
 use crate::scenarios::words::Setting;
 use crate::simulation::World;
 
@@ -26,7 +26,7 @@ pub(super) fn evidence(case: &Case, world: &World, violation: &Violation) -> Opt
     let log = world.checks.history.get(partition).filter(|_| violation.property == "exactly-once-append")?;
     let again = log.committed_at(violation.offset)?;
     let mut earlier = log.committed.iter().map(|old| old.batch).take_while(|old| *old != again.batch);
-    let first = earlier.find(|old| has_size_and_time_of(old, &again.batch))?;
+    let first = earlier.find(|old| were_sent_alike(partition, old, &again.batch, &world.checks.ledger))?;
     let age = world.wall_clock(again.by).0 - first.max_timestamp.0;
     (age >= expiration).then(|| {
         format!(

@@ -164,7 +164,7 @@ pub struct CommittedLog {
     pub partition: TopicPartition,
     /// The committed log: all committed batches, oldest first.
     pub committed: SharedList<Committed>,
-    /// Maps a batch's CRC to its position in the list of committed batches. Batches are added to this index only when a
+    /// Maps the CRC with which a batch was sent to its position in `committed`. Batches are added only when a
     /// lookup needs them.
     pub by_crc: SharedIndex,
     /// The committed batches that were lost. If the settings allow the loss of a batch, its entry also has the reason,

@@ -17,6 +17,7 @@ mod logs;
 pub mod quorum_seen;
 pub(crate) mod retried_batches;
 pub(crate) mod reused_offsets;
+pub(crate) mod rewritten_batches;
 pub(in crate::observers::checkers) mod seen;
 pub mod shared_index;
 pub mod shared_list;

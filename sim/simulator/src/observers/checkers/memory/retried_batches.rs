@@ -7,46 +7,54 @@ use super::shared_index::SharedIndex;
 use super::shared_list::SharedList;
 use crate::base::nodes::Process;
 use kafka::ids::TopicPartition;
-use kafka::messages::produce::ProduceRequest;
 
-/// A batch that was sent again with one producer epoch and sequence number.
-#[derive(Clone, Debug)]
-pub(crate) struct Retry {
+/// Two attempts of one batch. Their CRCs differ if the producer has given the batch another epoch or sequence number.
+#[derive(Copy, Clone, Debug)]
+struct Pair {
     partition: TopicPartition,
     crc: u32,
-    /// The CRCs that the batch had before the producer gave it another epoch or sequence number.
-    pub earlier_crcs: Vec<u32>,
+    other_crc: u32,
 }
 
 #[derive(Clone, Default, Debug)]
 pub(crate) struct RetriedBatches {
-    retries: SharedList<Retry>,
+    pairs: SharedList<Pair>,
     by_crc: SharedIndex,
 }
 
 impl RetriedBatches {
     /// Called after the step in which a process has sent a produce request.
-    pub fn on_request(&mut self, sender: &Process, request: &ProduceRequest) {
+    pub fn on_request(&mut self, sender: &Process) {
         let Process::Producer(producer) = sender else { return };
         if !producer.is_idempotent() {
             return;
         }
-        for &(partition, _) in &request.partitions {
-            for (batch, _) in producer.unfinished(partition).filter(|(_, attempts)| *attempts > 1) {
-                for entry in batch.records.entries() {
-                    let crc = entry.header.crc;
-                    if self.get(partition, crc).is_none() {
-                        self.by_crc.push(crc);
-                        self.retries.push(Retry { partition, crc, earlier_crcs: batch.earlier_crcs.clone() });
-                    }
+        for batch in producer.retries_in_flight() {
+            let partition = batch.partition;
+            for entry in batch.records.entries() {
+                let crc = entry.header.crc;
+                if self.other_attempts(partition, crc).contains(&crc) {
+                    continue;
+                }
+                self.add(Pair { partition, crc, other_crc: crc });
+                // An earlier attempt can also be the one that is appended last.
+                for &earlier in &batch.earlier_crcs {
+                    self.add(Pair { partition, crc, other_crc: earlier });
+                    self.add(Pair { partition, crc: earlier, other_crc: crc });
                 }
             }
         }
     }
 
-    /// Returns the retry that has this CRC.
-    pub fn get(&self, partition: TopicPartition, crc: u32) -> Option<&Retry> {
-        let mut candidates = self.by_crc.places(crc).filter_map(|place| self.retries.get(place));
-        candidates.find(|retry| retry.partition == partition && retry.crc == crc)
+    fn add(&mut self, pair: Pair) {
+        self.by_crc.push(pair.crc);
+        self.pairs.push(pair);
+    }
+
+    /// Returns the CRCs of the other attempts of the batch that was sent with `crc`. There are none without a retry.
+    pub fn other_attempts(&self, partition: TopicPartition, crc: u32) -> Vec<u32> {
+        let candidates = self.by_crc.places(crc).filter_map(|place| self.pairs.get(place));
+        let own = candidates.filter(|pair| pair.partition == partition && pair.crc == crc);
+        own.map(|pair| pair.other_crc).collect()
     }
 }

@@ -155,7 +155,7 @@ pub struct Transactions {
     /// The `send()` calls that a producer made after another producer had taken over its `transactional.id`. Each call
     /// is stored with the producer that took over the id.
     sends_after_takeover: Arc<SortedMap<SendId, NodeId>>,
-    pub(in crate::observers::checkers) inputs: Arc<Inputs>,
+    pub(crate) inputs: Arc<Inputs>,
     /// The input records that need no output record, because the input or output topic was deleted. This applies to
     /// consume-transform-produce applications.
     ///

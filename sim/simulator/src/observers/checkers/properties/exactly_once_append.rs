@@ -10,10 +10,11 @@
 //! The property is checked only for idempotent producers, unless a scenario explicitly enables it for all producers.
 
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
+use crate::observers::checkers::ledger::Ledger;
 use crate::observers::checkers::memory::committed_log::CommittedLog;
 use crate::observers::checkers::memory::history::Change;
 use kafka::era::Release;
-use kafka::ids::Offset;
+use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -26,7 +27,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "KIP-98; idempotence is enabled by default from 3.0.1 on",
     excused: "a producer without idempotence may write a batch twice when it retries. Such a producer is \
-         checked only if the scenario explicitly enables this property",
+         checked only if the scenario explicitly enables this property, and not with LogAppendTime. A real \
+         producer is not checked in a topic that has LogAppendTime or changes the compression",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Writes;
@@ -37,10 +39,7 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
         return;
     }
     for index in change.committed_from..committed_log.committed.len() {
-        let found = if context.ledger.once_for_all { problem(committed_log, index) } else { None };
-        let found = found.or_else(|| sent_again(committed_log, index, context));
-        let found = found.or_else(|| retried_by_external_client(committed_log, index, context));
-        let Some((first, second)) = found else { continue };
+        let Some((first, second)) = problem(committed_log, index, context.ledger) else { continue };
         let partition = committed_log.partition;
         context.find(&INFO, committed_log, second, || {
             vec![format!(
@@ -51,64 +50,49 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
 }
 
 /// Returns the offsets of the original and the duplicate, if the committed batch at `index` repeats an earlier batch.
-fn problem(committed_log: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
-    let again = committed_log.committed.get(index)?.batch;
-    let first =
-        committed_log.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
-    Some((first.base_offset, again.base_offset))
+fn problem(committed_log: &mut CommittedLog, index: usize, ledger: &Ledger) -> Option<(Offset, Offset)> {
+    let partition = committed_log.partition;
+    let again = ledger.rewritten.as_sent(partition, &committed_log.committed.get(index)?.batch);
+    let other_attempts = ledger.retried.other_attempts(partition, again.crc);
+    let first = if !other_attempts.is_empty() || ledger.once_for_all {
+        committed_log.first_copy(index, &other_attempts, ledger)?
+    } else {
+        // An external idempotent producer has sent the batch several times with the same sequence number. A broker need
+        // not recognize the retry of a batch that it has deleted.
+        ledger.attempts(partition, &again).filter(|attempts| attempts.is_idempotent && attempts.sent > 1)?;
+        committed_log.first_copy(index, &[], ledger).filter(|first| *first >= committed_log.deleted)?
+    };
+    Some((first, again.base_offset))
 }
 
-/// Like [`problem`], for a batch that an external idempotent producer has sent several times with the same sequence
-/// number. A broker need not recognize the retry of a batch that it has deleted.
-fn retried_by_external_client(
-    committed_log: &mut CommittedLog,
-    index: usize,
-    context: &Context<'_>,
-) -> Option<(Offset, Offset)> {
-    let attempts =
-        context.ledger.attempts(committed_log.partition, &committed_log.committed.get(index)?.batch);
-    attempts.filter(|attempts| attempts.is_idempotent && attempts.sent > 1)?;
-    problem(committed_log, index).filter(|(first, _)| *first >= committed_log.deleted)
-}
-
-/// Returns whether two batches have the same size and the same maximum timestamp, as a batch and its retry do.
-pub(crate) fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
-    (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
-}
-
-/// Checks whether a batch that an idempotent producer has retried was committed twice. If so, returns the offsets
-/// of the original and the duplicate. The producer may have given the batch new sequence numbers, which changes its
-/// CRC, so the batch's earlier CRCs are compared too.
-fn sent_again(
-    committed_log: &mut CommittedLog,
-    index: usize,
-    context: &Context<'_>,
-) -> Option<(Offset, Offset)> {
-    let again = committed_log.committed.get(index)?.batch;
-    let retry = context.ledger.retried.get(committed_log.partition, again.crc)?;
-    let crcs = [&retry.earlier_crcs[..], &[again.crc]].concat();
-    let first = committed_log.first_committed(index, &crcs, |old| has_size_and_time_of(old, &again))?;
-    Some((first.base_offset, again.base_offset))
+/// Returns whether two stored batches were sent with the same size and maximum timestamp, as a batch and its retry are.
+pub(crate) fn were_sent_alike(
+    partition: TopicPartition,
+    old: &BatchInfo,
+    again: &BatchInfo,
+    ledger: &Ledger,
+) -> bool {
+    let old = ledger.rewritten.as_sent(partition, old);
+    let again = ledger.rewritten.as_sent(partition, again);
+    old.size == again.size && old.max_timestamp == again.max_timestamp
 }
 
 impl CommittedLog {
-    /// Looks for an earlier copy of the committed batch at `index`. Returns the first earlier committed batch whose CRC
-    /// is in `crcs` and for which the predicate `same` returns true.
-    fn first_committed(
-        &mut self,
-        index: usize,
-        crcs: &[u32],
-        same: impl Fn(&BatchInfo) -> bool,
-    ) -> Option<&BatchInfo> {
+    /// Returns the offset of the first earlier copy of the committed batch at `index`. A copy was sent with the same
+    /// CRC, or with one of `other_crcs`.
+    fn first_copy(&mut self, index: usize, other_crcs: &[u32], ledger: &Ledger) -> Option<Offset> {
+        let partition = self.partition;
+        let sent_crc = |batch: &BatchInfo| ledger.rewritten.as_sent(partition, batch).crc;
         while let Some(next) = self.committed.get(self.by_crc.next()) {
-            self.by_crc.push(next.batch.crc);
+            self.by_crc.push(sent_crc(&next.batch));
         }
+        let again = self.committed.get(index)?.batch;
+        let crcs = [other_crcs, &[sent_crc(&again)]].concat();
         let places = crcs.iter().flat_map(|crc| self.by_crc.places(*crc)).filter(|place| *place < index);
-        let is_it = |place: &usize| {
-            let old = self.committed.get(*place);
-            old.is_some_and(|old| crcs.contains(&old.batch.crc) && same(&old.batch))
+        let earlier = places.filter_map(|place| self.committed.get(place)).map(|old| old.batch);
+        let is_copy = |old: &BatchInfo| {
+            crcs.contains(&sent_crc(old)) && were_sent_alike(partition, old, &again, ledger)
         };
-        let first = places.filter(is_it).min()?;
-        self.committed.get(first).map(|old| &old.batch)
+        earlier.filter(is_copy).map(|old| old.base_offset).min()
     }
 }

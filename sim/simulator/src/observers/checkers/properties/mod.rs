@@ -84,5 +84,5 @@ pub(in crate::observers::checkers) mod writes_succeed;
 
 use super::{Context, PropertyClass, PropertyIndex, PropertyInfo, PropertyKind};
 
-pub(crate) use exactly_once_append::has_size_and_time_of;
+pub(crate) use exactly_once_append::were_sent_alike;
 pub(crate) use no_silent_gap::KEPT_POSITION;

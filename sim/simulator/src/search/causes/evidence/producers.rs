@@ -24,13 +24,15 @@ pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Optio
     let partition = violation.partition;
     let world = run.end()?;
     let log = world.checks.history.get(partition)?;
-    let again = log.committed_with(violation.offset)?.batch;
+    let ledger = &world.checks.ledger;
+    let again = ledger.rewritten.as_sent(partition, &log.committed_with(violation.offset)?.batch);
     // The producer id, epoch and sequence number are part of a batch's CRC.
-    let earlier = &world.checks.ledger.retried.get(partition, again.crc)?.earlier_crcs;
-    let mut before = log.committed.iter().map(|it| it.batch).take_while(|batch| *batch != again);
-    let first = before.find(|batch| batch.crc != again.crc && earlier.contains(&batch.crc))?;
+    let other_attempts = ledger.retried.other_attempts(partition, again.crc);
+    let committed = log.committed.iter().map(|it| ledger.rewritten.as_sent(partition, &it.batch));
+    let mut before = committed.take_while(|batch| *batch != again);
+    let first = before.find(|batch| batch.crc != again.crc && other_attempts.contains(&batch.crc))?;
     Some(format!(
-        "The producer resent the batch at offset {first} of {partition} in a new epoch, and it was committed again at \
+        "The producer resent a batch in a new epoch. It was committed at offset {first} of {partition}, and again at \
          offset {again}.",
         first = first.base_offset,
         again = again.base_offset
