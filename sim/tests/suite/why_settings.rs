@@ -96,6 +96,13 @@ fn a_consumer_that_never_commits_is_not_called_slow() {
 }
 
 #[test]
+fn a_crash_after_close_is_explained_by_the_commit_in_close() {
+    let crash = r#""8s" }, { "close": "consumer-1" }, { "run_for": "1s" }, { "kill": "consumer-1" }, { "run_for": "1s""#;
+    let ran = why(&one_consumer(r#""processing": "1s""#).replace(r#""50s""#, crash), "");
+    ran.says(0, &["`close` commits the offsets", "--set consumer-1.commits=after-work`"]);
+}
+
+#[test]
 fn a_cluster_that_cannot_recover_is_told_from_one_that_had_no_time() {
     let scenario = |last_steps: &str| {
         format!(

@@ -58,9 +58,11 @@ pub(super) fn suspects(run: &FailingRun<'_>, property: &str) -> Vec<Suspect> {
         "at-least-once" => vec![
             by_commit_before_work(run),
             by_worker_threads(run),
+            by_close_during_work(run),
             by_exception(run, "continues without having processed it", &[Retry, Close]),
             by_expired_offsets(run),
         ],
+        "exactly-one-result" => vec![by_expired_offsets(run)],
         "fetch-progress" => vec![by_large_fetches(run)],
         "single-owner" => vec![by_own_assignor(run)],
         _ if OF_GROUP_PROGRESS.contains(&property) => vec![
@@ -213,6 +215,23 @@ fn by_worker_threads(run: &FailingRun<'_>) -> Option<Suspect> {
     let explanation = format!(
         "The setting enable.auto.commit=true of {names}: `poll` commits the offsets of records that worker threads \
          have not finished. If the application stops then, no member processes them.",
+        names = names(&early)
+    );
+    Some(Suspect::new(explanation, vec![with_commits_after_work(&early)]))
+}
+
+fn by_close_during_work(run: &FailingRun<'_>) -> Option<Suspect> {
+    let steps = all_steps(&run.case.plan.steps);
+    let closes =
+        |step: &Step, name: &str| matches!(step, Step::Close(by) if by.0.iter().any(|it| it == name));
+    let early = readers(run, &|reader| {
+        reader.config.group.auto_commit
+            && reader.per_record > Micros::ZERO
+            && steps.iter().any(|step| closes(step, reader.name))
+    })?;
+    let explanation = format!(
+        "The setting enable.auto.commit=true of {names}: `close` commits the offsets of all records that `poll` has \
+         returned. If the application stops before it has finished them, no member processes them.",
         names = names(&early)
     );
     Some(Suspect::new(explanation, vec![with_commits_after_work(&early)]))

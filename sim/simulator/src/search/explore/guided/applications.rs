@@ -3,6 +3,7 @@
 use super::actions::{Steps, at_once, duration};
 use super::root::FIRST_CONSUMER;
 use super::run::Run;
+use crate::base::nodes::Process;
 use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step, Subscribe};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
 use crate::search::explore::draw::Draw;
@@ -101,7 +102,7 @@ impl Run<'_> {
         (0..SEEKS).map(|number| (millis(number * interval), Step::Consume(seek.clone()))).collect()
     }
 
-    /// Makes one or all members of the group close or read a single topic, and later subscribe as before.
+    /// Makes one or all members of the group leave or read a single topic, and later subscribe as before.
     pub(super) fn resubscribe(&mut self, draw: Draw) -> Steps {
         let all = &self.root.shape.members;
         let members = if draw.one_in(0, 2) { all.clone() } else { vec![draw.of(1, all)] };
@@ -113,10 +114,19 @@ impl Run<'_> {
                 true => {
                     consumer_protocol::subscribe_to_one(draw, &self.root.shape, &name, draw.of(3, &topics.0))
                 }
-                false => Step::Close(by.clone()),
+                false if self.may_close_at_any_time(&name) => Step::Close(by.clone()),
+                false => Step::Unsubscribe(by.clone()),
             }));
             steps.push((duration(draw), subscribe(topics)));
         }
         self.injects(FaultKind::MemberLeaves).then_some(steps)
+    }
+
+    /// Returns whether a member has auto-commit off. With it, `close` commits the records that are still being
+    /// processed, which is a mistake of the application.
+    fn may_close_at_any_time(&self, member: &str) -> bool {
+        let nodes = &self.world().nodes;
+        let process = nodes.find(member).map(|node| &*nodes.slot(node).process);
+        matches!(process, Some(Process::Consumer(consumer)) if !consumer.config().group.auto_commit)
     }
 }
