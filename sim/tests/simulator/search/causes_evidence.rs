@@ -21,6 +21,12 @@ fn builtin(name: &str, release: &str) -> Case {
     Case::of(ready.scenario(), &era, ready.scenario().seed.unwrap_or(0))
 }
 
+/// Returns a stored plan as a test case of 4.4, with its own seed.
+fn found(plan: &str) -> Case {
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap_or(0))
+}
+
 #[test]
 fn what_happened_to_another_group_is_no_evidence() {
     for (name, evidence) in [
@@ -151,10 +157,9 @@ fn other_faults_do_not_hide_the_evidence() {
             Evidence::WithdrawnOfferTaken,
         ),
     ] {
-        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap_or(0));
+        let case = found(plan);
         let violation = case.first(false).unwrap().result.violations[0].clone();
-        assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{}", scenario.title);
+        assert!(evidence.find(&case, Some(&violation), Budget::default()).is_some(), "{}", case.plan.title);
     }
 }
 
@@ -223,8 +228,7 @@ fn a_flaw_without_evidence_causes_no_unrelated_violation() {
 #[test]
 fn a_commit_that_waits_behind_a_heartbeat_is_attributed_to_the_kept_position() {
     let plan = include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json");
-    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    let case = found(plan);
     assert_eq!(
         causes(&case, &["at-least-once"], &names_of).to_string(),
         "at-least-once: KIP-516 (kept-position)"
@@ -267,8 +271,7 @@ fn a_listed_epoch_is_evidence_only_for_the_partition_that_the_consumer_ignores()
 #[test]
 fn a_missing_record_at_a_reused_offset_is_attributed_although_other_timing_avoids_it() {
     let plan = include_str!("../checkers/found_plans/reused-offsets-with-rare-timing.json");
-    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+    let case = found(plan);
     assert_eq!(
         causes(&case, &["candidate-completeness"], &names_of).to_string(),
         "candidate-completeness: KIP-107 (reused-offsets)"
@@ -303,8 +306,7 @@ fn a_consumer_that_cannot_look_up_the_end_offset_is_reported_too() {
 #[test]
 fn the_last_leader_may_have_lost_its_records_with_a_log_directory() {
     let plan = include_str!("../checkers/found_plans/last-leader-without-directory.json");
-    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    let case = found(plan);
     assert_eq!(
         causes(&case, &["acked-durable"], &names_of).to_string(),
         "acked-durable: KIP-966 (last-leader)"
@@ -314,12 +316,117 @@ fn the_last_leader_may_have_lost_its_records_with_a_log_directory() {
 #[test]
 fn a_duplicate_that_is_appended_after_its_batch_has_expired_is_reported_and_attributed() {
     let plan = include_str!("../checkers/found_plans/duplicate-of-expired-batch.json");
-    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap());
+    let case = found(plan);
     // The segments of u-0 have the same three records at offset 30 in epoch 2, and at offset 36 in epoch 4.
     assert_eq!(case.first(false).unwrap().result.violations[0].offset, Offset(36));
     assert_eq!(
         causes(&case, &["exactly-once-append"], &names_of).to_string(),
         "exactly-once-append: KIP-360 (new-epoch)"
     );
+}
+
+#[test]
+fn a_duplicate_is_reported_and_attributed_although_the_leader_rewrites_its_batches() {
+    let stories = [
+        (include_str!("../../../../scenarios/producer/duplicate-in-a-new-epoch.json"), "(new-epoch)"),
+        (include_str!("../../../../scenarios/producer/retry-after-expiry.json"), "(expired-producer)"),
+    ];
+    for (story, flaw) in stories {
+        for (setting, value) in [("compression.type", "gzip"), ("message.timestamp.type", "LogAppendTime")] {
+            let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+            for topic in written["cluster"]["topics"].as_object_mut().unwrap().values_mut() {
+                topic[setting] = value.into();
+            }
+            let scenario = parse(Source::of("rewritten.json", &written.to_string())).unwrap().scenario;
+            let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+            assert_eq!(
+                case.first(false).unwrap().result.verdict.violates,
+                ["exactly-once-append"],
+                "{setting}"
+            );
+            let found = causes(&case, &["exactly-once-append"], &names_of).to_string();
+            assert!(found.ends_with(flaw), "{setting}: {found}");
+        }
+    }
+}
+
+#[test]
+fn an_expired_offset_explains_a_second_output_only_with_the_consumer_protocol() {
+    let plan = include_str!("../checkers/found_plans/expired-offset-of-transform.json");
+    // This group is empty for longer than offsets.retention.minutes, so its offset expires by design.
+    let classic = plan.replace("\"consumer\"", "\"classic\"").replace("50s", "130s");
+    for (written, is_flaw) in [(plan, true), (&classic, false)] {
+        let scenario = parse(Source::of("found.json", written)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+        let violation = case.first(false).unwrap().result.violations[0].clone();
+        assert_eq!(violation.property, "exactly-one-result");
+        assert_eq!(
+            Evidence::OffsetExpired.find(&case, Some(&violation), Budget::default()).is_some(),
+            is_flaw
+        );
+    }
+}
+
+#[test]
+fn a_duplicate_is_reported_if_the_copy_of_the_old_epoch_is_appended_last() {
+    let story = include_str!("../../../../scenarios/producer/duplicate-in-a-new-epoch.json");
+    let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+    written["cluster"]["settings"] = serde_json::json!({ "producer.id.expiration.ms": 5000, "producer.id.expiration.check.interval.ms": 1000 });
+    let steps = written["steps"].as_array_mut().unwrap();
+    let old = steps.iter().position(|step| step["release"] == "old").unwrap();
+    steps.swap(old, old + 2);
+    // The leader forgets the new epoch in this time.
+    steps[old + 1]["run_for"] = "8s".into();
+    let scenario = parse(Source::of("reversed.json", &written.to_string())).unwrap().scenario;
+    let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0);
+    assert_eq!(case.first(false).unwrap().result.verdict.violates, ["exactly-once-append"]);
+    assert!(causes(&case, &["exactly-once-append"], &names_of).is_complete());
+}
+
+#[test]
+fn a_skipped_record_is_attributed_if_the_unclean_leader_was_an_empty_eligible_replica() {
+    let plan = include_str!("../checkers/found_plans/eligible-replica-counts-as-unclean.json");
+    let case = found(plan);
+    assert_eq!(
+        causes(&case, &["share-no-skip"], &names_of).to_string(),
+        "share-no-skip: KIP-932 (finished-offsets)"
+    );
+}
+
+#[test]
+fn an_outdated_offset_is_attributed_if_its_call_had_timed_out() {
+    let plan = include_str!("../checkers/found_plans/offsets-of-timed-out-call.json");
+    let case = found(plan);
+    assert_eq!(
+        causes(&case, &["whole-transaction"], &names_of).to_string(),
+        "whole-transaction: KIP-98 (late-offsets)"
+    );
+}
+
+#[test]
+fn a_duplicate_in_a_new_epoch_is_attributed_although_the_former_producer_writes_one_too() {
+    let plan = include_str!("../checkers/found_plans/duplicate-behind-expired-batches.json");
+    let case = found(plan);
+    assert_eq!(
+        causes(&case, &["exactly-once-append"], &names_of).to_string(),
+        "exactly-once-append: KIP-360 (new-epoch)"
+    );
+}
+
+#[test]
+fn a_hanging_transaction_shows_the_uncommitted_state_that_its_coordinator_had_loaded() {
+    let story = include_str!("../../../../scenarios/transactions/coordinator-loads-uncommitted-state.json");
+    let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+    written["also_check"] = serde_json::json!(["stable-offset-arrives"]);
+    let steps = written["steps"].as_array_mut().unwrap();
+    // The producer never starts the transaction whose marker would end the first.
+    steps.truncate(steps.iter().position(|step| step["abort"] == "producer-1").unwrap());
+    steps.extend([serde_json::json!({ "kill": "producer-1" }), serde_json::json!({ "run_for": "3m" })]);
+    let other_flaw = builtin("transactions/coordinator-without-metadata", "3.9");
+    for (case, is_shown) in [(found(&written.to_string()), true), (other_flaw, false)] {
+        let violation = case.first(false).unwrap().result.violations[0].clone();
+        assert_eq!(violation.property, "stable-offset-arrives");
+        let evidence = Evidence::LoadedStateTruncated.find(&case, Some(&violation), Budget::default());
+        assert_eq!(evidence.is_some(), is_shown, "{evidence:?}");
+    }
 }

@@ -108,7 +108,8 @@ pub fn causes_within(
             continue;
         };
         let fixed = fix.applied_to(&base).expect("the fix has already been applied to this test case");
-        let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
+        let mut names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
+        names.retain(|name| *name != left[0] || !search.is_repeated_by_fix(&fix, &fixed));
         // Find the failures that still occur with the fix. Even the fixed failure can be among them, because a
         // different bug may violate the same property much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();

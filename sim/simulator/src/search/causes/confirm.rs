@@ -21,7 +21,6 @@
 
 use super::case::Case;
 use super::change::has_quorum;
-use super::evidence::Evidence;
 use super::fixing_changes::FixingChanges;
 use super::search::CauseSearch;
 use crate::base::spec::NetworkSpec;
@@ -159,8 +158,8 @@ impl CauseSearch<'_> {
         let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
         let is_direct_effect = fix.rules.is_empty()
             && fix.release.is_none()
-            && matches!(fix.known[..], [known] if known.evidence.explains(self.left[0])
-                || known.evidence == Evidence::Decision && common.len() == self.schedule.len());
+            && matches!(fix.known[..], [known] if known.evidence.explains(self.left[0]) && !evidence.is_empty()
+                || !known.evidence.is_required() && common.len() == self.schedule.len());
         if is_direct_effect && self.trusts_recognition {
             return Some(Support { same_until, evidence, ..Support::default() });
         }

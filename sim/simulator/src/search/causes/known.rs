@@ -105,10 +105,8 @@ impl Known {
         violation: Option<&Violation>,
         budget: Budget,
     ) -> Option<Option<String>> {
-        match self.evidence {
-            Evidence::Decision => Some(None),
-            evidence => evidence.find(case, violation, budget).map(Some),
-        }
+        let sentence = self.evidence.find(case, violation, budget);
+        (sentence.is_some() || !self.evidence.is_required()).then_some(sentence)
     }
 
     /// Returns whether a failing run has the evidence that is required to report this bug as its cause.
@@ -133,7 +131,7 @@ impl Known {
             |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind != PropertyKind::Liveness);
         let scope = Scope::of(failure);
         let is_related = |name: &str| {
-            self.evidence != Evidence::Decision
+            self.evidence.is_required()
                 || violated.contains(&name)
                 || scope != Scope::Everything && scope == Scope::of(name)
         };

@@ -99,9 +99,16 @@ pub(super) fn without_late_requests(case: &Case) -> Option<Case> {
     Some(with_responses_held(with_long_producer_timeouts(case)?, APIS))
 }
 
-/// Keeps a TxnOffsetCommit request from arriving after its repetition.
+/// Keeps a TxnOffsetCommit request from arriving after its repetition, or after the request of the next call.
 pub(super) fn without_late_offsets(case: &Case) -> Option<Case> {
-    Some(with_responses_held(with_long_producer_timeouts(case)?, &["TxnOffsetCommit"]))
+    let mut patient = with_long_producer_timeouts(case)?;
+    for (_, client) in &mut patient.plan.cluster.clients.0 {
+        // A producer keeps retrying the request of a call that has timed out.
+        if client.settings.get("transactional.id").is_some() {
+            client.settings.replace("max.block.ms", LONG_TIMEOUTS.1);
+        }
+    }
+    Some(with_responses_held(patient, &["TxnOffsetCommit"]))
 }
 
 /// Holds the responses of these APIs instead of their requests, if the plan resets connections. A sender repeats its
@@ -336,7 +343,9 @@ pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
         Step::Set(set) if set.settings.get(UNCLEAN).is_some() => Vec::new(),
         step => vec![step.clone()],
     });
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    let clean = (plan != case.plan).then(|| Case { plan, ..case.clone() })?;
+    // Where unclean elections are enabled, the election of an eligible replica without records counts as one.
+    with_quorum_rule(&clean, "eligible-replicas", "assigned").or(Some(clean))
 }
 
 /// Returns a copy of the test case in which a group without a committed offset starts at the beginning of the log. This

@@ -4,6 +4,7 @@ use super::{Run, mentions};
 use crate::base::nodes::Process;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::exchanges::tap::{Content, Message};
+use crate::observers::checkers::memory::transactions::Input;
 use crate::observers::checkers::share::account::Fate;
 use crate::search::causes::scenario_causes::defaults::default_in;
 use crate::simulation::World;
@@ -43,9 +44,30 @@ fn is_about(violation: &Violation, group: &str) -> bool {
     violation.report.iter().any(|line| line.starts_with(&format!("group {group} ")))
 }
 
-/// Searches the failing run for an unused offset that expired on time, and had not passed the skipped record.
+/// Returns whether the violation is that an application has committed two output records for this input record.
+fn is_repeated(violation: &Violation, partition: TopicPartition, offset: Offset) -> bool {
+    mentions(&violation.report, &format!("for input offset {offset} of {partition}"))
+}
+
+/// Returns the input record that has two output records, if the violation is of that kind.
+fn repeated_input(run: &Run<'_>, violation: &Violation) -> Option<Input> {
+    if violation.property != "exactly-one-result" {
+        return None;
+    }
+    let end = run.end()?;
+    let mut inputs = end.checks.ledger.transactions.inputs.values().flatten();
+    inputs.find(|input| is_repeated(violation, input.partition, input.offset)).cloned()
+}
+
+/// Searches the failing run for an unused offset that expired on time. It must have passed the record that was
+/// processed again, or must not have passed the record that was skipped.
 pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation, absent: Absent) -> Option<String> {
-    let partition = violation.partition;
+    let repeated = repeated_input(run, violation);
+    let partition = repeated.as_ref().map_or(violation.partition, |input| input.partition);
+    let explains = |group: &str, committed: Offset| match &repeated {
+        Some(input) => *input.group == *group && committed > input.offset,
+        None => committed <= violation.offset && is_about(violation, group),
+    };
     let mut idle = Vec::<IdleOffset>::new();
     run.first(|world| {
         let has_expired = |offset: &IdleOffset| {
@@ -57,7 +79,7 @@ pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation, absent: Absen
                     && group.is_none_or(|group| !group.offsets.contains_key(&partition))
             })
         };
-        let expired = idle.drain(..).filter(has_expired).find(|it| is_about(violation, &it.group));
+        let expired = idle.drain(..).find(has_expired);
         for (coordinator, broker) in world.nodes.brokers() {
             let groups = broker.groups();
             for group in groups.groups() {
@@ -73,7 +95,7 @@ pub(super) fn offset_expired(run: &Run<'_>, violation: &Violation, absent: Absen
                         !group.members.is_empty() && topics.is_some_and(|it| !it.contains(&partition.topic))
                     }
                 };
-                if is_unused && stored.committed.offset <= violation.offset {
+                if is_unused && explains(&group.name, stored.committed.offset) {
                     let retention = groups.offsets_retention().millis() as i64;
                     let due = Timestamp(stored.committed.commit_timestamp.0 + retention);
                     idle.push(IdleOffset { coordinator, group: group.name.clone(), due });
@@ -219,12 +241,23 @@ fn find_untimed_member(
     Some(member.clone())
 }
 
-/// Searches the failing run for a transaction that appends one of its earlier offsets again, after a newer one.
+/// Searches the failing run for a transaction that stores an offset after one that was sent later.
 pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let is_named = |group: &str| mentions(&violation.report, &format!("group {group}"));
     // The offsets that each transaction has stored for a group's partition, each with the position of its record.
     let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<(Offset, Offset)>>::new();
+    // The offsets in TxnOffsetCommit requests for a group's partition, in the order in which they were first sent.
+    let mut sent = SortedMap::<(Arc<str>, TopicPartition), Vec<Offset>>::new();
     run.watch(|world| {
+        world.under_way(&mut |request| {
+            let Request::TxnOffsetCommit(commit) = request else { return };
+            for asked in &commit.partitions {
+                let all = sent.entry((commit.group.group.clone(), asked.partition)).or_default();
+                if !all.contains(&asked.offset) {
+                    all.push(asked.offset);
+                }
+            }
+        });
         for (_, broker) in world.nodes.brokers() {
             let groups = broker.groups();
             for group in groups.groups().filter(|it| !it.pending_txn_offsets.is_empty() && is_named(&it.name))
@@ -246,12 +279,13 @@ pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> O
     })?;
     stored.iter().find_map(|((group, _, partition), all)| {
         let (last, _) = all.last()?;
-        let mut later = all.iter().map(|(offset, _)| offset).skip_while(|offset| *offset != last);
+        let sent = sent.get(&(group.clone(), *partition))?;
+        let sent_later = &sent[sent.iter().position(|offset| offset == last)? + 1..];
         let is_lost =
             |offset: Offset| violation.property != "whole-transaction" || offset == violation.offset;
-        let newer = later.find(|offset| *offset != last && is_lost(**offset))?;
+        let (newer, _) = all.iter().find(|(offset, _)| sent_later.contains(offset) && is_lost(*offset))?;
         Some(format!(
-            "A transaction stored the offsets {last}, {newer} and again {last} of {partition} for {group}."
+            "A transaction stored offset {last} of {partition} for {group} after offset {newer}, which was sent later."
         ))
     })
 }
@@ -513,10 +547,8 @@ pub(super) fn reset_by_former_leader(run: &Run<'_>, violation: &Violation) -> Op
                     let Some(leader) = unread.remove(&(*node, *partition)).flatten() else { continue };
                     let is_valid = *from <= world.checks.history.get(*partition)?.committed_end();
                     let epoch = committed_epoch(world, membership_of(world, *node)?.group(), *partition);
-                    let is_repeated = |offset| {
-                        mentions(&violation.report, &format!("input offset {offset} of {partition}"))
-                    };
-                    if is_valid && epoch.is_none() && (to.0..from.0).any(is_repeated) {
+                    let repeats = (to.0..from.0).any(|offset| is_repeated(violation, *partition, Offset(offset)));
+                    if is_valid && epoch.is_none() && repeats {
                         return Some(format!(
                             "{member} reset {partition} from {from} to {to}, after the former leader {leader} had \
                              rejected that position.",

@@ -48,7 +48,7 @@ pub enum Evidence {
     LateRequest,
     /// Two copies of a marker of the failed record's producer were in flight to its partition at once.
     RepeatedMarker,
-    /// A transaction stored an offset of a group again, after it had stored a newer one.
+    /// A transaction stored an offset of a group after one that was sent later.
     PendingOffsetRestored,
     /// The record that was overtaken was in a batch that its producer had split.
     SplitBatch,
@@ -114,6 +114,9 @@ pub enum Evidence {
     ResetBeforeFirstCommit,
     /// A share-partition without a stored start offset skipped records.
     NoStoredStart,
+    /// The last coordinator of the hanging transaction truncated a record that it had loaded. The flaw also has a
+    /// switch, so a run without this evidence is tested like one with [`Evidence::Decision`].
+    LoadedStateTruncated,
 }
 
 /// The correctness properties whose violation means that a record is missing. Such a violation includes the offset of
@@ -124,6 +127,11 @@ const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "
 const OF_A_STALLED_CONSUMER: &[&str] = &["consumer-progress", "consumers-arrive"];
 
 impl Evidence {
+    /// Returns whether a flaw may be named only for a run that has this evidence.
+    pub(super) fn is_required(self) -> bool {
+        !matches!(self, Evidence::Decision | Evidence::LoadedStateTruncated)
+    }
+
     /// Returns whether this evidence explains a violation of `property` regardless of timing, because it concerns the
     /// same record, offset or log as the violation. Such a cause needs no reruns that reproduce the violation.
     pub(super) fn explains(self, property: &str) -> bool {
@@ -142,9 +150,10 @@ impl Evidence {
                 ["no-silent-gap", "at-least-once"].contains(&property)
                     || OF_A_STALLED_CONSUMER.contains(&property)
             }
-            Evidence::TransactionEndLost | Evidence::CoordinatorClockBehind | Evidence::DivergenceDeleted => {
-                property == "stable-offset-arrives"
-            }
+            Evidence::TransactionEndLost
+            | Evidence::CoordinatorClockBehind
+            | Evidence::DivergenceDeleted
+            | Evidence::LoadedStateTruncated => property == "stable-offset-arrives",
             Evidence::TombstoneSkipped => property == "compaction-keeps-latest",
             Evidence::TombstoneMissed => property == "compacted-replicas-agree",
             Evidence::RetriedBatchDeleted | Evidence::RetriedBatchExpired | Evidence::ResentInNewEpoch => {
@@ -164,9 +173,10 @@ impl Evidence {
             Evidence::LargestTimestampLost => property == "retention-allows",
             Evidence::TruncationUndone => property == "epoch-monotone",
             Evidence::DirectoryLost => property == "restart-keeps",
-            Evidence::OffsetExpired
-            | Evidence::UnsubscribedOffsetExpired
-            | Evidence::ResetBeforeFirstCommit => property == "at-least-once",
+            Evidence::OffsetExpired | Evidence::UnsubscribedOffsetExpired => {
+                ["at-least-once", "exactly-one-result"].contains(&property)
+            }
+            Evidence::ResetBeforeFirstCommit => property == "at-least-once",
             Evidence::FinishedOffsetsReused | Evidence::NoStoredStart => property == "share-no-skip",
             _ => false,
         }
@@ -194,6 +204,7 @@ impl Evidence {
             Evidence::SplitBatch => producers::overtaken_part(&run, violation?),
             Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
+            Evidence::LoadedStateTruncated => transactions::loaded_state_truncated(&run, violation?),
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
             Evidence::PositionOfDeletedTopic if OF_A_STALLED_CONSUMER.contains(&violation?.property) => {
                 groups::epoch_of_deleted_topic(&run, violation?)

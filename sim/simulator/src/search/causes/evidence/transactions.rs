@@ -46,6 +46,8 @@ struct Observer<'a> {
     authors: SortedMap<i64, Time>,
     /// For each producer and partition, the latest coordinator epoch in which the partition was in its transaction.
     coordinated_in: SortedMap<(i64, TopicPartition), LeaderEpoch>,
+    /// The coordinator of that epoch, and the last time at which it had the partition in the transaction.
+    coordinated_by: SortedMap<(i64, TopicPartition), (NodeId, Time)>,
 }
 
 impl<'a> Observer<'a> {
@@ -59,11 +61,12 @@ impl<'a> Observer<'a> {
             open: SortedMap::new(),
             authors: SortedMap::new(),
             coordinated_in: SortedMap::new(),
+            coordinated_by: SortedMap::new(),
         }
     }
 
     fn observe(&mut self, world: &World) {
-        for (_, broker) in world.nodes.brokers() {
+        for (node, broker) in world.nodes.brokers() {
             let Some(coordinator) = broker.transactions() else { continue };
             for (id, metadata) in coordinator.transactions() {
                 let (producer, stored_in) = (metadata.now.producer.0, coordinator.partition_of(id));
@@ -73,6 +76,9 @@ impl<'a> Observer<'a> {
                     let latest =
                         self.coordinated_in.entry((producer, *partition)).or_insert(leader.leader_epoch);
                     *latest = leader.leader_epoch.max(*latest);
+                    if *latest == leader.leader_epoch {
+                        self.coordinated_by.insert((producer, *partition), (node, world.now()));
+                    }
                 }
             }
         }
@@ -211,6 +217,28 @@ pub(super) fn end_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
     }
     let mut forgotten = observer.hanging().filter(|it| coordinator_of(&world, *it).is_none());
     forgotten.find_map(|transaction| marker_lost(transaction).or_else(|| state_lost(transaction)))
+}
+
+/// Searches the failing run for a hanging transaction whose last coordinator had loaded an uncommitted record of an
+/// earlier leader, and truncated that record afterwards.
+pub(super) fn loaded_state_truncated(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let mut observer = Observer::new(violation);
+    let world = run.watch(|world| observer.observe(world))?;
+    let mut forgotten = observer.hanging().filter(|it| coordinator_of(&world, *it).is_none());
+    forgotten.find_map(|Transaction { partition, producer, .. }| {
+        let (id, stored_in) = observer.ids.get(&producer)?;
+        let log = world.checks.history.get(*stored_in).filter(|log| log.lost.is_empty())?;
+        let epoch = *observer.coordinated_in.get(&(producer, partition))?;
+        let (coordinator, until) = *observer.coordinated_by.get(&(producer, partition))?;
+        let mut later = log.drops.iter().filter(|drop| drop.node == coordinator && drop.at >= until);
+        let truncated = later.find(|drop| !drop.by_loss && drop.batch.epoch < epoch)?;
+        Some(format!(
+            "{name} had {partition} in the transaction of {id}, and then truncated offset {offset} of {stored_in}, \
+             which it had loaded.",
+            name = world.nodes.name(coordinator),
+            offset = truncated.batch.base_offset
+        ))
+    })
 }
 
 /// Searches the failing run for a hanging transaction that has timed out, but that its coordinator takes to be younger.

@@ -156,7 +156,7 @@ pub const KNOWN: &[Known] = &[
              group is empty. A group whose partition was idle for that long can lose its offset in a short restart.",
         end: End::Never,
         subject: Subject::Coordinators,
-        violates: &["at-least-once"],
+        violates: &["at-least-once", "exactly-one-result"],
         evidence: Evidence::OffsetExpired,
         without: |case| with_group_rule(case, "empty-group-expiry", "after-members"),
     },
@@ -230,8 +230,8 @@ pub const KNOWN: &[Known] = &[
         name: "eligible-replicas",
         source: "KIP-966",
         about: "A replica that was in sync remains an eligible leader replica when its partition is \
-             reassigned to other brokers. If the partition is reassigned back, and the ISR is empty before \
-             that replica has caught up, it is elected without the records.",
+             reassigned to other brokers. It then prevents the election of the last known leader. If the \
+             partition is reassigned back, that replica can be elected without the records.",
         end: End::Never,
         subject: Subject::Controlling,
         violates: &[
@@ -239,6 +239,7 @@ pub const KNOWN: &[Known] = &[
             "leader-completeness",
             "candidate-completeness",
             "eligible-completeness",
+            "leader-arrives",
         ],
         evidence: Evidence::Decision,
         without: |case| with_quorum_rule(case, "eligible-replicas", "assigned"),
@@ -495,7 +496,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Transactions,
         violates: &["committed-read", "stable-offset-arrives"],
-        evidence: Evidence::Decision,
+        evidence: Evidence::LoadedStateTruncated,
         without: |case| with_rule(with_transactions(case)?, "uncommitted-transaction-state", "awaited"),
     },
     Known {

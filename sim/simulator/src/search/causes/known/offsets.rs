@@ -12,7 +12,7 @@ pub(super) const UNSUBSCRIBED_EXPIRY: Known = Known {
          topic. An idle partition can lose its offset in a short restart of its only subscriber.",
     end: End::Never,
     subject: Subject::Coordinators,
-    violates: &["at-least-once"],
+    violates: &["at-least-once", "exactly-one-result"],
     evidence: Evidence::UnsubscribedOffsetExpired,
     without: without_offset_expiry,
 };
