@@ -25,7 +25,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::NEXT,
     source: "KIP-98, KIP-360, KIP-890",
     excused: "producers before 4.0 are not checked. With transaction.version 2, leaders add the partitions. Below \
-         it, a producer may keep its epoch if a batch fails while the transaction is already ending",
+         it, a producer may keep its epoch if a batch fails while the transaction is already ending. It also \
+         keeps its epoch if a send fails while it requests the epoch for an upgrade to version 2",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -43,6 +44,8 @@ struct Open {
     was_refused: bool,
     /// Whether a send has failed before the application began to end the transaction.
     needs_new_epoch: bool,
+    /// Whether the producer has sent InitProducerId to end the transaction.
+    has_asked_for_epoch: bool,
     /// The commit or abort that has timed out, and whose outcome the application does not know.
     timed_out: Option<TransactionCall>,
 }
@@ -108,8 +111,9 @@ impl Transactions {
         {
             report.add_general(&INFO, &format!("sends {api:?}, although its coordinator has fenced it"));
         }
-        match (request, &self.open) {
+        match (request, &mut self.open) {
             (Request::Produce(produce), _) => self.on_produce(produce, version, sequences, report),
+            (Request::InitProducerId(_), Some(open)) => open.has_asked_for_epoch = true,
             (Request::EndTxn(end), Some(open)) => {
                 if end.committed && open.has_failed_send {
                     report.add_general(&INFO, "asks to commit a transaction in which a send has failed");
@@ -135,8 +139,10 @@ impl Transactions {
         let Some(open) = &mut self.open else { return };
         // A producer changes to `transaction.version` 2 when it begins to end a transaction of the former version.
         let has_own_epoch = version >= ADDS_PARTITIONS && self.ending_calls == 0 && open.timed_out.is_none();
-        let used_up =
-            self.previous.as_ref().filter(|it| it.needs_new_epoch || has_own_epoch).and_then(|it| it.sender);
+        // A failed send cancels the InitProducerId request, and with `transaction.version` 2 no other follows.
+        let previous =
+            self.previous.as_ref().filter(|it| !it.has_asked_for_epoch || version < ADDS_PARTITIONS);
+        let used_up = previous.filter(|it| it.needs_new_epoch || has_own_epoch).and_then(|it| it.sender);
         for (partition, records) in &request.partitions {
             let Some(batch) = records.entries().first() else { continue };
             open.written.insert(*partition);

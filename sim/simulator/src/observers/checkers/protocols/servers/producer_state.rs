@@ -90,7 +90,9 @@ impl Producers {
         let log = change.view.log;
         let entries = log.producers().known();
         let is_emptied = log.start_offset() > change.before.end && log.batches().is_empty();
-        if change.is_truncation() || is_emptied || log.directory() != self.directory {
+        // A follower empties its log for a fetched batch that starts below it, and appends that batch in the same step.
+        let is_restarted = log.start_offset() < change.before.start;
+        if change.is_truncation() || is_emptied || is_restarted || log.directory() != self.directory {
             *self = Producers { was_truncated: true, ..Producers::of(&change.view) };
             let is_removed =
                 |it: &Producer| is_emptied || it.last_offset.max(it.transaction) >= Some(log.end_offset());
