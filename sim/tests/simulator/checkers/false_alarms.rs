@@ -104,6 +104,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("offset-retention", include_str!("found_plans/static-member-adds-topic.json")),
         ("producer-state", include_str!("found_plans/log-restarted-below-its-start.json")),
         ("producer-transactions", include_str!("found_plans/cancelled-epoch-of-upgrade.json")),
+        ("reset-for-cause", include_str!("found_plans/validation-by-leader-of-deleted-topic.json")),
         ("needed-revocation", include_str!("found_plans/reverted-revocation.json")),
         ("writes-succeed", include_str!("found_plans/size-limit-ends-late.json")),
         ("prefix-per-epoch", include_str!("found_plans/first-fetch-of-new-topic.json")),

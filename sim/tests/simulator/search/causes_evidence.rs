@@ -430,3 +430,12 @@ fn a_hanging_transaction_shows_the_uncommitted_state_that_its_coordinator_had_lo
         assert_eq!(evidence.is_some(), is_shown, "{evidence:?}");
     }
 }
+
+#[test]
+fn a_record_that_a_late_request_commits_is_attributed_although_other_timing_avoids_it() {
+    let case = found(include_str!("../checkers/found_plans/late-end-with-rare-timing.json"));
+    assert_eq!(
+        causes(&case, &["committed-read"], &names_of).to_string(),
+        "committed-read: KAFKA-17754 (late-end)"
+    );
+}

@@ -139,7 +139,9 @@ impl ClientResults {
                     {
                         let last =
                             (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
-                        self.positions.insert((*node, *partition), (*position, last, false));
+                        let has_cause =
+                            reset_for_cause::has_leader_of_deleted_topic(*partition, &checks.history, nodes);
+                        self.positions.insert((*node, *partition), (*position, last, has_cause));
                     }
                     if !no_silent_gap::reads_committed(nodes, *node) {
                         self.find_gaps(*node, delivery, checks);

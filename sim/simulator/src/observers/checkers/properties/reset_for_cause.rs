@@ -10,6 +10,7 @@
 
 use super::{Context, PropertyClass, PropertyInfo, PropertyKind};
 use crate::base::facts::Handed;
+use crate::base::nodes::Nodes;
 use crate::observers::checkers::memory::committed_log::{CommittedLog, Seen, find};
 use crate::observers::checkers::memory::history::{Change, History};
 use kafka::broker::replica::view::Role;
@@ -30,7 +31,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::FIRST,
     source: "",
     excused: "the property does not apply to: positions that the application has set; partitions with \
-         deleted records; positions in a deleted topic",
+         deleted records; positions in a deleted topic, or in its successor while a broker still leads \
+         the deleted one",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -124,7 +126,9 @@ impl ResetForCause {
                 let Some(committed_log) = history.get(*partition) else { return };
                 let last = (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
                 let reader = Reader { position: *position, last, has_cause: false };
-                let reader = Reader { has_cause: has_cause(&reader, committed_log), ..reader };
+                let has_cause = has_cause(&reader, committed_log)
+                    || has_leader_of_deleted_topic(*partition, history, context.nodes);
+                let reader = Reader { has_cause, ..reader };
                 Arc::make_mut(&mut self.readers).insert((node, *partition), reader);
                 return;
             }
@@ -164,6 +168,21 @@ pub(in crate::observers::checkers) fn has_cause(reader: &Reader, committed_log: 
         .replicas
         .iter()
         .any(|seen| may_be_leader(seen, committed_log) && !has_position(seen, reader))
+}
+
+/// Returns whether a broker still leads the partition of a deleted topic with this name. OffsetsForLeaderEpoch has no
+/// topic id, so that broker validates a position against the log of the deleted topic.
+pub(in crate::observers::checkers) fn has_leader_of_deleted_topic(
+    partition: TopicPartition,
+    history: &History,
+    nodes: &Nodes,
+) -> bool {
+    if history.deleted.get(partition).is_none() {
+        return false;
+    }
+    let Some(current) = nodes.control_plane().topic_id(partition.topic) else { return false };
+    let mut replicas = nodes.brokers().filter_map(|(_, broker)| broker.replica(partition));
+    replicas.any(|view| view.role == Role::Leader && view.log.topic_id().is_some_and(|id| id != current))
 }
 
 /// Returns whether a consumer may treat this replica as the leader: its broker is alive, and it is the leader or has

@@ -150,8 +150,11 @@ impl Evidence {
                 ["no-silent-gap", "at-least-once"].contains(&property)
                     || OF_A_STALLED_CONSUMER.contains(&property)
             }
-            Evidence::TransactionEndLost
-            | Evidence::CoordinatorClockBehind
+            Evidence::TransactionEndLost => {
+                ["stable-offset-arrives", "committed-read", "whole-transaction"].contains(&property)
+            }
+            Evidence::LateRequest => property == "committed-read",
+            Evidence::CoordinatorClockBehind
             | Evidence::DivergenceDeleted
             | Evidence::LoadedStateTruncated => property == "stable-offset-arrives",
             Evidence::TombstoneSkipped => property == "compaction-keeps-latest",
