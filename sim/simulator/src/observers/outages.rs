@@ -26,7 +26,6 @@
 //! the hash of a run.
 
 mod elections;
-pub(crate) mod empty_isr;
 mod errors;
 mod readers;
 

@@ -10,11 +10,11 @@
 
 use super::Context;
 use super::deletion::writes_to_deleted_topic;
+use super::empty_isr::EmptyIsr;
 use super::memory::committed_log::{CommittedLog, Deletion, Seen};
 use super::memory::history::History;
 use super::properties::stable_offset_arrives::coordinators_can_write;
 use crate::base::nodes::{Nodes, Process, Status};
-use crate::observers::outages::empty_isr::EmptyIsr;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 
 /// A partition that is unavailable although Kafka behaves correctly, for example because its whole ISR is down.

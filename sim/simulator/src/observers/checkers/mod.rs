@@ -33,6 +33,7 @@ pub mod client_side;
 pub mod consumed;
 pub mod consumption;
 mod deletion;
+pub(super) mod empty_isr;
 mod event;
 pub mod exchanges;
 pub mod excuse;

@@ -3,8 +3,8 @@
 //! An error code alone rarely names its cause. For example, a coordinator returns COORDINATOR_NOT_AVAILABLE if its own
 //! write gets NOT_ENOUGH_REPLICAS. The state of the partition is therefore read when the error arrives.
 
-use super::empty_isr::EmptyIsr;
 use crate::base::nodes::{Nodes, Process, Status};
+use crate::observers::checkers::empty_isr::EmptyIsr;
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
