@@ -291,6 +291,23 @@ impl Accumulator {
         taken
     }
 
+    /// Removes and returns the retries that have a new sequence number and may have been appended with their old one.
+    pub(super) fn take_possible_duplicates(&mut self) -> Vec<ProducerBatch> {
+        let mut taken = Vec::new();
+        for partition in &self.filled {
+            let queue = self.queues.get_mut(*partition).expect("every partition in `filled` has a queue");
+            let (duplicates, others): (VecDeque<_>, _) = queue
+                .batches
+                .drain(..)
+                .partition(|batch| batch.is_renumbered && batch.may_have_been_appended);
+            queue.batches = others;
+            queue.retries -= duplicates.len();
+            taken.extend(duplicates);
+        }
+        self.on_removed(&taken);
+        taken
+    }
+
     /// Returns a partition's batches that are waiting for a retry, so that their sequence numbers can be changed.
     pub fn retries_mut(&mut self, partition: TopicPartition) -> impl Iterator<Item = &mut ProducerBatch> {
         self.queues

@@ -233,6 +233,9 @@ impl Producer {
         }
         self.resolve(env);
         self.restart(env);
+        if self.client.rules().renumbered_batch.is_failed() && self.transactions.is_none() {
+            self.fail_possible_duplicates(env);
+        }
         let sequences = self.sequences.as_ref().expect("the producer is idempotent, as checked above");
         match sequences.id {
             ProducerId::Known(_) => Ok(()),
@@ -246,6 +249,24 @@ impl Producer {
             ProducerId::None(_) if sequences.is_transactional => Err(Time::NEVER),
             ProducerId::None(not_before) if not_before > env.now => Err(not_before),
             ProducerId::None(_) => self.request_producer_id(env),
+        }
+    }
+
+    /// Fails the batches that the leader could append a second time (see `rules::renumbered_batch`). Each leaves a gap
+    /// in the sequence numbers, so the batches behind it are renumbered and may have to fail too.
+    fn fail_possible_duplicates(&mut self, env: &mut Env<'_>) {
+        let error = ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber);
+        loop {
+            let batches = self.accumulator.take_possible_duplicates();
+            if batches.is_empty() {
+                return;
+            }
+            for batch in batches {
+                let is_definite = false;
+                self.on_batch_failed(&batch, error, is_definite, env);
+                self.deliver_failed(&batch, error, env);
+            }
+            self.restart(env);
         }
     }
 

@@ -460,6 +460,7 @@ rules! {
     uncommitted_transaction_state: uncommitted_transaction_state::UncommittedTransactionState,
     stale_registration: quorum::stale_registration::StaleRegistration,
     late_fetch: late_fetch::LateFetch,
+    renumbered_batch: renumbered_batch::RenumberedBatch,
     removed_gap: share::removed_gap::RemovedGap,
     planted_in_share_groups: share::planted::PlantedInShareGroups,
     planted_in_groups: group::planted::PlantedInGroups,

@@ -30,8 +30,7 @@ const IN_SHARE_TESTS: &str = "no story reaches it; `cluster_tests/share_groups.r
 const IN_WHAT_IF: &str =
     "no release has it: the `what_if` of a story in `share-groups` has a different result with it";
 
-const PREVENTS_A_FLAW: &str =
-    "no release has it: `why.rs` checks that it prevents the known flaw of this name";
+const PREVENTS_A_FLAW: &str = "no release has it: `why.rs` checks that it prevents a known flaw";
 
 const OF_ADMIN_REQUESTS: &str =
     "the values differ only for admin requests that are invalid or unusual, which the stories do not send";
@@ -90,6 +89,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("uncommitted-transaction-state", &["awaited"], PREVENTS_A_FLAW),
     ("stale-registration", &["registers-again"], PREVENTS_A_FLAW),
     ("late-fetch", &["discarded"], PREVENTS_A_FLAW),
+    ("renumbered-batch", &["failed"], PREVENTS_A_FLAW),
     ("first-start", &["at-once"], IN_WHAT_IF),
     ("aborted-window", &["at-once"], IN_WHAT_IF),
     ("removed-gap", &["skipped"], IN_WHAT_IF),

@@ -37,6 +37,7 @@ pub mod reconnect_wait;
 pub mod refused_producer_id;
 pub mod refused_send;
 pub mod remembered_batches;
+pub mod renumbered_batch;
 pub mod repeated_call;
 pub mod repeated_connection;
 pub mod retry_at_new_leader;

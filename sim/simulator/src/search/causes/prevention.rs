@@ -429,8 +429,12 @@ pub(super) fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
 /// back from its newer value (`now`) to its older value (`before`). Returns `None` if the test case does not use the
 /// newer value.
 pub(super) fn with_rule_reverted(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
-    let is_so = rules_of(case).values().into_iter().any(|(name, value)| name == rule && value == now);
-    if is_so { with_rule(case, rule, before) } else { None }
+    with_rule(with_value(case, rule, now)?, rule, before)
+}
+
+/// Returns `Some(case)` if `rule` has this value in the test case.
+pub(super) fn with_value<'a>(case: &'a Case, rule: &str, value: &str) -> Option<&'a Case> {
+    rules_of(case).values().contains(&(rule, value)).then_some(case)
 }
 
 /// Replaces each step, including those nested in `when` steps, with the steps that the callback `with` returns for it.

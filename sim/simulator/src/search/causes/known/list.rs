@@ -9,7 +9,7 @@ use crate::search::causes::expired_producer::without_expiry;
 use crate::search::causes::prevention::{
     has_own_epochs, last_leader_written_back, metadata_written_back, with_clean_elections,
     with_earliest_reset, with_group_rule, with_one_in_flight, with_ordered_journal, with_quorum_rule,
-    with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions,
+    with_rule, with_rule_reverted, with_share_groups, with_share_rule, with_transactions, with_value,
     without_allowed_losses, without_controller_disk_wipes, without_late_markers, without_late_offsets,
     without_late_requests, without_steps, without_topic_deletion, written_back, written_back_by,
 };
@@ -111,7 +111,9 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Producing,
         violates: &["exactly-once-append"],
         evidence: Evidence::ResentInNewEpoch,
-        without: |case| with_rule_reverted(case, "lost-sequence", "new-epoch", "start-again"),
+        without: |case| {
+            with_rule(with_value(case, "lost-sequence", "new-epoch")?, "renumbered-batch", "failed")
+        },
     },
     Known {
         name: "first-sequence",
