@@ -394,6 +394,27 @@ fn a_skipped_record_is_attributed_if_the_unclean_leader_was_an_empty_eligible_re
 }
 
 #[test]
+fn a_late_offset_is_recognized_if_an_aborted_transaction_had_the_newer_one() {
+    let story = include_str!("../../../../scenarios/transactions/late-offsets-replace-newer.json");
+    let mut written: serde_json::Value = serde_json::from_str(story).unwrap();
+    let steps = written["steps"].as_array_mut().unwrap();
+    let begin = steps.iter().position(|step| step["begin"] == "producer-1").unwrap();
+    let aborted = [
+        serde_json::json!({ "begin": "producer-1" }),
+        serde_json::json!({ "send_offsets": { "by": "producer-1", "group": "billing", "offsets": { "orders-0": 2 } } }),
+        serde_json::json!({ "abort": "producer-1" }),
+        serde_json::json!({ "run_for": "2s" }),
+    ];
+    steps.splice(begin..begin, aborted);
+    let case = found(&written.to_string());
+    let violation = case.first(false).unwrap().result.violations[0].clone();
+    assert_eq!(
+        Evidence::PendingOffsetRestored.find(&case, Some(&violation), Budget::default()).unwrap(),
+        "A transaction stored offset 1 of orders-0 for billing after offset 2, which was sent later."
+    );
+}
+
+#[test]
 fn an_outdated_offset_is_attributed_if_its_call_had_timed_out() {
     let plan = include_str!("../checkers/found_plans/offsets-of-timed-out-call.json");
     let case = found(plan);
@@ -404,7 +425,7 @@ fn an_outdated_offset_is_attributed_if_its_call_had_timed_out() {
 }
 
 #[test]
-fn a_duplicate_in_a_new_epoch_is_attributed_although_the_former_producer_writes_one_too() {
+fn a_duplicate_in_a_new_epoch_is_attributed_if_a_batch_before_it_failed_at_a_disconnect() {
     let plan = include_str!("../checkers/found_plans/duplicate-behind-expired-batches.json");
     let case = found(plan);
     assert_eq!(

@@ -11,7 +11,7 @@ use crate::simulation::World;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::command::Delivery;
+use kafka::command::{Delivery, TransactionCall};
 use kafka::config::ConfigKind;
 use kafka::consumer::membership::{MemberState, Membership, RebalanceEvent};
 use kafka::error::ErrorCode;
@@ -241,21 +241,36 @@ fn find_untimed_member(
     Some(member.clone())
 }
 
+/// An offset that a group coordinator has stored for an open transaction.
+struct PendingOffset {
+    offset: Offset,
+    /// The position of its record in the coordinator's log.
+    appended_at: Offset,
+    /// The number of events after which the producer first sent it in that transaction.
+    sent_after: u64,
+}
+
 /// Searches the failing run for a transaction that stores an offset after one that was sent later.
 pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let is_named = |group: &str| mentions(&violation.report, &format!("group {group}"));
-    // The offsets that each transaction has stored for a group's partition, each with the position of its record.
-    let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<(Offset, Offset)>>::new();
-    // The offsets in TxnOffsetCommit requests for a group's partition, in the order in which they were first sent.
-    let mut sent = SortedMap::<(Arc<str>, TopicPartition), Vec<Offset>>::new();
+    // The keys are a group, the first record of a transaction in the coordinator's log, and a partition.
+    let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<PendingOffset>>::new();
+    // The transactional id that has sent each offset of a group's partition in its latest transaction, and when it
+    // first did so. After an abort, an application sends the same offsets again.
+    let mut sent = SortedMap::<(Arc<str>, TopicPartition, Offset), (Arc<str>, u64)>::new();
     run.watch(|world| {
+        for (node, delivery) in world.deliveries() {
+            if let Delivery::Transaction { call: TransactionCall::Begin, result: Ok(()) } = delivery
+                && let Process::Producer(producer) = &*world.nodes.slot(*node).process
+            {
+                sent.retain(|_, (id, _)| producer.config().transactional_id.as_deref() != Some(&**id));
+            }
+        }
         world.under_way(&mut |request| {
             let Request::TxnOffsetCommit(commit) = request else { return };
             for asked in &commit.partitions {
-                let all = sent.entry((commit.group.group.clone(), asked.partition)).or_default();
-                if !all.contains(&asked.offset) {
-                    all.push(asked.offset);
-                }
+                let key = (commit.group.group.clone(), asked.partition, asked.offset);
+                sent.entry(key).or_insert_with(|| (commit.transactional_id.clone(), world.events()));
             }
         });
         for (_, broker) in world.nodes.brokers() {
@@ -268,24 +283,28 @@ pub(super) fn pending_offset_restored(run: &Run<'_>, violation: &Violation) -> O
                     let first = broker.replica(shard).and_then(|view| view.log.open_transaction(*producer));
                     let Some(first) = first else { continue };
                     for (partition, record) in offsets {
+                        let offset = record.committed.offset;
+                        let appended_at = record.appended_at;
                         let all = stored.entry((group.name.clone(), first, *partition)).or_default();
-                        if all.last().is_none_or(|(_, at)| *at < record.appended_at) {
-                            all.push((record.committed.offset, record.appended_at));
+                        if all.last().is_none_or(|last| last.appended_at < appended_at)
+                            && let Some(&(_, sent_after)) =
+                                sent.get(&(group.name.clone(), *partition, offset))
+                        {
+                            all.push(PendingOffset { offset, appended_at, sent_after });
                         }
                     }
                 }
             }
         }
     })?;
+    let is_lost = |offset: Offset| violation.property != "whole-transaction" || offset == violation.offset;
     stored.iter().find_map(|((group, _, partition), all)| {
-        let (last, _) = all.last()?;
-        let sent = sent.get(&(group.clone(), *partition))?;
-        let sent_later = &sent[sent.iter().position(|offset| offset == last)? + 1..];
-        let is_lost =
-            |offset: Offset| violation.property != "whole-transaction" || offset == violation.offset;
-        let (newer, _) = all.iter().find(|(offset, _)| sent_later.contains(offset) && is_lost(*offset))?;
+        let last = all.last()?;
+        let newer = all.iter().find(|it| it.sent_after > last.sent_after && is_lost(it.offset))?;
         Some(format!(
-            "A transaction stored offset {last} of {partition} for {group} after offset {newer}, which was sent later."
+            "A transaction stored offset {last} of {partition} for {group} after offset {newer}, which was sent later.",
+            last = last.offset,
+            newer = newer.offset
         ))
     })
 }

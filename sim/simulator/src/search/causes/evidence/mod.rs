@@ -207,6 +207,7 @@ impl Evidence {
             Evidence::SplitBatch => producers::overtaken_part(&run, violation?),
             Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
+            Evidence::LoadedStateTruncated if !self.explains(violation?.property) => None,
             Evidence::LoadedStateTruncated => transactions::loaded_state_truncated(&run, violation?),
             Evidence::CoordinatorClockBehind => transactions::clock_behind(&run, violation?),
             Evidence::PositionOfDeletedTopic if OF_A_STALLED_CONSUMER.contains(&violation?.property) => {

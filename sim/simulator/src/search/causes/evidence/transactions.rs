@@ -29,6 +29,15 @@ struct Transaction {
     first: Offset,
 }
 
+/// The newest coordinator that has had a partition in a producer's transaction.
+#[derive(Copy, Clone)]
+struct Coordinator {
+    node: NodeId,
+    epoch: LeaderEpoch,
+    /// The last time at which it had the partition in the transaction.
+    until: Time,
+}
+
 /// The transactional producers of a run, and their transactions in the partitions that can explain a violation.
 struct Observer<'a> {
     violation: &'a Violation,
@@ -44,10 +53,8 @@ struct Observer<'a> {
     open: SortedMap<(NodeId, TopicPartition), Vec<Transaction>>,
     /// The producers that have appended a record at the offset of the violation, each with the time of that append.
     authors: SortedMap<i64, Time>,
-    /// For each producer and partition, the latest coordinator epoch in which the partition was in its transaction.
-    coordinated_in: SortedMap<(i64, TopicPartition), LeaderEpoch>,
-    /// The coordinator of that epoch, and the last time at which it had the partition in the transaction.
-    coordinated_by: SortedMap<(i64, TopicPartition), (NodeId, Time)>,
+    /// The coordinators by producer id and partition.
+    coordinators: SortedMap<(i64, TopicPartition), Coordinator>,
 }
 
 impl<'a> Observer<'a> {
@@ -60,8 +67,7 @@ impl<'a> Observer<'a> {
             log_ends: BTreeMap::new(),
             open: SortedMap::new(),
             authors: SortedMap::new(),
-            coordinated_in: SortedMap::new(),
-            coordinated_by: SortedMap::new(),
+            coordinators: SortedMap::new(),
         }
     }
 
@@ -72,12 +78,11 @@ impl<'a> Observer<'a> {
                 let (producer, stored_in) = (metadata.now.producer.0, coordinator.partition_of(id));
                 self.ids.entry(producer).or_insert_with(|| (id.clone(), stored_in));
                 let Some(leader) = broker.replica(stored_in) else { continue };
+                let own = Coordinator { node, epoch: leader.leader_epoch, until: world.now() };
                 for partition in &metadata.now.partitions {
-                    let latest =
-                        self.coordinated_in.entry((producer, *partition)).or_insert(leader.leader_epoch);
-                    *latest = leader.leader_epoch.max(*latest);
-                    if *latest == leader.leader_epoch {
-                        self.coordinated_by.insert((producer, *partition), (node, world.now()));
+                    let newest = self.coordinators.entry((producer, *partition)).or_insert(own);
+                    if own.epoch >= newest.epoch {
+                        *newest = own;
                     }
                 }
             }
@@ -202,7 +207,7 @@ pub(super) fn end_lost(run: &Run<'_>, violation: &Violation) -> Option<String> {
     let state_lost = |Transaction { partition, producer, .. }| {
         let (id, stored_in) = observer.ids.get(&producer)?;
         let log = history.get(*stored_in)?;
-        let last_known_in = *observer.coordinated_in.get(&(producer, partition))?;
+        let last_known_in = observer.coordinators.get(&(producer, partition))?.epoch;
         let offset = lost_uncleanly(log).find(|it| it.epoch <= last_known_in)?.base_offset;
         (log.unclean? > last_known_in).then(|| {
             format!("An unclean election removed the record at offset {offset} of {stored_in}, and the transaction of {id}.")
@@ -228,14 +233,13 @@ pub(super) fn loaded_state_truncated(run: &Run<'_>, violation: &Violation) -> Op
     forgotten.find_map(|Transaction { partition, producer, .. }| {
         let (id, stored_in) = observer.ids.get(&producer)?;
         let log = world.checks.history.get(*stored_in).filter(|log| log.lost.is_empty())?;
-        let epoch = *observer.coordinated_in.get(&(producer, partition))?;
-        let (coordinator, until) = *observer.coordinated_by.get(&(producer, partition))?;
-        let mut later = log.drops.iter().filter(|drop| drop.node == coordinator && drop.at >= until);
+        let Coordinator { node, epoch, until } = *observer.coordinators.get(&(producer, partition))?;
+        let mut later = log.drops.iter().filter(|drop| drop.node == node && drop.at >= until);
         let truncated = later.find(|drop| !drop.by_loss && drop.batch.epoch < epoch)?;
         Some(format!(
             "{name} had {partition} in the transaction of {id}, and then truncated offset {offset} of {stored_in}, \
              which it had loaded.",
-            name = world.nodes.name(coordinator),
+            name = world.nodes.name(node),
             offset = truncated.batch.base_offset
         ))
     })
