@@ -9,6 +9,7 @@ mod causes_triggers;
 mod explore_base_cluster;
 mod explore_draw;
 mod explore_figures;
+mod explore_groups;
 mod explore_guided;
 mod explore_part;
 mod explore_profile;

@@ -133,6 +133,13 @@ fn topics(shape: &Shape) -> Many<String> {
     Many(topics)
 }
 
+/// Returns whether a plan may close a member at any time. With auto-commit, `close` commits the records that are still
+/// being processed, and a crash would then skip them. That is a mistake of the application.
+pub(super) fn may_close_at_any_time(cluster: &Cluster, member: &str) -> bool {
+    let auto_commit = cluster.clients.get(member).and_then(|spec| spec.settings.get("enable.auto.commit"));
+    auto_commit.is_some_and(|setting| setting.0 == "false")
+}
+
 impl FaultBuilder<'_> {
     /// Generates a fault of a group member or of the group coordinator.
     pub(super) fn group_fault(&mut self, kind: FaultKind) {

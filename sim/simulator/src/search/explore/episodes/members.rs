@@ -5,6 +5,7 @@ use super::script::{Script, by, node, when};
 use crate::scenarios::condition::{Condition, ShareIs};
 use crate::scenarios::step::{Seek, ShareSubscribe, StartWord, Step, Subscribe, Victim};
 use crate::scenarios::words::{Many, Partition, Role, Span};
+use crate::search::explore::groups::may_close_at_any_time;
 use crate::search::explore::settings::millis;
 use kafka::command::StartAt;
 use kafka::ids::Offset;
@@ -107,8 +108,7 @@ impl Script<'_> {
     /// Makes a member of the consumer group leave and join again, which changes the generation twice.
     pub(super) fn leave_and_join(&mut self, member: &str) {
         let topics = topics_of(self.cast.shape, member);
-        // With auto-commit, `close` commits records that are still being processed, and a crash would then skip them.
-        let may_close = self.cast.client_setting(member, "enable.auto.commit") == Some("false");
+        let may_close = may_close_at_any_time(self.cast.cluster, member);
         let leave = if may_close && self.one_in(2) { Step::Close } else { Step::Unsubscribe };
         self.add(leave(by(member)));
         self.wait_one_of(&[50, 1_000, 4_000]);

@@ -8,6 +8,8 @@ use crate::scenarios::own_assignor::OwnAssignor;
 use crate::scenarios::step::{CreateTopic, PartitionsOf, Process, Seek, StartWord, Step, Subscribe, Victim};
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
 use crate::search::explore::draw::{Draw, Draws};
+use crate::search::explore::extensions::Edition;
+use crate::search::explore::groups::may_close_at_any_time;
 use crate::search::explore::settings::millis;
 use kafka::command::StartAt;
 use kafka::config::{ConfigKind, default_of};
@@ -19,6 +21,17 @@ impl Draft<'_> {
     /// the scenario has no consumer group. Uses the random value at index 3 of `draw`.
     fn member(&self, draw: Draw) -> Option<(String, Many<String>)> {
         (!self.shape.members.is_empty()).then(|| draw.of(3, &self.shape.members))
+    }
+
+    /// Returns the step that closes a member, or that unsubscribes it if closing could lose records. Earlier editions
+    /// always close it, because their plans must not change.
+    fn leave(&self, member: &str) -> Step {
+        let by = Many(vec![member.to_owned()]);
+        if self.edition < Edition::Third || may_close_at_any_time(&self.cluster, member) {
+            Step::Close(by)
+        } else {
+            Step::Unsubscribe(by)
+        }
     }
 }
 
@@ -56,7 +69,7 @@ pub(super) fn replace_static_member(plan: &mut Draft<'_>, _: &Draws, draw: Draw)
     let at = plan.moment(draw);
     match draw.up_to(5, 2) {
         0 => plan.at(at, Step::Kill(Role::Node(old.clone()))),
-        1 => plan.at(at, Step::Close(Many(vec![old.clone()]))),
+        1 => plan.at(at, plan.leave(&old)),
         _ => {}
     }
     let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
@@ -87,7 +100,7 @@ pub(super) fn subscribe_to_pattern(plan: &mut Draft<'_>, _: &Draws, draw: Draw) 
 }
 
 /// Makes a consumer group member do one of three things: pause and resume all its partitions, seek in one partition, or
-/// close and then subscribe again.
+/// leave and then subscribe again.
 pub(super) fn pause_seek_and_close(plan: &mut Draft<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let (name, topics) = plan.member(draw)?;
     let by = Many(vec![name.clone()]);
@@ -106,7 +119,7 @@ pub(super) fn pause_seek_and_close(plan: &mut Draft<'_>, _: &Draws, draw: Draw) 
             plan.at(later, Step::Seek(Seek { by: name, of: Partition(plan.partition(draw, 7).0), to }));
         }
         _ => {
-            plan.at(at, Step::Close(by.clone()));
+            plan.at(at, plan.leave(&name));
             plan.at(later, Step::Subscribe(Subscribe { by, to: Some(topics), pattern: None }));
         }
     }

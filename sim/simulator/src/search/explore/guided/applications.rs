@@ -3,14 +3,13 @@
 use super::actions::{Steps, at_once, duration};
 use super::root::FIRST_CONSUMER;
 use super::run::Run;
-use crate::base::nodes::Process;
 use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step, Subscribe};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
 use crate::search::explore::draw::Draw;
 use crate::search::explore::profile::FaultKind;
 use crate::search::explore::settings::{CONSUMER, millis};
 use crate::search::explore::workload::{Planned, batch, produce};
-use crate::search::explore::{consumer_protocol, log};
+use crate::search::explore::{consumer_protocol, groups, log};
 use kafka::command::StartAt;
 
 /// The integers 0 and 1 as `IntegerSerializer` writes them. All other generated keys are printable text.
@@ -104,6 +103,7 @@ impl Run<'_> {
 
     /// Makes one or all members of the group leave or read a single topic, and later subscribe as before.
     pub(super) fn resubscribe(&mut self, draw: Draw) -> Steps {
+        let cluster = &self.root.validated.scenario().cluster;
         let all = &self.root.shape.members;
         let members = if draw.one_in(0, 2) { all.clone() } else { vec![draw.of(1, all)] };
         let mut steps = Vec::new();
@@ -114,19 +114,11 @@ impl Run<'_> {
                 true => {
                     consumer_protocol::subscribe_to_one(draw, &self.root.shape, &name, draw.of(3, &topics.0))
                 }
-                false if self.may_close_at_any_time(&name) => Step::Close(by.clone()),
+                false if groups::may_close_at_any_time(cluster, &name) => Step::Close(by.clone()),
                 false => Step::Unsubscribe(by.clone()),
             }));
             steps.push((duration(draw), subscribe(topics)));
         }
         self.injects(FaultKind::MemberLeaves).then_some(steps)
-    }
-
-    /// Returns whether a member has auto-commit off. With it, `close` commits the records that are still being
-    /// processed, which is a mistake of the application.
-    fn may_close_at_any_time(&self, member: &str) -> bool {
-        let nodes = &self.world().nodes;
-        let process = nodes.find(member).map(|node| &*nodes.slot(node).process);
-        matches!(process, Some(Process::Consumer(consumer)) if !consumer.config().group.auto_commit)
     }
 }
