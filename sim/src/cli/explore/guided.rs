@@ -12,6 +12,7 @@ use crate::search::explore::report;
 use crate::search::jobs::{Jobs, hidden_bar, show_if_due};
 use crate::search::processors::Threads;
 use simulator::scenarios::problem::Problem;
+use simulator::search::causes::limit::Limit;
 use simulator::search::explore::figures::SearchFigures;
 use simulator::search::explore::guided::GuidedSearch;
 use simulator::search::explore::part::Part;
@@ -23,6 +24,9 @@ use std::time::Duration;
 
 /// The time between two saves of the corpus. A search that is killed loses at most this much work.
 const SAVE_INTERVAL: Duration = Duration::from_secs(300);
+
+/// How long after the end of `--for` the analyses of the last round may continue.
+const LAST_ANALYSES: Duration = Duration::from_secs(60);
 
 /// A guided search of the command line.
 pub(super) struct Guided<'a> {
@@ -71,11 +75,20 @@ impl<'a> Guided<'a> {
     /// Runs the search until it reaches a limit of `jobs`, or until a file cannot be written.
     pub fn run(mut self, jobs: &Jobs<'_>, found: &Found, out: &mut Out) -> Ran {
         let (bar, count) = (hidden_bar(jobs.count), jobs.count as u64);
-        let stop =
-            || jobs.stop.load(Ordering::Relaxed) || jobs.at_most.is_some_and(|time| bar.elapsed() >= time);
+        let is_over = |extra: Duration| {
+            jobs.stop.load(Ordering::Relaxed)
+                || jobs.at_most.is_some_and(|time| bar.elapsed() >= time.saturating_add(extra))
+        };
+        let stop = || is_over(Duration::ZERO);
+        let abandon = || is_over(LAST_ANALYSES);
         let (mut summary, mut refused, mut saved_at) = (Summary::default(), None, Duration::ZERO);
         while summary.trials < count && !stop() && refused.is_none() && out.lost().is_none() {
-            for outcome in self.search.round(count - summary.trials, &Threads(jobs.threads), &stop) {
+            for outcome in self.search.round(
+                count - summary.trials,
+                &Threads(jobs.threads),
+                &stop,
+                Limit::until(&abandon),
+            ) {
                 summary.take(&outcome);
                 match self.keep_if_shortest(&outcome, &mut summary, found) {
                     Ok(line) => line.iter().for_each(|line| bar.suspend(|| out.line(line))),

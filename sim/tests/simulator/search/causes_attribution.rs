@@ -5,6 +5,7 @@ use simulator::scenarios::run::RunResult;
 use simulator::search::causes::attribution::causes_within;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::fixing_changes::Cause;
+use simulator::search::causes::limit::Limit;
 
 #[test]
 fn an_analysis_that_reaches_its_limit_has_no_result() {
@@ -13,7 +14,7 @@ fn an_analysis_that_reaches_its_limit_has_no_result() {
     let ready = crate::files::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
     let case = Case::of(ready.scenario(), &era, 0);
     let judge = |result: &RunResult| result.violations.iter().map(|violation| violation.property).collect();
-    let analyse = |mut left| (causes_within(&case, &["log-matching"], &judge, &mut left), left);
+    let analyse = |mut left| (causes_within(&case, &["log-matching"], &judge, &mut left, Limit::NONE), left);
     let (complete, left) = analyse(u64::MAX);
     assert_eq!(complete.as_ref().unwrap().causes(), [&Cause::Known("unflushed-truncation")]);
     let cost = u64::MAX - left;
@@ -21,4 +22,7 @@ fn an_analysis_that_reaches_its_limit_has_no_result() {
     for limit in [1, cost / 2, cost - 1] {
         assert_eq!(analyse(limit), (None, 0), "limit {limit}");
     }
+    let mut left = u64::MAX;
+    assert_eq!(causes_within(&case, &["log-matching"], &judge, &mut left, Limit::until(&|| true)), None);
+    assert_eq!(left, u64::MAX);
 }

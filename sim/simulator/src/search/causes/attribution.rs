@@ -14,6 +14,7 @@ use super::case::Case;
 use super::failure::BUDGET;
 use super::failure::strongest_first;
 use super::fixing_changes::{Cause, FixingChanges};
+use super::limit::Limit;
 use super::scope::Scope;
 use super::search::{CauseSearch, Judge};
 use super::triggers::WrongTriggers;
@@ -71,16 +72,17 @@ impl fmt::Display for Attribution {
 /// Finds the causes of a test run's failures. `fails_by` lists the failures by name, such as the violated properties.
 pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attribution {
     let mut unlimited = u64::MAX;
-    causes_within(case, fails_by, judge, &mut unlimited).expect("the reruns have no limit")
+    causes_within(case, fails_by, judge, &mut unlimited, Limit::NONE).expect("the reruns have no limit")
 }
 
 /// Finds the causes like [`causes`], and subtracts the events of the reruns from `events_left`. Returns `None` if no
-/// events are left before the analysis is complete.
+/// events are left, or `limit` is reached, before the analysis is complete.
 pub fn causes_within(
     case: &Case,
     fails_by: &[&'static str],
     judge: Judge<'_>,
     events_left: &mut u64,
+    limit: Limit<'_>,
 ) -> Option<Attribution> {
     let mut all = Attribution::default();
     let mut pending = vec![(case.clone(), strongest_first(fails_by))];
@@ -90,11 +92,11 @@ pub fn causes_within(
             continue;
         }
         searches += 1;
-        let search = CauseSearch::of_trial(&base, &left, judge);
+        let search = CauseSearch::of_trial(&base, &left, judge).within(limit);
         search.events_left.set(*events_left);
         let fix = (searches <= ROUNDS).then(|| search.fix()).flatten();
         *events_left = search.events_left.replace(u64::MAX);
-        if *events_left == 0 {
+        if *events_left == 0 || limit.is_reached() {
             return None;
         }
         let Some(fix) = fix else {
@@ -108,8 +110,7 @@ pub fn causes_within(
             continue;
         };
         let fixed = fix.applied_to(&base).expect("the fix has already been applied to this test case");
-        let mut names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
-        names.retain(|name| *name != left[0] || !search.is_repeated_by_fix(&fix, &fixed));
+        let names = search.fails_by(&fixed).expect("the test case has already been run with the fix");
         // Find the failures that still occur with the fix. Even the fixed failure can be among them, because a
         // different bug may violate the same property much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
@@ -124,7 +125,7 @@ pub fn causes_within(
         }
         pending.extend([(fixed, remaining), (base.clone(), unrelated)]);
     }
-    Some(all)
+    (!limit.is_reached()).then_some(all)
 }
 
 /// Decides which failures of a test run are consequences of its most severe failure (`strongest`). The candidates are

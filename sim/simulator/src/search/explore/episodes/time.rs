@@ -73,6 +73,8 @@ pub(super) fn prepare(draw: Draw, plan: &mut Draft<'_>) {
         }
     }
     plan.cluster.settings.replace("log.cleaner.min.cleanable.ratio", "0.01");
+    // The cleaner cannot merge segments whose small indexes are full. It would rewrite hundreds of them every second.
+    plan.cluster.settings.0.retain(|(name, _)| name != "log.index.size.max.bytes");
     let policy = draw.weighed(0, &[("compact", 5), ("delete", 3), ("compact,delete", 2)]);
     let retention = draw.of(1, &[RETENTION, 2 * RETENTION]);
     for (name, spec) in &mut plan.cluster.topics.0 {

@@ -9,6 +9,7 @@ use super::states::Area;
 use super::triage::{Triage, analyse, rerun};
 use crate::scenarios::run::in_progress::begin_trial;
 use crate::search::causes::executor::Executor;
+use crate::search::causes::limit::Limit;
 use crate::search::explore::draw::Draws;
 use crate::search::explore::episodes::Episodes;
 use crate::search::explore::part as place;
@@ -97,19 +98,21 @@ impl<'a> GuidedSearch<'a> {
     }
 
     /// Runs one round of at most `most` trials, and returns their outcomes in order. An outcome's seed is the trial's
-    /// number. Only the failures that were analysed have details. The round ends early if `stop` returns true.
+    /// number. Only the failures that were analysed have details. The round ends early if `stop` returns true, but
+    /// its analyses continue until `limit` is reached.
     pub fn round(
         &mut self,
         most: u64,
         executor: &impl Executor,
         stop: &(dyn Fn() -> bool + Sync),
+        limit: Limit<'_>,
     ) -> Vec<Outcome> {
         if self.history.is_empty() {
             self.restored = self.corpus.len();
             self.history.push((0, self.restored));
         }
         let mut trials = self.run_batches(most, executor, stop);
-        self.analyse_failures(&mut trials, executor, stop);
+        self.analyse_failures(&mut trials, executor, stop, limit);
         self.completed += trials.len() as u64;
         // Record a sample whenever the number of trials has grown by 1 %.
         if self.history.last().is_some_and(|(trials, _)| self.completed > trials + trials / 100) {
@@ -172,6 +175,7 @@ impl<'a> GuidedSearch<'a> {
         trials: &mut [Trial],
         executor: &impl Executor,
         stop: &(dyn Fn() -> bool + Sync),
+        limit: Limit<'_>,
     ) {
         let (question, triage) = (self.question, &mut self.triage);
         let failures = trials.iter().enumerate().filter_map(|(index, trial)| {
@@ -196,11 +200,11 @@ impl<'a> GuidedSearch<'a> {
                 skipped.push((index, property));
             }
         }
-        let limit = triage.analysis_limit(self.events, self.trials, selected.len());
+        let most_events = triage.analysis_limit(self.events, self.trials, selected.len());
         let outcomes = executor.all(selected.len(), &|index| {
             let ((trial, _, candidate), _) = selected[index];
             begin_trial(trials[trial].outcome.seed);
-            analyse(question, candidate, limit)
+            analyse(question, candidate, most_events, limit)
         });
         let selected: Vec<_> =
             selected.into_iter().map(|((index, property, _), was)| (index, property, was)).collect();

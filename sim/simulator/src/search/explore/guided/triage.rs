@@ -10,7 +10,8 @@
 //! 4. A few analyses take twenty times as long as most. An analysis that exceeds its usual cost is abandoned when steps
 //!    2 and 3 reach a fifth of the search. Its failure then counts as not analysed.
 //!
-//! The decisions depend on counts of events, never on the clock, so they are the same on every machine.
+//! The decisions depend on counts of events, never on the clock, so they are the same on every machine. Only the end
+//! of the search also abandons the analyses that are in progress.
 
 use super::batch::Candidate;
 use crate::scenarios::run::{RunResult, seed_of};
@@ -20,6 +21,7 @@ use crate::search::causes::attribution::causes_within;
 use crate::search::causes::case::Case;
 use crate::search::causes::fixing_changes::Cause;
 use crate::search::causes::known::Known;
+use crate::search::causes::limit::Limit;
 use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::trial::{BUDGET, Outcome, Question};
 use kafka::collections::{SortedMap, SortedSet};
@@ -149,13 +151,20 @@ pub(super) fn rerun(question: &Question, candidate: &Candidate) -> Outcome {
     outcome
 }
 
-/// Runs the scenario of a failure from the start, and looks for its causes for at most `limit` events. Returns the
-/// outcome of that run, and the number of events of the analysis.
-pub(super) fn analyse(question: &Question, candidate: &Candidate, limit: u64) -> (Outcome, u64) {
-    let (mut outcome, mut left) = (rerun(question, candidate), limit);
+/// Runs the scenario of a failure from the start, and looks for its causes for at most `most_events` events, and
+/// until `limit` is reached. Returns the outcome of that run, and the number of events of the analysis.
+pub(super) fn analyse(
+    question: &Question,
+    candidate: &Candidate,
+    most_events: u64,
+    limit: Limit<'_>,
+) -> (Outcome, u64) {
+    let mut outcome = rerun(question, candidate);
+    let mut left = most_events;
     if let Some(failure) = &mut outcome.failure {
         let judge = |result: &RunResult| question.fails_by(result);
-        failure.attribution = causes_within(&case(question, candidate), &outcome.fails_by, &judge, &mut left);
+        failure.attribution =
+            causes_within(&case(question, candidate), &outcome.fails_by, &judge, &mut left, limit);
     }
-    (outcome, limit - left)
+    (outcome, most_events - left)
 }
