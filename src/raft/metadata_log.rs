@@ -137,7 +137,10 @@ impl MetadataLog {
         if let (Some(earliest), Some(latest)) = (self.earliest_snapshot(), self.latest_snapshot()) {
             let start = self.log.start_offset();
             let is_empty = reader.offset == Offset::ZERO && rule.takes_a_snapshot();
-            let is_behind = start > Offset::ZERO
+            // After a restart, the log starts at its first segment again, but its older leader epochs stay deleted.
+            let has_deleted_epoch =
+                reader.offset > Offset::ZERO && self.end_of(reader.epoch).epoch > reader.epoch;
+            let is_behind = (start > Offset::ZERO || has_deleted_epoch)
                 && (reader.offset < start
                     || reader.epoch < earliest.epoch
                     || (reader.offset == start && reader.epoch != earliest.epoch));
