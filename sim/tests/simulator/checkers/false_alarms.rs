@@ -103,6 +103,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("derived-state", include_str!("found_plans/zeros-in-time-index.json")),
         ("offset-retention", include_str!("found_plans/static-member-adds-topic.json")),
         ("producer-state", include_str!("found_plans/log-restarted-below-its-start.json")),
+        ("producer-state", include_str!("found_plans/log-restarted-at-its-start.json")),
         ("producer-transactions", include_str!("found_plans/cancelled-epoch-of-upgrade.json")),
         ("reset-for-cause", include_str!("found_plans/validation-by-leader-of-deleted-topic.json")),
         ("needed-revocation", include_str!("found_plans/reverted-revocation.json")),
@@ -114,13 +115,24 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("coordinator-responses", include_str!("found_plans/coordinator-in-failed-directory.json")),
         ("share-progress", include_str!("found_plans/share-coordinator-is-down.json")),
         ("share-stored-state", include_str!("found_plans/late-load-of-share-coordinator.json")),
+        ("at-least-once", include_str!("found_plans/offset-outlives-its-topic.json")),
+        ("acked-durable", include_str!("found_plans/duplicate-acked-before-kill.json")),
+        ("weak-isr", include_str!("found_plans/compacted-end-after-unclean-election.json")),
+        ("share-progress", include_str!("found_plans/lock-expires-on-deposed-leader.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
         let case = Case::of(&scenario, &Era::parse("4.4").unwrap(), scenario.seed.unwrap_or(0));
-        let violations = case.first(false).unwrap().result.violations;
+        let result = case.first(false).unwrap().result;
+        assert!(result.unmet.is_none(), "{}: the run does not reach its end", scenario.title);
+        let violations = result.violations;
         assert!(violations.iter().all(|it| it.property != property), "{}: {violations:?}", scenario.title);
     }
+}
+
+#[test]
+fn a_restarted_quorum_leader_sends_a_snapshot_for_an_epoch_that_it_has_deleted() {
+    assert_no_violation(include_str!("found_plans/voter-behind-deleted-epochs.json"));
 }
 
 #[test]

@@ -51,7 +51,7 @@ impl Checks {
             self.no_silent_gap.topic_is_deleted(partition);
             self.reset_for_cause.topic_is_deleted(partition);
             self.end_offset_monotone.topic_is_deleted(partition);
-            self.at_least_once.topic_is_deleted(partition);
+            self.at_least_once.topic_is_deleted(partition, &self.groups);
             self.external.topic_is_deleted(partition);
         }
     }

@@ -4,10 +4,10 @@
 //! A run has one `Ledger`. It is maintained even when no property is checked, because scenario conditions, printed
 //! output and metrics also use it. In that case it holds only what the applications know.
 //!
-//! When a call is acknowledged, its batch is looked up by offset in the responding broker's log. Message formats before
-//! v2 store each record as a separate log entry. The call's other records are then the following entries.
-//! With `acks=0` the producer receives no offset, so `unanswered.rs` finds the batch by its CRC.
+//! When a call is acknowledged, `acked_batches.rs` looks its batch up by offset. With `acks=0` the producer receives no
+//! offset, so `unanswered.rs` finds the batch by its CRC.
 
+mod acked_batches;
 mod external;
 mod names;
 
@@ -15,7 +15,6 @@ pub(super) use external::{Acknowledged, FIRST_EXTERNAL};
 pub(super) use names::Names;
 pub use names::acks_name;
 
-use super::memory::committed_log::holding;
 use super::memory::history::History;
 use super::memory::retried_batches::RetriedBatches;
 use super::memory::rewritten_batches::RewrittenBatches;
@@ -25,10 +24,9 @@ use super::unanswered::Unanswered;
 use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
-use kafka::broker::replica::view::Role;
 use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::{ClientError, Delivery, SendId};
-use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
+use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::{Acks, ProduceRequest};
 use kafka::partition_map::PartitionMap;
@@ -316,53 +314,8 @@ impl Ledger {
         match delivery {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
-                let batch = base_offset.and_then(|offset| {
-                    let committed_log = history.get(*partition)?;
-                    let Some(seen) = committed_log.replica_of(*broker) else {
-                        // The broker has deleted its replica while the response was delayed.
-                        let sent_at = self.get(*send)?.at;
-                        let drops = committed_log.drops.iter().rev().take_while(|drop| drop.at >= sent_at);
-                        let deleted = drops.filter(|drop| committed_log.replica(drop.node).is_none());
-                        let mut batches = deleted.map(|drop| drop.batch);
-                        return batches
-                            .find(|batch| (batch.base_offset..=batch.last_offset).contains(&offset));
-                    };
-                    // Retention may have deleted the batch while the response was delayed.
-                    let deleted = || committed_log.committed_with(offset).filter(|_| offset < seen.start);
-                    let there = holding(&seen.batches, offset).copied().or_else(|| Some(deleted()?.batch));
-                    // Find the batch that the acknowledgement refers to. For an idempotent producer, take the batch at
-                    // the acknowledged offset in the leader's log, even if an earlier leader appended it: the request
-                    // may have been a retry. Do not take a batch that is known to come from another producer.
-                    let shares =
-                        |other: &Send| self.get(*send).is_some_and(|own| own.producer == other.producer);
-                    let is_free = |batch: &BatchInfo| {
-                        let other = self.send_of(*partition, batch);
-                        other.is_none_or(|other| other.id == *send || shares(other))
-                    };
-                    let repeats = seen.role == Role::Leader
-                        && self.get(*send).is_some_and(|entry| self.is_idempotent(entry.producer));
-                    if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
-                        return Some(batch);
-                    }
-                    // Also search the batches that the broker has truncated, because another batch may now be at the
-                    // acknowledged offset. The broker may have become a follower and truncated the batch while its
-                    // response was delayed. Or it may have acknowledged a retry as a duplicate of a batch that it had
-                    // already truncated.
-                    let own = there.filter(|batch| !repeats && committed_log.has_led(seen.node, batch.epoch));
-                    let own =
-                        own.or_else(|| committed_log.cut_as_leader(seen.node, offset, self.get(*send)?.at));
-                    // Before message format v2, no leader epoch tells whether the broker appended a truncated batch.
-                    let truncated = || {
-                        let sent_at = self.get(*send)?.at;
-                        let mut drops = committed_log.cut_at(seen.node, offset);
-                        let drop =
-                            drops.find(|drop| drop.at >= sent_at && drop.batch.epoch == LeaderEpoch::NONE);
-                        drop.map(|drop| drop.batch).filter(is_free)
-                    };
-                    let known = own.or(there.filter(is_free)).or_else(truncated).or(there);
-                    let known = known.or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
-                    known.or_else(|| history.cleanups.get(*partition)?.expired_uncommitted_at(offset))
-                });
+                let batch = base_offset
+                    .and_then(|offset| self.acked_batch(*send, (*partition, offset), *broker, history));
                 let rest = batch.zip(*base_offset).map_or(Vec::new(), |(batch, offset)| {
                     self.entries_after(*send, (*partition, batch), offset, *broker, history)
                 });
@@ -494,36 +447,6 @@ impl Ledger {
             let send = self.get_mut(send).expect("the send() call was just found");
             (send.is_orphan, send.orphaned_at) = (true, now.min(send.orphaned_at));
         }
-    }
-
-    /// Returns the batches that follow `first` and hold the other records of a `send()` call that was acknowledged with
-    /// `offset`. Before message format v2 each record is a separate log entry, and later a producer can split a batch.
-    fn entries_after(
-        &self,
-        send: SendId,
-        (partition, first): (TopicPartition, BatchInfo),
-        offset: Offset,
-        broker: BrokerId,
-        history: &History,
-    ) -> Vec<BatchInfo> {
-        let Some(entry) = self.get(send) else { return Vec::new() };
-        let end = offset + entry.count as i64;
-        if first.last_offset + 1 >= end {
-            return Vec::new();
-        }
-        let log =
-            history.get(partition).and_then(|committed_log| Some(&committed_log.replica_of(broker)?.batches));
-        let Some(log) = log else { return Vec::new() };
-        let after = log.partition_point(|batch| batch.base_offset <= first.base_offset);
-        // If the log has truncated `first`, only the timestamp can show that an entry belongs to the same call.
-        let has_first = holding(log, first.base_offset) == Some(&first);
-        let is_own = |batch: &&BatchInfo| {
-            batch.base_offset < end
-                && (has_first || batch.max_timestamp == first.max_timestamp)
-                && !batch.is_control
-                && self.send_of(partition, batch).is_none_or(|other| other.producer == entry.producer)
-        };
-        log.iter_from(after).take_while(is_own).copied().collect()
     }
 
     /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.

@@ -49,6 +49,7 @@ impl CommittedLog {
     /// - All replicas, or at least `min.insync.replicas` machines, lost the batch earlier, even if they have since
     ///   recovered.
     /// - The batch was committed only by a leader that an unclean election had already replaced.
+    /// - A replica has compacted the batch away because of records that an unclean election has since removed.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         let by_deposition = || self.is_of_a_deposed_leader(batch).then_some(Declared::UncleanElection);
         self.excuse_of(batch, self.minimum_of(batch)).or_else(by_deposition)
@@ -83,7 +84,9 @@ impl CommittedLog {
             let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect_btree_set();
             self.exceeds_guarantee(&machines, minimum).then_some(Declared::PowerLoss)
         };
-        self.declared_of(minimum).or_else(by_power)
+        let by_compaction =
+            || self.compacted_for_lost_records.contains(batch).then_some(Declared::UncleanElection);
+        self.declared_of(minimum).or_else(by_power).or_else(by_compaction)
     }
 
     /// Returns `min.insync.replicas` at the time when a batch was committed, or the current value if it never was.

@@ -191,6 +191,9 @@ pub struct CommittedLog {
     pub lossy: BTreeSet<NodeId>,
     /// The nodes whose disk was damaged. A batch may be unreadable there even if the replica's log still lists it.
     pub damaged: BTreeSet<NodeId>,
+    /// The batches that a restart has removed from the end of a replica's log, because compaction had removed their
+    /// records. That needs an unclean election, which has truncated the later records with the same keys.
+    pub(super) compacted_for_lost_records: Vec<BatchInfo>,
     /// The most recent leader's value of `min.insync.replicas`.
     pub min_insync_replicas: usize,
     /// The number of copies that every committed record is guaranteed: the lowest `min.insync.replicas` that any leader
@@ -276,6 +279,7 @@ impl CommittedLog {
             unclean_pending: false,
             lossy: BTreeSet::new(),
             damaged: BTreeSet::new(),
+            compacted_for_lost_records: Vec::new(),
             min_insync_replicas: 1,
             lowest_minimum: usize::MAX,
             links: SharedList::default(),

@@ -49,10 +49,13 @@ pub(super) fn observe(
         report(&group_epoch_monotone::INFO, group_epoch_monotone::fallen(earlier, now));
         if own.is_none() {
             report(&coordinator_loads::INFO, coordinator_loads::other_targets(earlier, now));
-        } else if **earlier != *now {
-            // Only committed states follow from each other: a failed append can take back the end of a revocation.
-            report(&needed_revocation::INFO, needed_revocation::check(group, earlier, now));
         }
+    }
+    // Only committed states follow from each other: a failed append can take back the end of a revocation.
+    if let Some((earlier, now)) = own.and_then(|own| own.committed.as_ref()).zip(committed)
+        && **earlier != *now
+    {
+        report(&needed_revocation::INFO, needed_revocation::check(group, earlier, now));
     }
     // Until the high watermark has caught up once, the committed state may be that of a former group of this name.
     let committed =

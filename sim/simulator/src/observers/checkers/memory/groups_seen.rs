@@ -123,8 +123,8 @@ impl GroupSeen {
         }
     }
 
-    /// Returns the group as the coordinator has it that was observed last. Only the offsets in the log of that broker
-    /// can be compared with `owners_from`, because a deposed coordinator may still append to its own log.
+    /// Returns the group's present state on the broker at which it was observed last. Only the offsets in the log of
+    /// that broker can be compared with `owners_from`, because a deposed coordinator may still append to its own log.
     pub(in crate::observers::checkers) fn at_observed_coordinator<'a>(
         &self,
         name: &str,

@@ -609,6 +609,13 @@ impl History {
             if restarted && committed_log.damaged.contains(&node) || is_substitute {
                 committed_log.lossy.insert(node);
             }
+            if restarted
+                && committed_log.unclean.is_some()
+                && let Some(cleanup) = self.cleanups.get(partition)
+            {
+                let is_compacted = |batch: &&BatchInfo| cleanup.cleaned.get(batch) == Some(&true);
+                committed_log.compacted_for_lost_records.extend(dropped.iter().filter(is_compacted));
+            }
             let (why, by_loss) = drop_cause(committed_log, node, &view, is_substitute);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
             committed_log.drops.extend(dropped.into_iter().map(drop));

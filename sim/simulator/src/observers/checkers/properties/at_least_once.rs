@@ -55,6 +55,8 @@ pub(in crate::observers::checkers) struct AtLeastOnce {
     /// For each partition whose topic was deleted and created again: the highest position that each consumer group has
     /// reached by polling the new topic.
     recreated: Arc<SortedMap<TopicPartition, SortedMap<Arc<str>, i64>>>,
+    /// The committed offsets at the deletion of their topic. A coordinator that is down then does not remove them.
+    of_deleted_topics: Arc<SortedMap<Key, Offset>>,
 }
 
 impl AtLeastOnce {
@@ -67,7 +69,12 @@ impl AtLeastOnce {
 
     /// Forgets which records of a deleted partition the consumer groups have processed. A group is not required to
     /// process the records of a deleted topic.
-    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
+    pub fn topic_is_deleted(&mut self, partition: TopicPartition, groups: &GroupsSeen) {
+        for (group, seen) in groups.all() {
+            if let Some((offset, _)) = seen.committed.get(&partition) {
+                Arc::make_mut(&mut self.of_deleted_topics).insert((group.clone(), partition), *offset);
+            }
+        }
         Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
         for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
             in_progress.retain(|((_, of), _)| *of != partition);
@@ -125,6 +132,10 @@ impl AtLeastOnce {
                 // The application called `seek` before this poll, so it skipped the preceding records on purpose. Mark
                 // those records as processed, so that skipping them is not a violation.
                 Arc::make_mut(&mut self.pending_seeks).remove(&(node, partition));
+                done.add(up_to..records.start.max(up_to));
+            }
+            if self.of_deleted_topics.get(&key) == Some(&Offset(records.start)) {
+                // The member continues at the offset of the deleted topic. The summary of the run reports the skip.
                 done.add(up_to..records.start.max(up_to));
             }
             // Transaction markers, aborted records and records that compaction has removed need no processing.
@@ -231,10 +242,14 @@ impl AtLeastOnce {
         };
         if let Some(polled_to) = self.recreated.get(partition) {
             // The topic was recreated, so skip a committed offset that belongs to the deleted topic. That is the case
-            // if the group coordinator has removed the offset. It is also the case if the group has not polled that far
-            // in the new topic.
+            // if the group coordinator has removed the offset, or has had it since before the deletion. It is also the
+            // case if the group has not polled that far in the new topic.
             let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
-            if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
+            let is_unchanged = self.of_deleted_topics.get(key) == Some(&committed);
+            if !stored
+                || is_unchanged
+                || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0)
+            {
                 return;
             }
         }

@@ -22,7 +22,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "",
     excused: "this property does not apply to a member that owned the partition when it sent the commit, or to a \
          fenced member of a consumer group that has no members, or to one that a late request has added \
-         again in its former epoch",
+         again in its former epoch. A commit is not judged if a deposed coordinator changes the group \
+         around the same time",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;

@@ -15,8 +15,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(4, 0, 0),
     source: "KIP-848",
-    excused: "a classic member with an eager assignor revokes all its partitions by itself. The property is not \
-         checked after __consumer_offsets has lost committed records",
+    excused: "a classic member with an eager assignor revokes all its partitions by itself",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;

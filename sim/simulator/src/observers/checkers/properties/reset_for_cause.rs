@@ -1,9 +1,10 @@
 //! `reset-for-cause`: a consumer's position is not reset while it is valid in the leader's log.
 //!
-//! A position reset or an out-of-range error needs one of two reasons:
+//! A position reset or an out-of-range error needs one of these reasons:
 //!
 //! - The position is outside a leader's log, either too low or too high.
 //! - A leader's log lacks the last batch that the consumer read.
+//! - A broker still leads the partition of a deleted topic with the same name.
 //!
 //! It is enough that the reason held at some time since the consumer last received records. A position that the
 //! application set is not checked until the consumer has read from it.
@@ -53,7 +54,8 @@ pub(in crate::observers::checkers) struct Reader {
     /// put the same bytes at the same offset in another leader epoch.
     pub last: (Offset, LeaderEpoch, u32),
     /// Whether a reset of the consumer's position is justified. This becomes true once some leader's log lacks the
-    /// batch `last` or ends before `position`. Only the time since the consumer read `last` counts.
+    /// batch `last`, ends before `position`, or belongs to a deleted topic. Only the time since the consumer read
+    /// `last` counts.
     pub has_cause: bool,
 }
 

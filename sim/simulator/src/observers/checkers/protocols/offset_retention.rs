@@ -30,7 +30,7 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-211, KIP-496",
     excused: "brokers before 4.0 and damaged logs are not checked. An operator may delete offsets, groups and \
          topics. In 4.0.0, a group may expire while its only offsets are in an open transaction (KAFKA-19163). A topic \
-         that a static member adds without a rebalance does not count as subscribed",
+         that a static member adds counts as subscribed only after the next rebalance",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
@@ -52,8 +52,8 @@ pub(super) struct LoggedGroup {
     pending: SortedMap<(TopicPartition, i64), Commit>,
     /// The latest record of a classic group, and the offset of the first record of its generation.
     pub classic: Option<(GroupMetadataValue, Offset)>,
-    /// The topics that have a subscriber in every record of the classic group's generation. A static member can rejoin
-    /// with other topics in the same generation, and a coordinator does not update the group's topics then.
+    /// The topics that have a subscriber in the first record of the classic group's generation. A static member can
+    /// rejoin with other topics in the same generation, and a coordinator does not update the group's topics then.
     classic_topics: Vec<Topic>,
     /// The members of a consumer group.
     members: SortedMap<Arc<str>, Arc<Subscription>>,
@@ -182,19 +182,17 @@ impl LoggedGroup {
     }
 
     fn on_classic_record(&mut self, value: GroupMetadataValue, offset: Offset) {
-        let mut topics = Vec::new();
+        let same_generation = self.classic.take().filter(|(before, _)| before.generation == value.generation);
+        if let Some((_, since)) = same_generation {
+            self.classic = Some((value, since));
+            return;
+        }
+        self.classic_topics.clear();
         for member in &value.members {
-            topics.extend(read_topics(&member.subscription, Topic::existing).unwrap_or_default());
+            self.classic_topics
+                .extend(read_topics(&member.subscription, Topic::existing).unwrap_or_default());
         }
-        let mut since = offset;
-        if let Some((before, first)) = &self.classic
-            && before.generation == value.generation
-        {
-            since = *first;
-            topics.retain(|topic| self.classic_topics.contains(topic));
-        }
-        self.classic = Some((value, since));
-        self.classic_topics = topics;
+        self.classic = Some((value, offset));
     }
 
     fn end_transaction(&mut self, producer_id: i64, is_commit: bool) {

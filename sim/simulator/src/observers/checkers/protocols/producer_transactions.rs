@@ -46,6 +46,8 @@ struct Open {
     needs_new_epoch: bool,
     /// Whether the producer has sent InitProducerId to end the transaction.
     has_asked_for_epoch: bool,
+    /// Whether a commit or abort has failed after that request, which a failed send cancels.
+    has_cancelled_request: bool,
     /// The commit or abort that has timed out, and whose outcome the application does not know.
     timed_out: Option<TransactionCall>,
 }
@@ -139,9 +141,9 @@ impl Transactions {
         let Some(open) = &mut self.open else { return };
         // A producer changes to `transaction.version` 2 when it begins to end a transaction of the former version.
         let has_own_epoch = version >= ADDS_PARTITIONS && self.ending_calls == 0 && open.timed_out.is_none();
-        // A failed send cancels the InitProducerId request, and with `transaction.version` 2 no other follows.
+        // With `transaction.version` 2, no other InitProducerId request follows a cancelled one.
         let previous =
-            self.previous.as_ref().filter(|it| !it.has_asked_for_epoch || version < ADDS_PARTITIONS);
+            self.previous.as_ref().filter(|it| !it.has_cancelled_request || version < ADDS_PARTITIONS);
         let used_up = previous.filter(|it| it.needs_new_epoch || has_own_epoch).and_then(|it| it.sender);
         for (partition, records) in &request.partitions {
             let Some(batch) = records.entries().first() else { continue };
@@ -186,6 +188,7 @@ impl Transactions {
                 self.open.as_mut().filter(|it| is_end && it.timed_out.is_none_or(|of| of == call))
             {
                 open.timed_out = (error == ClientError::TimedOut).then_some(call);
+                open.has_cancelled_request |= open.has_asked_for_epoch && open.timed_out.is_none();
             }
             return;
         }

@@ -125,6 +125,7 @@ impl SharesSeen {
             partition: leader.partition,
             state_epoch: stored.state_epoch,
             first: (start, leader_epoch),
+            loaded_in: leader_epoch,
             passed: start,
             start,
             records: Ranges::default(),
@@ -132,6 +133,7 @@ impl SharesSeen {
             delivered_at: context.at,
         });
         let config = leader.broker.share_group_config(&leader.key.group);
+        seen.loaded_in = seen.loaded_in.max(leader_epoch);
         seen.reads_committed = config.reads_committed;
         seen.on_stored(stored, config.delivery_limit);
         for offsets in seen.pass(leader, start) {
@@ -296,12 +298,15 @@ impl SharesSeen {
             fate: Fate::Unfinished,
             confirmed_in: None,
         };
+        // A deposed leader may release or deliver a record that its successor has loaded as finished.
+        let is_deposed = life.leader_epoch < seen.loaded_in;
         if cause != StateCause::Fetched {
             let (fate, confirmed_in) =
                 (Fate::after(batch.state, cause), is_confirmed.then_some(life.leader_epoch));
             return seen.records.update(batch.offsets.clone(), |own| {
                 let own = own.unwrap_or(&new);
-                let is_final = own.confirmed_in.is_some() && !is_confirmed;
+                let is_final =
+                    own.confirmed_in.is_some() && !is_confirmed || is_deposed && fate == Fate::Unfinished;
                 Some(RecordSeen {
                     fate: if is_final { own.fate } else { fate },
                     confirmed_in: confirmed_in.or(own.confirmed_in),
@@ -338,7 +343,8 @@ impl SharesSeen {
             for (offsets, has_records) in parts {
                 seen.records.update(offsets, |own| {
                     let own = own.filter(|own| info.epoch <= own.seen_in).unwrap_or(&new);
-                    let fate = if own.confirmed_in.is_some() { own.fate } else { Fate::Unfinished };
+                    let fate =
+                        if own.confirmed_in.is_some() || is_deposed { own.fate } else { Fate::Unfinished };
                     Some(RecordSeen { deliveries: own.deliveries + u32::from(has_records), fate, ..*own })
                 });
             }

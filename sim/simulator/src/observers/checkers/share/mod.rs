@@ -49,6 +49,8 @@ struct PartitionSeen {
     state_epoch: i32,
     /// The first start offset, and the epoch of the leader that had it.
     first: (i64, LeaderEpoch),
+    /// The highest leader epoch in which a leader has loaded it.
+    loaded_in: LeaderEpoch,
     /// The highest start offset, and the start offset at the last change.
     passed: i64,
     start: i64,

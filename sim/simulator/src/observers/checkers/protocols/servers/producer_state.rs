@@ -91,7 +91,11 @@ impl Producers {
         let entries = log.producers().known();
         let is_emptied = log.start_offset() > change.before.end && log.batches().is_empty();
         // A follower empties its log for a fetched batch that starts below it, and appends that batch in the same step.
-        let is_restarted = log.start_offset() < change.before.start;
+        let is_restarted = change.before.start == change.before.end
+            && log
+                .batches_from(change.before.end)
+                .first()
+                .is_some_and(|it| it.base_offset < change.before.end);
         if change.is_truncation() || is_emptied || is_restarted || log.directory() != self.directory {
             *self = Producers { was_truncated: true, ..Producers::of(&change.view) };
             let is_removed =
