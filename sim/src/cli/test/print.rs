@@ -98,7 +98,7 @@ impl<'a> Printer<'a> {
                 let mut seeds =
                     results.left.map_or("seeds".to_owned(), |left| counted(left, "seed", "seeds"));
                 seeds.extend(
-                    budget.map(|budget| format!(" for at most {}", Span(Micros(budget.as_micros() as u64)))),
+                    budget.map(|budget| format!(" that start within {}", Span(Micros(budget.as_micros() as u64)))),
                 );
                 self.out.error(&format!(
                     "testing {name} on Kafka {release} in {time} time: {seeds}, {at_once} at a time\n",

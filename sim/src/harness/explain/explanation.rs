@@ -218,13 +218,18 @@ impl Explanation {
         explanation
     }
 
-    /// Lists the last faults of the cluster before the first record without an output was `written`. They can stall a
-    /// service without disturbing a request for that record, as a quota or a new partition does.
+    /// Lists the last faults of the cluster and the last injected errors before the first record without an output was
+    /// `written`. They can stall a service without disturbing a request for that record, as a quota, a new partition or
+    /// an error in a Metadata response does.
     fn add_faults_before(&mut self, written: Time, traffic: &Traffic, cluster: &ClusterHistory) {
-        for fault in faults_near(written, traffic) {
-            let event = Event::of_fault(fault);
-            let is_listed = self.events.iter().any(|listed| is_same_event(listed, &event));
-            if cluster.is_fault_of_cluster(fault) && !is_listed {
+        let faults =
+            faults_near(written, traffic).into_iter().filter(|fault| cluster.is_fault_of_cluster(fault));
+        let is_near_error = |one: &&Incident| {
+            matches!(one.what, What::Refused { .. }) && (written - FAULT_WINDOW..=written).contains(&one.at)
+        };
+        let errors = cluster.incidents.iter().rev().filter(is_near_error).take(MOST_INCIDENTS);
+        for event in faults.map(Event::of_fault).chain(errors.map(|one| Event::of_incident(one, cluster))) {
+            if !self.events.iter().any(|listed| is_same_event(listed, &event)) {
                 self.events.push(event);
             }
         }

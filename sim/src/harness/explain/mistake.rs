@@ -204,6 +204,12 @@ impl Selection<'_> {
         };
         account.remark = match (fetches.is_empty(), writes.is_empty()) {
             (true, _) => Some(format!("no {api} response had {id}, which is at offset {offset} of {input}")),
+            (_, true) if !is_passed && fetches.last().is_some_and(|fetch| self.has_ended_after(*fetch)) => {
+                Some(format!(
+                    "{}; the last process that fetched it has ended, and no other has fetched it",
+                    self.unsent(&id)
+                ))
+            }
             (_, true) => Some(self.unsent(&id)),
             _ => None,
         };

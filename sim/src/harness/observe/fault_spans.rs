@@ -3,6 +3,7 @@
 use crate::harness::history::traffic::FaultSpan;
 use kafka::ids::NodeId;
 use kafka::time::Time;
+use simulator::base::nodes::is_feeder;
 use simulator::scenarios::step::{Respond, Step};
 use simulator::scenarios::words::{Role, Span};
 use simulator::search::causes::slice::is_fault;
@@ -43,7 +44,7 @@ enum End {
     Heal([Vec<NodeId>; 2]),
     /// A `release` of all rules, or of the rule with this name.
     Release(Option<String>),
-    /// This step, which undoes a change of an ACL or a password.
+    /// This step, which undoes a change of an ACL, a password or a quota.
     Undo(Box<Step>),
     /// The step changes a machine or a clock, and only a further such step can undo that.
     Unknown,
@@ -91,6 +92,20 @@ impl Faults {
             Step::InvalidatePassword(user) => End::Undo(Box::new(Step::RestorePassword(user.clone()))),
             undo @ (Step::GrantAcl(_) | Step::RevokeAcl(_) | Step::RestorePassword(_)) => {
                 return self.end(now, |end| matches!(end, End::Undo(own) if **own == *undo));
+            }
+            // The quota of a feed only exempts it from the default quota.
+            Step::SetQuota(quota) if quota.client_id.as_deref().is_some_and(is_feeder) => return,
+            Step::SetQuota(quota) => {
+                let mut removal = quota.clone();
+                for (_, limit) in &mut removal.settings.0 {
+                    *limit = None;
+                }
+                let is_removal = removal == *quota;
+                let undo = Step::SetQuota(removal);
+                if is_removal {
+                    return self.end(now, |end| matches!(end, End::Undo(own) if **own == undo));
+                }
+                End::Undo(Box::new(undo))
             }
             Step::Kill(role) | Step::LoseBroker(role) | Step::Shutdown(role) | Step::Pause(role) => {
                 End::Start(node(role))
@@ -172,4 +187,39 @@ fn covers(cluster: &dyn FaultyNodes, all: &[NodeId], some: &[NodeId]) -> bool {
     let clients = cluster.real_clients();
     let has_all_clients = clients.first().is_some_and(|first| all.contains(first));
     some.iter().all(|node| all.contains(node) || (has_all_clients && clients.contains(node)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct NoNodes;
+
+    impl FaultyNodes for NoNodes {
+        fn with_role(&self, _: &Role) -> Option<NodeId> {
+            None
+        }
+
+        fn serves(&self, _: NodeId) -> bool {
+            false
+        }
+
+        fn real_clients(&self) -> Vec<NodeId> {
+            Vec::new()
+        }
+    }
+
+    #[test]
+    fn a_quota_is_one_fault_that_lasts_until_it_is_removed() {
+        let mut faults = Faults::default();
+        for (at, client_id, limit) in
+            [(1, Some("trial-feed"), Some(1_000_000)), (2, None, Some(110)), (3, None, None)]
+        {
+            let quota =
+                serde_json::json!({ "client_id": client_id, "settings": { "producer_byte_rate": limit } });
+            faults.on_step(&NoNodes, &Step::SetQuota(serde_json::from_value(quota).unwrap()), Time(at));
+        }
+        let spans = Vec::from_iter(faults.into_spans().iter().map(|span| (span.at, span.ended)));
+        assert_eq!(spans, [(Time(2), Some(Time(3)))]);
+    }
 }

@@ -24,7 +24,8 @@ fn service() {
     let pause = || std::thread::sleep(Duration::from_millis(50));
     let marker = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("started");
     let is_first_process = std::fs::File::create_new(marker).is_ok();
-    let gets_stuck = mode == "gets-stuck" || mode == "stuck-until-restart" && is_first_process;
+    let gets_stuck =
+        mode == "gets-stuck" || mode == "stops-fetching" || mode == "stuck-until-restart" && is_first_process;
     let mut position = loop {
         client.call(10, 0, &string("billing"));
         match client.committed("billing", "orders") {
@@ -55,6 +56,10 @@ fn service() {
             continue;
         }
         let end = client.end_offset("orders");
+        if mode == "stops-fetching" && !is_first_process {
+            pause();
+            continue;
+        }
         let fetched = client.fetch("orders", position);
         if mode == "copies" && end > position {
             let path = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("rows");
@@ -195,6 +200,12 @@ fn a_bug_is_found_and_explained_and_its_fix_passes() {
             let ran = tested(folder, ("gets-stuck", "at-least-once"), "", &[]);
             ran.has(1, &["the service stays behind", "has not reached invoices", "the output of instance 1"]);
             ran.has(1, &["instance 1 has printed no line since"]);
+            assert!(!ran.output.contains("no other has fetched it"), "{}", ran.output);
+        },
+        &|folder| {
+            let faults = r#", {"run_for": "500ms"}, {"kill_instance": {}}"#;
+            tested(folder, ("stops-fetching", "at-least-once"), faults, &[])
+                .has(1, &["the last process that fetched it has ended, and no other has fetched it"]);
         },
         &|folder| {
             let faults = r#", {"pause_instance": {"for": "500ms", "before": "Produce"}}, {"run_for": "1s"}, {"stop_instance": {}}"#;

@@ -597,7 +597,8 @@ verbs! {
     /// Kills a broker that `trial test` does not start again when it ends the faults, so the service must catch up
     /// without it. Takes a broker, or a role such as `leader of orders-0`.
     LoseBroker(Role) = "lose_broker", Fault;
-    /// Holds back the records for the fed topics for a time, and then writes them at once. Takes that time.
+    /// Holds back the records for the fed topics for a time, and then writes them at once. Takes that time, which may
+    /// be up to a minute.
     PauseFeed(Span) = "pause_feed", Fault;
     /// Allows a `user` some `operations` on a `topic`, a `group`, a `transactional_id` or the `cluster`, as
     /// `kafka-acls.sh --add` does. Requires `authorizer.class.name`.

@@ -149,7 +149,11 @@ impl Filter<'_> {
             (None, Some(_), _) => return fail("topic", "`topic` needs `before` or `after`".to_owned()),
             (None, _, Some(_)) => return fail("as", "`as` needs `before` or `after`".to_owned()),
             (Some(api), Some(_), _) if !WITH_TOPICS.contains(&api) => {
-                return fail("topic", format!("{} requests name no topic", api.name()));
+                let allowed = Vec::from_iter(WITH_TOPICS.iter().map(|api| api.name())).join(", ");
+                return fail(
+                    "topic",
+                    format!("`topic` cannot select {} requests, only {allowed}", api.name()),
+                );
             }
             (_, Some(topic), _) if !Topic::is_legal_name(topic) => {
                 return fail("topic", format!("`{topic}` is not a valid topic name"));
