@@ -394,6 +394,15 @@ fn a_skipped_record_is_attributed_if_the_unclean_leader_was_an_empty_eligible_re
 }
 
 #[test]
+fn a_last_leader_is_recognized_if_one_commit_has_elected_and_fenced_it() {
+    let case = found(include_str!("../checkers/found_plans/last-leader-within-one-commit.json"));
+    assert_eq!(
+        causes(&case, &["leader-completeness"], &names_of).to_string(),
+        "leader-completeness: KIP-966 (last-leader)"
+    );
+}
+
+#[test]
 fn a_late_offset_is_recognized_if_an_aborted_transaction_had_the_newer_one() {
     let story = include_str!("../../../../scenarios/transactions/late-offsets-replace-newer.json");
     let mut written: serde_json::Value = serde_json::from_str(story).unwrap();

@@ -64,6 +64,11 @@ struct Observer {
     isr: Vec<BrokerId>,
     /// The latest ISR that was not empty.
     last_isr: Vec<BrokerId>,
+    /// The latest leader in the active controller's state.
+    latest_leader: Option<BrokerId>,
+    /// That leader, when the controller last had none for the partition. One commit can cover its election and its
+    /// fencing, so that it is not in `last_isr`.
+    former_leader: Option<BrokerId>,
     /// The replicas that have left the ISR since it last had `min.insync.replicas` members.
     eligible: BTreeSet<BrokerId>,
     /// The members of the active controller's ISR since that last had the minimum. One commit can cover several
@@ -88,6 +93,11 @@ impl Observer {
                     self.since_minimum.clear();
                 }
                 self.since_minimum.extend(&state.isr);
+                if state.leader == BrokerId::NONE {
+                    self.former_leader = self.latest_leader;
+                } else {
+                    self.latest_leader = Some(state.leader);
+                }
             }
         }
         self.read_losses(log, world.now());
@@ -163,7 +173,9 @@ impl Observer {
         self.eligible.retain(|broker| state.assigned.contains(broker) && !self.unclean.contains(broker));
         let is_election = self.leader_epoch.replace(state.leader_epoch) != Some(state.leader_epoch);
         let has_eligible = !self.eligible.is_disjoint(&self.since_minimum);
-        if is_election && self.has_elr && !has_eligible && self.last_isr.contains(&state.leader) {
+        let was_last = self.last_isr.contains(&state.leader)
+            || self.isr.is_empty() && self.former_leader == Some(state.leader);
+        if is_election && self.has_elr && !has_eligible && was_last {
             self.last_known.insert(state.leader, life(state.leader));
         }
         self.unclean.retain(|broker| self.isr.contains(broker) || !state.isr.contains(broker));
