@@ -114,9 +114,9 @@ impl SharesSeen {
         history: &History,
         context: &mut Context<'_>,
     ) {
-        // A broker can learn of its election, and load its log, after its successor has written more.
-        let is_outdated = self.committed_ends.get(&stored_in).is_some_and(|seen| end < *seen);
-        if is_outdated && is_deposed(broker, stored_in, history) {
+        // A broker can learn of its election, and load its log, after its successor has taken over. That log may lack
+        // the successor's records, or have records that will be truncated.
+        if is_deposed(broker, stored_in, history) {
             return;
         }
         // Two coordinators can load different uncommitted records that end at the same offset.
