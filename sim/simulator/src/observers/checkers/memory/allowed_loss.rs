@@ -1,6 +1,6 @@
 //! Decides whether Kafka's guarantees allow a partition to lose committed records.
 
-use super::committed_log::{Committed, CommittedLog, Declared};
+use super::committed_log::{Committed, CommittedLog, Declared, Drop};
 use kafka::collections::Collect;
 use kafka::ids::{BrokerId, NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
@@ -84,8 +84,10 @@ impl CommittedLog {
             let machines: BTreeSet<NodeId> = lost.map(|drop| drop.node).collect_btree_set();
             self.exceeds_guarantee(&machines, minimum).then_some(Declared::PowerLoss)
         };
-        let by_compaction =
-            || self.compacted_for_lost_records.contains(batch).then_some(Declared::UncleanElection);
+        let by_compaction = || {
+            let mut drops = self.drops.iter().filter(|drop| drop.batch == *batch);
+            drops.any(Drop::is_by_compaction).then_some(Declared::UncleanElection)
+        };
         self.declared_of(minimum).or_else(by_power).or_else(by_compaction)
     }
 

@@ -191,9 +191,6 @@ pub struct CommittedLog {
     pub lossy: BTreeSet<NodeId>,
     /// The nodes whose disk was damaged. A batch may be unreadable there even if the replica's log still lists it.
     pub damaged: BTreeSet<NodeId>,
-    /// The batches that a restart has removed from the end of a replica's log, because compaction had removed their
-    /// records. That needs an unclean election, which has truncated the later records with the same keys.
-    pub(super) compacted_for_lost_records: Vec<BatchInfo>,
     /// The most recent leader's value of `min.insync.replicas`.
     pub min_insync_replicas: usize,
     /// The number of copies that every committed record is guaranteed: the lowest `min.insync.replicas` that any leader
@@ -279,7 +276,6 @@ impl CommittedLog {
             unclean_pending: false,
             lossy: BTreeSet::new(),
             damaged: BTreeSet::new(),
-            compacted_for_lost_records: Vec::new(),
             min_insync_replicas: 1,
             lowest_minimum: usize::MAX,
             links: SharedList::default(),
@@ -363,9 +359,13 @@ impl CommittedLog {
     /// Returns whether a batch was appended before the last unclean election and is not known to have been committed.
     /// The checkers never treat that batch as committed, even if the leader that the election replaced acknowledged it.
     pub fn is_of_a_deposed_leader(&self, batch: &BatchInfo) -> bool {
-        self.unclean.is_some_and(|unclean| batch.epoch < unclean)
-            && self.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
-            && !self.lost.iter().any(|(old, _)| old.batch == *batch)
+        self.unclean.is_some_and(|unclean| batch.epoch < unclean) && !self.was_committed(batch)
+    }
+
+    /// Returns whether a batch is committed, or was before it was lost.
+    pub(crate) fn was_committed(&self, batch: &BatchInfo) -> bool {
+        self.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
+            || self.lost.iter().any(|(old, _)| old.batch == *batch)
     }
 
     /// Returns whether `node` has removed a batch at `offset` for which [`Self::is_of_a_deposed_leader`] holds.

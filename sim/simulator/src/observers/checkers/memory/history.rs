@@ -7,7 +7,7 @@
 use super::cleanup::CleanupHistory;
 use super::committed_log::{CommittedLog, Deletion, Drop, Seen, StateChange, StateSeen};
 use super::deleted_topics::DeletedTopics;
-use super::drop_cause::drop_cause;
+use super::drop_cause::{drop_cause, mark_drops_by_compaction};
 use super::logical_log::{CleanupHistories, Task};
 use super::reused_offsets::ReusedOffsets;
 use super::seen::share_log;
@@ -609,16 +609,13 @@ impl History {
             if restarted && committed_log.damaged.contains(&node) || is_substitute {
                 committed_log.lossy.insert(node);
             }
-            if restarted
-                && committed_log.unclean.is_some()
-                && let Some(cleanup) = self.cleanups.get(partition)
-            {
-                let is_compacted = |batch: &&BatchInfo| cleanup.cleaned.get(batch) == Some(&true);
-                committed_log.compacted_for_lost_records.extend(dropped.iter().filter(is_compacted));
-            }
             let (why, by_loss) = drop_cause(committed_log, node, &view, is_substitute);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
+            let first_drop = committed_log.drops.len();
             committed_log.drops.extend(dropped.into_iter().map(drop));
+            if restarted && let Some(cleanup) = self.cleanups.get(partition) {
+                mark_drops_by_compaction(committed_log, node, first_drop, cleanup);
+            }
         }
         let minimum_changed =
             view.role == Role::Leader && view.min_insync_replicas != committed_log.min_insync_replicas;

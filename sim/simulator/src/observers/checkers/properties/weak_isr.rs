@@ -21,7 +21,8 @@ pub(in crate::observers::checkers) const INFO: PropertyInfo = PropertyInfo {
     since: Release::new(2, 1, 0),
     source: "KIP-320",
     excused: "the property does not apply to data losses that the Kafka settings allow. An ISR member that \
-         has lost records is not checked until it is in the ISR again and has every committed record",
+         has lost records is not checked until it is in the ISR again and has every committed record. A \
+         member may lack records that it has compacted away because of later records that an unclean election has removed",
 };
 
 pub(in crate::observers::checkers) const CLASS: PropertyClass = PropertyClass::Cluster;
