@@ -1,7 +1,7 @@
 //! Finds the batches that an acknowledgement refers to, in the log of the broker that has responded.
 
 use super::{Ledger, Send};
-use crate::observers::checkers::memory::committed_log::{CommittedLog, holding};
+use crate::observers::checkers::memory::committed_log::holding;
 use crate::observers::checkers::memory::history::History;
 use kafka::broker::replica::view::Role;
 use kafka::command::SendId;
@@ -50,10 +50,10 @@ impl Ledger {
         // A former leader may also have acknowledged a retry as the duplicate of a committed batch. An
         // uncommitted batch that it had at that offset in an earlier epoch is then not the one.
         let is_repeated = is_idempotent
-            && there.is_some_and(|batch| is_free(&batch) && was_committed(committed_log, &batch));
+            && there.is_some_and(|batch| is_free(&batch) && committed_log.was_committed(&batch));
         let cut = || {
             let batch = committed_log.cut_as_leader(seen.node, offset, self.get(send)?.at)?;
-            (!is_repeated || was_committed(committed_log, &batch)).then_some(batch)
+            (!is_repeated || committed_log.was_committed(&batch)).then_some(batch)
         };
         let own = own.or_else(cut);
         // Before message format v2, no leader epoch tells whether the broker appended a truncated batch.
@@ -97,10 +97,4 @@ impl Ledger {
         };
         log.iter_from(after).take_while(is_own).copied().collect()
     }
-}
-
-/// Returns whether a batch is committed, or was before it was lost.
-fn was_committed(log: &CommittedLog, batch: &BatchInfo) -> bool {
-    log.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
-        || log.lost.iter().any(|(old, _)| old.batch == *batch)
 }

@@ -322,10 +322,9 @@ impl<'a> Check<'a> {
     }
 }
 
+/// Returns whether a batch was committed. A deleted batch counts, because the checkers may have forgotten it.
 fn was_committed(batch: &BatchInfo, committed_log: &CommittedLog) -> bool {
-    batch.last_offset < committed_log.deleted
-        || committed_log.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
-        || committed_log.lost.iter().any(|(old, _)| old.batch == *batch)
+    batch.last_offset < committed_log.deleted || committed_log.was_committed(batch)
 }
 
 /// Reports a violation for each key that has lost its committed value on a replica in two steps. First, the log cleaner

@@ -210,10 +210,8 @@ impl Loss {
         let Missing::Batch(batch) = self.missing else { return violation.is_some() };
         let is_lost = log.lost.iter().any(|(lost, _)| lost.batch == batch);
         let Some(violation) = violation else { return is_lost && had_other_copy(log, &batch, self.at) };
-        let was_committed =
-            is_lost || log.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch);
         // An earlier batch counts, because the records after a lost batch are also lost or replaced.
-        was_committed
+        log.was_committed(&batch)
             && (!OF_A_MISSING_RECORD.contains(&violation.property) || batch.base_offset <= violation.offset)
     }
 
