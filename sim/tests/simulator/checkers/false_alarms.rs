@@ -195,6 +195,32 @@ fn only_its_own_coordinator_excuses_a_share_group() {
 }
 
 #[test]
+fn the_offset_of_a_deleted_topic_excuses_no_later_commit_of_the_same_offset() {
+    let written = r#"{ "title": "A group reaches the offset of a deleted topic in its successor",
+      "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]] } },
+        "settings": { "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0,
+          "auto.create.topics.enable": false },
+        "clients": { "producer-1": {},
+          "consumer-1": { "group.id": "g", "subscribe": "t", "auto.offset.reset": "earliest",
+            "enable.auto.commit": false, "commits": "before-work", "processing": "1s" } } },
+      "steps": [
+        { "produce": { "to": "t-0", "values": ["m1", "m2"] } }, { "run_for": "5s" },
+        { "expect": { "committed": { "group": "g", "of": "t-0", "is": 2 } } },
+        { "delete_topic": { "topic": "t" } }, { "run_for": "1s" },
+        { "create_topic": { "topic": "t", "assignment": [[0]] } }, { "run_for": "1s" },
+        { "produce": { "to": "t-0", "value": "m3" } }, { "run_for": "10s" },
+        { "expect": { "committed": { "group": "g", "of": "t-0", "is": 1 } } },
+        { "produce": { "to": "t-0", "value": "m4" } },
+        { "run_until": { "committed": { "group": "g", "of": "t-0", "is": 2 } } },
+        { "kill": "consumer-1" }, { "run_for": "1s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    let scenario = parse(Source::of("again.json", written)).unwrap().scenario;
+    let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), 0).first(false).unwrap().result;
+    assert!(result.unmet.is_none());
+    assert_eq!(result.verdict.violates, ["at-least-once"]);
+}
+
+#[test]
 fn the_listed_epoch_of_a_deleted_topic_does_not_stop_a_consumer() {
     // The consumer of real Kafka 4.4.0 reads the record too.
     assert_no_violation(include_str!("found_plans/late-offset-of-deleted-topic.json"));

@@ -56,6 +56,7 @@ pub(in crate::observers::checkers) struct AtLeastOnce {
     /// reached by polling the new topic.
     recreated: Arc<SortedMap<TopicPartition, SortedMap<Arc<str>, i64>>>,
     /// The committed offsets at the deletion of their topic. A coordinator that is down then does not remove them.
+    /// An entry ends when its group commits another offset.
     of_deleted_topics: Arc<SortedMap<Key, Offset>>,
 }
 
@@ -198,6 +199,7 @@ impl AtLeastOnce {
             false => std::mem::take(Arc::make_mut(&mut self.touched)),
         };
         touched.extend(groups.changed_offsets().iter().cloned());
+        self.forget_replaced_offsets(groups);
         let is_behind = |key: &Key| {
             let committed = groups.get(&key.0).and_then(|seen| seen.committed.get(&key.1));
             let up_to = self.done.get(key).and_then(|done| done.up_to);
@@ -205,6 +207,18 @@ impl AtLeastOnce {
         };
         let behind: Vec<Key> = touched.into_iter().filter(is_behind).collect();
         behind.iter().for_each(|key| self.check(key, groups, history, context));
+    }
+
+    /// Forgets each offset of a deleted topic that its group has just replaced. If the group commits the same offset
+    /// later, that offset belongs to the new topic.
+    fn forget_replaced_offsets(&mut self, groups: &GroupsSeen) {
+        for key in groups.changed_offsets() {
+            let Some(old) = self.of_deleted_topics.get(key) else { continue };
+            let committed = groups.get(&key.0).and_then(|seen| seen.committed.get(&key.1));
+            if committed.is_some_and(|(offset, _)| offset != old) {
+                Arc::make_mut(&mut self.of_deleted_topics).remove(key);
+            }
+        }
     }
 
     /// Marks the records that a group member has skipped with a seek as processed, so that skipping them is not a
