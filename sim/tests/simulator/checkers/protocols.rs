@@ -9,6 +9,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::records::{self, ControlRecord};
 use kafka::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatResponse, JOIN};
 use kafka::messages::fetch::IsolationLevel;
+use kafka::messages::init_producer_id::InitProducerIdRequest;
 use kafka::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, ListedOffset, OffsetQuery};
 use kafka::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse};
 use kafka::messages::produce::{Acks, ProduceRequest};
@@ -138,20 +139,45 @@ fn polls(topic: &str, batch: RecordBatch) -> Vec<Forged> {
     })]
 }
 
+/// Returns the step in which a producer sends a batch with this sequence number, always in the same epoch.
+fn produces(sequence: i32) -> Forged {
+    let numbered = records::numbered(&batch(), (7, 0), sequence);
+    let partitions = vec![(TopicPartition::new("out", 0), numbered.into())];
+    sends(ProduceRequest {
+        transactional_id: None,
+        acks: Acks::All,
+        timeout: Micros::ZERO,
+        partitions,
+        topic_ids: Vec::new(),
+    })
+}
+
 #[test]
 fn the_first_batch_of_an_epoch_has_sequence_number_0() {
-    let steps = |sequence| {
-        let numbered = records::numbered(&batch(), (7, 0), sequence);
-        let partitions = vec![(TopicPartition::new("out", 0), numbered.into())];
-        vec![sends(ProduceRequest {
-            transactional_id: None,
-            acks: Acks::All,
-            timeout: Micros::ZERO,
-            partitions,
-            topic_ids: Vec::new(),
-        })]
+    tells_apart("producer-sequences", "producer-1", vec![produces(0)], vec![produces(1)]);
+}
+
+#[test]
+fn a_producer_keeps_its_epoch_only_if_its_request_for_a_new_one_was_cancelled() {
+    let steps = |result| {
+        let begin = || delivers(Delivery::Transaction { call: TransactionCall::Begin, result: Ok(()) });
+        let mut steps = vec![
+            begin(),
+            produces(0),
+            sends(InitProducerIdRequest::default()),
+            delivers(Delivery::Transaction { call: TransactionCall::Commit, result }),
+        ];
+        if result.is_err() {
+            steps.push(delivers(Delivery::Transaction { call: TransactionCall::Abort, result: Ok(()) }));
+        }
+        steps.extend([begin(), produces(1)]);
+        steps
     };
-    tells_apart("producer-sequences", "producer-1", steps(0), steps(1));
+    let world = run(&ALL_CLIENTS.replace(r#"{ "hold": { "api": "WriteTxnMarkers" } }, "#, ""));
+    let is_reported =
+        |result| violated(&world, "producer-2", steps(result)).contains(&"producer-transactions");
+    assert!(!is_reported(Err(ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber))));
+    assert!(is_reported(Ok(())));
 }
 
 #[test]
