@@ -86,7 +86,10 @@ pub fn analyse(
     out: &mut Out,
 ) -> Result<Why, Problem> {
     let used_millis = AtomicU64::new(0);
-    let limit = Limit::new(&used_millis, millis(arguments.budget.unwrap_or(BUDGET)));
+    let most_millis = millis(arguments.budget.unwrap_or(BUDGET));
+    let has_used =
+        |percent: u64| used_millis.load(Ordering::Relaxed) >= most_millis.saturating_mul(percent) / 100;
+    let limit = Limit::new(&has_used);
     let is_chart_chosen = arguments.moments.is_some() || arguments.futures.is_some();
     let chart_limit = if is_chart_chosen && arguments.budget.is_none() { Limit::NONE } else { limit };
     let request =

@@ -80,15 +80,12 @@ impl<'a> Guided<'a> {
                 || jobs.at_most.is_some_and(|time| bar.elapsed() >= time.saturating_add(extra))
         };
         let stop = || is_over(Duration::ZERO);
-        let abandon = || is_over(LAST_ANALYSES);
+        let abandon = |_percent: u64| is_over(LAST_ANALYSES);
         let (mut summary, mut refused, mut saved_at) = (Summary::default(), None, Duration::ZERO);
         while summary.trials < count && !stop() && refused.is_none() && out.lost().is_none() {
-            for outcome in self.search.round(
-                count - summary.trials,
-                &Threads(jobs.threads),
-                &stop,
-                Limit::until(&abandon),
-            ) {
+            for outcome in
+                self.search.round(count - summary.trials, &Threads(jobs.threads), &stop, Limit::new(&abandon))
+            {
                 summary.take(&outcome);
                 match self.keep_if_shortest(&outcome, &mut summary, found) {
                     Ok(line) => line.iter().for_each(|line| bar.suspend(|| out.line(line))),

@@ -23,6 +23,6 @@ fn an_analysis_that_reaches_its_limit_has_no_result() {
         assert_eq!(analyse(limit), (None, 0), "limit {limit}");
     }
     let mut left = u64::MAX;
-    assert_eq!(causes_within(&case, &["log-matching"], &judge, &mut left, Limit::until(&|| true)), None);
+    assert_eq!(causes_within(&case, &["log-matching"], &judge, &mut left, Limit::new(&|_| true)), None);
     assert_eq!(left, u64::MAX);
 }

@@ -1,48 +1,38 @@
-//! A limit on the processor time that the analysis of a failure may use.
+//! A limit on the time that the analysis of a failure may use.
 //!
-//! A run cannot read a clock, so another thread measures the time and publishes it, or the caller says when to stop.
-//! Reruns check the limit after each event.
+//! A run cannot read a clock, so the caller measures the time. Reruns ask it after each event.
 
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The point at which reruns stop. A limit that has been reached stays reached.
 #[derive(Copy, Clone)]
 pub struct Limit<'a> {
-    used_millis: &'a AtomicU64,
-    most_millis: u64,
-    stop: Option<&'a (dyn Fn() -> bool + Sync)>,
+    has_used: &'a (dyn Fn(u64) -> bool + Sync),
+    percent: u64,
 }
 
 impl fmt::Debug for Limit<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Limit").field("most_millis", &self.most_millis).finish_non_exhaustive()
+        f.debug_struct("Limit").field("percent", &self.percent).finish_non_exhaustive()
     }
 }
 
-static NO_TIME_USED: AtomicU64 = AtomicU64::new(0);
-
 impl<'a> Limit<'a> {
     /// The limit that is never reached.
-    pub const NONE: Limit<'static> = Limit { used_millis: &NO_TIME_USED, most_millis: u64::MAX, stop: None };
+    pub const NONE: Limit<'static> = Limit { has_used: &|_| false, percent: 100 };
 
-    /// Creates a limit that is reached once the caller has raised `used_millis` to `most_millis`.
-    pub fn new(used_millis: &'a AtomicU64, most_millis: u64) -> Limit<'a> {
-        Limit { used_millis, most_millis, stop: None }
-    }
-
-    /// Creates a limit that is reached once `stop` returns true.
-    pub fn until(stop: &'a (dyn Fn() -> bool + Sync)) -> Limit<'a> {
-        Limit { stop: Some(stop), ..Limit::NONE }
+    /// Creates a limit. `has_used` returns whether the given percentage of the allowed time has been used.
+    pub fn new(has_used: &'a (dyn Fn(u64) -> bool + Sync)) -> Limit<'a> {
+        Limit { has_used, percent: 100 }
     }
 
     /// Returns the limit that is reached after this percentage of the time.
     pub(super) fn percent(self, percent: u64) -> Limit<'a> {
-        Limit { most_millis: self.most_millis.saturating_mul(percent) / 100, ..self }
+        Limit { percent: self.percent * percent / 100, ..self }
     }
 
     /// Returns whether the time is used up.
     pub fn is_reached(self) -> bool {
-        self.used_millis.load(Ordering::Relaxed) >= self.most_millis || self.stop.is_some_and(|stop| stop())
+        (self.has_used)(self.percent)
     }
 }
