@@ -46,6 +46,14 @@ fn a_find_does_not_depend_on_the_number_of_jobs_and_replays_from_its_file() {
 }
 
 #[test]
+fn a_cause_is_found_although_skipped_steps_keep_the_failure_from_recurring() {
+    let directory = tempfile::tempdir().unwrap();
+    let lines = search(directory.path(), "--era 4.4 --seed 409000000 --trials 33");
+    let find = lines.iter().find(|line| line["seed"] == 409_000_032).expect("the last trial fails");
+    assert_eq!(find["attributed"][0]["causes"][0]["source"], "KIP-966", "{find}");
+}
+
+#[test]
 fn a_search_continues_from_the_corpus_of_all_parts() {
     let directory = tempfile::tempdir().unwrap();
     let run = |arguments: &str| {

@@ -17,7 +17,7 @@ use super::batch::Candidate;
 use crate::scenarios::run::{RunResult, seed_of};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::write::write;
-use crate::search::causes::attribution::causes_within;
+use crate::search::causes::attribution::{Attribution, causes_within};
 use crate::search::causes::case::Case;
 use crate::search::causes::fixing_changes::Cause;
 use crate::search::causes::known::Known;
@@ -163,8 +163,18 @@ pub(super) fn analyse(
     let mut left = most_events;
     if let Some(failure) = &mut outcome.failure {
         let judge = |result: &RunResult| question.fails_by(result);
-        failure.attribution =
-            causes_within(&case(question, candidate), &outcome.fails_by, &judge, &mut left, limit);
+        let mut causes_of = |case: &Case| causes_within(case, &outcome.fails_by, &judge, &mut left, limit);
+        // The generated plan comes first, because a rerun with a fix may need a step that the failing run skipped. Such
+        // a step can also keep the failure from recurring, so the saved plan, which lacks it, may still have a cause.
+        let generated = case(question, candidate);
+        let saved = Case::of(&failure.scenario, &question.era, generated.seed);
+        failure.attribution = causes_of(&generated);
+        if failure.attribution.as_ref().is_some_and(|found| !found.is_complete())
+            && saved.plan.steps != generated.plan.steps
+            && let Some(complete) = causes_of(&saved).filter(Attribution::is_complete)
+        {
+            failure.attribution = Some(complete);
+        }
     }
     (outcome, most_events - left)
 }
