@@ -122,6 +122,15 @@ pub trait Disk {
     /// Makes a directory's entries durable (fsync of the directory).
     fn flush_directory(&mut self, path: &str) -> Result<(), DiskError>;
 
+    /// Like [`Disk::flush_directory`], for the files of `kafka-storage.sh format`. That tool runs before the process
+    /// starts, so this takes none of the process's time.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    fn flush_formatted_directory(&mut self, path: &str) -> Result<(), DiskError> {
+        self.flush_directory(path)
+    }
+
     /// Returns the size of the volume that has a log directory.
     ///
     /// Internal: not covered by the compatibility promise.

@@ -257,6 +257,18 @@ impl RaftClient {
 
     /// Opens the metadata log and restores the role from the `quorum-state` file. Called when the process starts.
     pub fn start(&mut self, env: &mut Env<'_>) {
+        // The directory is formatted first, because that flushes it. Kafka does not flush it after it creates the log.
+        let is_controller = self.config.node(self.own).is_some();
+        if self.supports_directory_ids && (is_controller || self.config.has_dynamic_voters()) {
+            let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));
+            let id = || DirectoryId(draw() << 64 | draw());
+            let Ok(id) =
+                voters::read_or_create_directory_id(&self.log_directory, self.own, id, &mut *env.disk)
+            else {
+                return self.fail(RaftFailure::Disk);
+            };
+            self.directory = id;
+        }
         let opened = MetadataLog::open_in(
             &self.log_directory,
             self.log_rules,
@@ -270,17 +282,6 @@ impl RaftClient {
         };
         let (election, start) = Election::after_restart(stored, self.own, log.end());
         self.log = Some(log);
-        let is_controller = self.config.node(self.own).is_some();
-        if self.supports_directory_ids && (is_controller || self.config.has_dynamic_voters()) {
-            let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));
-            let id = || DirectoryId(draw() << 64 | draw());
-            let Ok(id) =
-                voters::read_or_create_directory_id(&self.log_directory, self.own, id, &mut *env.disk)
-            else {
-                return self.fail(RaftFailure::Disk);
-            };
-            self.directory = id;
-        }
         if self.supports_directory_ids {
             self.load_voters(env);
         }

@@ -191,7 +191,7 @@ pub(super) fn read_or_create_directory_id(
     draw: impl FnOnce() -> DirectoryId,
     disk: &mut dyn Disk,
 ) -> Result<DirectoryId, DiskError> {
-    disk.create_directory(directory)?;
+    create_directories(directory, disk)?;
     let path = format!("{directory}/{META_PROPERTIES}");
     if let Some(bytes) = checkpoint::read(&path, disk)?
         && let Some(known) = std::str::from_utf8(&bytes).ok().and_then(meta_properties::directory_id)
@@ -200,6 +200,7 @@ pub(super) fn read_or_create_directory_id(
     }
     let id = draw();
     write_meta_properties(directory, own, id, disk)?;
+    disk.flush_formatted_directory(directory)?;
     Ok(id)
 }
 

@@ -197,4 +197,9 @@ impl Disk for SimDisk {
         self.commit_journal();
         Ok(())
     }
+
+    fn flush_formatted_directory(&mut self, path: &str) -> Result<(), DiskError> {
+        self.check_path(path, false)?;
+        Arc::make_mut(&mut self.tree).flush(path)
+    }
 }
