@@ -71,12 +71,21 @@ pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
 /// # Errors
 /// Returns `Malformed` if the bytes are not a valid subscription.
 pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
-    read_subscription_with(bytes, era, |name| Some(Topic::new(name)))
+    read_subscription_with(bytes, newest_version(era), |name| Some(Topic::new(name)))
 }
 
 /// Decodes a subscription. Omits topic names that this process has not interned, because no such topic exists.
 pub(crate) fn read_known_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
-    read_subscription_with(bytes, era, Topic::existing)
+    read_subscription_with(bytes, newest_version(era), Topic::existing)
+}
+
+/// Decodes only the owned partitions of a subscription, omitting topic names that this process has not interned.
+///
+/// Internal: not covered by the compatibility promise.
+#[doc(hidden)]
+pub fn read_owned_partitions(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
+    let newest = 1;
+    Ok(read_subscription_with(bytes, newest, Topic::existing)?.owned)
 }
 
 /// Decodes only the topics of a subscription, as the group coordinator does: it reads every version as version 0.
@@ -98,9 +107,10 @@ pub fn read_topics(
 /// A function that maps a decoded topic name to its topic, or to `None` if the decoder should omit that topic.
 type LookUp = fn(&str) -> Option<Topic>;
 
-fn read_subscription_with(bytes: &Bytes, era: &Era, look_up: LookUp) -> Result<Subscription, Malformed> {
+/// Decodes the fields of a subscription that exist up to version `newest`.
+fn read_subscription_with(bytes: &Bytes, newest: i16, look_up: LookUp) -> Result<Subscription, Malformed> {
     let mut reader = Reader::new(bytes);
-    let version = reader.int16()?.min(newest_version(era));
+    let version = reader.int16()?.min(newest);
     if version < 0 {
         return Err(Malformed);
     }

@@ -53,11 +53,9 @@ pub(super) fn changes_in(batch: &RecordBatch, classic: &mut ClassicGroups) -> Re
                 producer_id,
                 offsets: vec![(partition, OffsetAndMetadata::read(&value)?)],
             }),
-            (Key::Offset { group, partition }, None) => Some(Change::Tombstones {
-                group,
-                partitions: vec![partition],
-                cause: OffsetsRemoval::Requested,
-            }),
+            (Key::Offset { group, partition }, None) => {
+                Some(Change::Tombstones { group, partitions: vec![partition], cause: OffsetsRemoval::Loaded })
+            }
             (Key::Group { group }, Some(value)) => {
                 let value = GroupMetadataValue::read(&value)?;
                 let is_simple = value.protocol_type.is_empty() && value.members.is_empty();

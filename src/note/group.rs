@@ -20,6 +20,8 @@ pub enum OffsetsRemoval {
     TopicDeleted,
     /// An admin client sent DeleteGroups or OffsetDelete.
     Requested,
+    /// The coordinator has loaded a tombstone, which does not say why it was written.
+    Loaded,
 }
 
 notes! {

@@ -1,7 +1,7 @@
 //! One view of a group at its coordinator, whether it is a classic group or a consumer group (KIP-848).
 
 use kafka::collections::Collect;
-use kafka::consumer::protocol::read_known_assignment;
+use kafka::consumer::protocol::{read_known_assignment, read_owned_partitions};
 use kafka::era::Era;
 use kafka::group::consumer::{ConsumerGroup, ConsumerGroupState};
 use kafka::group::coordinator::GroupCoordinator;
@@ -97,7 +97,7 @@ impl<'a> GroupView<'a> {
         self.consumer.map_or_else(|| self.stored.has(id), |group| group.members.contains_key(id))
     }
 
-    /// Returns the partitions that a member may own, including those that it is revoking.
+    /// Returns the partitions that a member is assigned. In a consumer group, they include those that it is revoking.
     pub fn partitions_of(self, id: &str) -> Vec<TopicPartition> {
         match self.consumer {
             Some(group) => self
@@ -113,6 +113,14 @@ impl<'a> GroupView<'a> {
                 member.and_then(|member| read_known_assignment(&member.assignment).ok()).unwrap_or_default()
             }
         }
+    }
+
+    /// Returns the partitions that a member of a classic group kept when it last joined (KIP-429).
+    pub(crate) fn kept_by(self, id: &str) -> Vec<TopicPartition> {
+        let is_classic = self.consumer.is_none() && self.stored.is_of_consumers();
+        let member = self.stored.members.iter().find(|member| is_classic && *member.id == *id);
+        let Some((member, protocol)) = member.zip(self.stored.protocol.as_ref()) else { return Vec::new() };
+        read_owned_partitions(&member.subscription(protocol)).unwrap_or_default()
     }
 
     /// Returns the partitions that the members of a consumer group (KIP-848) must give up, and have not given up yet.

@@ -294,6 +294,7 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
                 OffsetsRemoval::Expired => "expired (offsets.retention.minutes)",
                 OffsetsRemoval::TopicDeleted => "the topic is deleted",
                 OffsetsRemoval::Requested => "an admin client asks for it",
+                OffsetsRemoval::Loaded => "the loaded log has a tombstone, which is now committed",
             };
             let partitions = partitions(forgotten);
             (Zoom::Story, format!("group {group}: offsets of {partitions} are DELETED: {why}"))

@@ -17,7 +17,7 @@ use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::group::partition_for;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use kafka::log::partition_log::PartitionLog;
+use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::time::{Time, Timestamp};
 use std::sync::Arc;
 
@@ -36,8 +36,8 @@ pub struct GroupSeen {
     pub changed_by: SortedMap<TopicPartition, Offset>,
     /// The committed offset of each partition according to the group's latest coordinator.
     pub stored: SortedMap<TopicPartition, StoredOffset>,
-    /// The group members to which each partition is assigned in the group's current generation. Empty until that
-    /// generation has an assignment.
+    /// The group members that own each partition in the group's current generation, also while they revoke it. Empty
+    /// until that generation has an assignment.
     pub owners: SortedMap<TopicPartition, Vec<Owner>>,
     /// The offset in the group's `__consumer_offsets` partition at which the group's latest partition assignment
     /// (`owners`) took effect.
@@ -159,13 +159,7 @@ impl GroupSeen {
         if (view.consumer.is_some() || group.state == GroupState::Stable)
             && self.assignment_version.replace(assignment_version) != Some(assignment_version)
         {
-            let mut owners = SortedMap::<_, Vec<_>>::new();
-            for member in view.members() {
-                let owner = Owner::of(member.instance, member.client);
-                for partition in view.partitions_of(member.id) {
-                    owners.entry(partition).or_default().push(owner.clone());
-                }
-            }
+            let owners = owners_in(view);
             self.has_owners_by_topic_id = view.consumer.is_some();
             // Compare the assignments too, because partitions can move between members while the generation id stays
             // the same. If `__consumer_offsets` loses the group's state, the group uses its earlier generation ids
@@ -208,6 +202,23 @@ impl GroupSeen {
     }
 }
 
+/// Returns the members that own each partition in a group's current assignment.
+fn owners_in(group: GroupView<'_>) -> SortedMap<TopicPartition, Vec<Owner>> {
+    let mut owners = SortedMap::<_, Vec<_>>::new();
+    for member in group.members() {
+        for partition in group.partitions_of(member.id) {
+            owners.entry(partition).or_default().push(Owner::of(member.instance, member.client));
+        }
+    }
+    // A cooperative assignor gives a partition that must move to no member, until its owner has revoked it.
+    for member in group.members() {
+        for partition in group.kept_by(member.id) {
+            owners.entry(partition).or_insert_with(|| vec![Owner::of(member.instance, member.client)]);
+        }
+    }
+    owners
+}
+
 /// Returns the partitions for which a consumer group's committed offset may have changed since version `last` of the
 /// group's offsets. Then sets `last` to the current version. A version consists of the coordinator's identity and its
 /// count of offset changes.
@@ -233,6 +244,8 @@ pub struct GroupsSeen {
     /// The partitions of `__consumer_offsets` whose latest coordinator had uncommitted writes when it was last
     /// observed.
     uncommitted: SortedSet<i32>,
+    /// For each partition of `__consumer_offsets`: when its latest coordinator was last observed.
+    observed_at: SortedMap<i32, Time>,
     /// The (consumer group, partition) pairs whose committed offset may have changed in the last observed change of a
     /// `__consumer_offsets` partition.
     changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
@@ -307,6 +320,9 @@ impl GroupsSeen {
         }
         let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
         let log_end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
+        if is_newest {
+            self.observed_at.insert(partition.partition, at);
+        }
         if is_newest && coordinator.has_uncommitted_writes(partition.partition) {
             self.uncommitted.insert(partition.partition);
         } else if is_newest {
@@ -354,9 +370,11 @@ impl GroupsSeen {
         self.uncommitted.contains(&partition)
     }
 
-    /// Returns the leader epoch of the last observed coordinator of a partition.
-    pub(in crate::observers::checkers) fn last_epoch(&self, partition: i32) -> Option<LeaderEpoch> {
-        self.coordinators.get(&partition).map(|(epoch, ..)| *epoch)
+    /// Returns whether a batch was already committed when the latest coordinator of its partition was last observed.
+    pub(in crate::observers::checkers) fn has_observed(&self, log: &CommittedLog, batch: &BatchInfo) -> bool {
+        let committed = log.committed_at(batch.base_offset).filter(|committed| committed.batch == *batch);
+        let observed_at = self.observed_at.get(&log.partition.partition);
+        committed.zip(observed_at).is_some_and(|(committed, observed_at)| committed.at <= *observed_at)
     }
 
     /// Returns all groups, sorted by name.

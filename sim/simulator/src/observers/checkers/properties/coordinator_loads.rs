@@ -50,15 +50,14 @@ pub(in crate::observers::checkers) fn on_replica_changed(
     let (Some(committed_log), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else {
         return;
     };
-    let Some(ReplicaView { log, leader_epoch, .. }) = broker.replica(partition) else { return };
+    let Some(ReplicaView { log, .. }) = broker.replica(partition) else { return };
     // From 4.0 on, an offset is deleted only when the high watermark passes its tombstone, but a load reads the whole
     // log.
     let may_have_read_tombstones = groups.had_uncommitted_writes(partition.partition);
     // A coordinator that has written in the step of its load has let offsets expire, because it has served no request.
     // If it is alone in the ISR, that write is already committed.
-    // A predecessor that never committed its load has not been observed, and may have written tombstones too.
-    let is_unobserved = |epoch| epoch == leader_epoch || Some(epoch) > groups.last_epoch(partition.partition);
-    let has_appended = log.batches().last().is_some_and(|batch| is_unobserved(batch.epoch));
+    // A predecessor that was deposed, or never committed its load, may have written unobserved tombstones too.
+    let has_appended = log.batches().last().is_some_and(|batch| !groups.has_observed(committed_log, batch));
     let has_written = taken_over.has_uncommitted_writes(partition.partition)
         || has_appended && context.nodes.slot(node).era.rules.group_coordinator.is_new();
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
