@@ -113,7 +113,10 @@ impl ProducerEntry {
     }
 
     /// Returns the retained batch of which this batch is a duplicate (`findDuplicateBatch`).
-    pub(crate) fn original_of(&self, header: &BatchHeader) -> Option<&Remembered> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn original_of(&self, header: &BatchHeader) -> Option<&Remembered> {
         let batch = Remembered::of(header);
         let same = |old: &&Remembered| {
             (old.last_sequence, old.offset_delta) == (batch.last_sequence, batch.offset_delta)

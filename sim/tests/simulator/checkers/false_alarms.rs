@@ -100,6 +100,8 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("committed-offset-owner", include_str!("found_plans/response-of-deposed-coordinator.json")),
         ("committed-offset-owner", include_str!("found_plans/two-coordinators-in-one-generation.json")),
         ("committed-offset-owner", include_str!("found_plans/commit-before-downgrade.json")),
+        ("committed-offset-owner", include_str!("found_plans/commit-before-cooperative-revocation.json")),
+        ("coordinator-loads", include_str!("found_plans/tombstone-of-deposed-coordinator.json")),
         ("derived-state", include_str!("found_plans/zeros-in-time-index.json")),
         ("offset-retention", include_str!("found_plans/static-member-adds-topic.json")),
         ("producer-state", include_str!("found_plans/log-restarted-below-its-start.json")),
@@ -117,6 +119,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("share-stored-state", include_str!("found_plans/late-load-of-share-coordinator.json")),
         ("at-least-once", include_str!("found_plans/offset-outlives-its-topic.json")),
         ("acked-durable", include_str!("found_plans/duplicate-acked-before-kill.json")),
+        ("acked-durable", include_str!("found_plans/late-ack-of-deleted-topic.json")),
         ("weak-isr", include_str!("found_plans/compacted-end-after-unclean-election.json")),
         ("share-progress", include_str!("found_plans/lock-expires-on-deposed-leader.json")),
         ("share-start-offset", include_str!("found_plans/uncommitted-load-of-deposed-coordinator.json")),
@@ -289,4 +292,14 @@ fn the_only_replica_may_lose_its_records_with_its_log_directory() {
 #[test]
 fn a_producer_gets_its_id_from_a_broker_that_was_registering_again() {
     assert_no_violation(include_str!("found_plans/producer-id-without-broker-epoch.json"));
+}
+
+#[test]
+fn a_voter_that_keeps_its_log_in_a_power_loss_keeps_its_directory_id() {
+    let plan = include_str!("found_plans/power-loss-after-kraft-upgrade.json");
+    let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+    for seed in 0..8 {
+        let result = Case::of(&scenario, &Era::parse("4.4").unwrap(), seed).first(false).unwrap().result;
+        assert!(result.unmet.is_none(), "the voter does not elect itself with seed {seed}");
+    }
 }

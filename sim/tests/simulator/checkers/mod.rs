@@ -52,6 +52,7 @@ mod mechanisms;
 mod memory_clocks;
 mod memory_shared_index;
 mod memory_shared_list;
+mod mistaken_duplicates;
 mod properties_at_least_once;
 mod properties_bounded_poll_rate;
 mod properties_committed_offset_owner;

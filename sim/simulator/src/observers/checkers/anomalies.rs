@@ -175,6 +175,11 @@ fn unread(checks: &Checks) -> [Found<'_>; 2] {
         {
             continue;
         }
+        // A record that was acknowledged with the offset of another batch can be in the log at its own offset.
+        let log = checks.history.get(partition);
+        if log.is_some_and(|log| checks.ledger.other_attempt_of_mistaken(send, log).is_some()) {
+            continue;
+        }
         let absent = reads.absent_from(&reads.once, send, offsets.clone());
         if absent.is_empty() {
             continue;

@@ -37,7 +37,7 @@ use super::memory::reused_offsets::ReusedOffsets;
 use super::memory::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
-use kafka::collections::{Collect, SharedSort, SortedMap};
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -46,6 +46,7 @@ use kafka::messages::produce::Acks;
 use kafka::partition_map::PartitionMap;
 use records::{AuditResult, CachedView, error_of};
 use removed::Ending;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use unmatched::Unmatched;
 
@@ -155,10 +156,13 @@ impl Audit {
                             unmatched.fate_of(send, is_listed(send, ledger))
                         }
                     }
-                    // With `acks=0` the producer receives no offset, so the record's batch may be unknown. In that case
-                    // use `found`, the batch in the logs that contains the record's value.
+                    Some(_) if found.is_none() && ledger.is_mistaken(send) && !send.is_deleted => {
+                        RecordFate::Lost { declared: None, how: MISTAKEN_FOR_ANOTHER.to_owned() }
+                    }
+                    // If the producer has received no offset (`acks=0`) or a wrong one, the ledger may not know the
+                    // record's batch. In that case use `found`, the batch in the logs that contains the record.
                     Some(committed_log) => {
-                        let found = found.filter(|_| send.acks == Acks::None);
+                        let found = found.filter(|_| send.acks == Acks::None || ledger.is_mistaken(send));
                         let last = send.last_batch().or(found);
                         let mut fate = fate(committed_log, &history.reused, send, last, nodes, &copies);
                         if let (Some(cleanup), Some(last)) = (cleanup, last) {
@@ -169,7 +173,7 @@ impl Audit {
                                 &mut copies,
                             );
                         }
-                        disks.in_transaction(committed_log, send, fate, ledger)
+                        disks.in_transaction(committed_log, send, send.batch.or(found), fate, ledger)
                     }
                     None => RecordFate::NotPromised,
                 },
@@ -204,16 +208,6 @@ impl Audit {
         Audit { records, lost, written, ..Audit::default() }
     }
 
-    /// Returns the `send()` calls that were acknowledged with the offset of another record, and never appended.
-    pub(crate) fn mistaken_for_others(&self) -> Vec<SendId> {
-        let is_mistaken =
-            |fate: &RecordFate| matches!(fate, RecordFate::Lost { how, .. } if how == MISTAKEN_FOR_ANOTHER);
-        if !self.lost.iter().any(|record| is_mistaken(&record.fate)) {
-            return Vec::new();
-        }
-        self.records.acknowledged().filter(|it| is_mistaken(it.fate)).map(|it| it.send.id).collect()
-    }
-
     /// Returns a label for the transactional batch that contains `offset`, if there is such a batch. The label is the
     /// first record value in the batch that is short text.
     pub(crate) fn in_transaction_at(&self, partition: TopicPartition, offset: Offset) -> Option<String> {
@@ -244,9 +238,8 @@ struct Disks<'a> {
     /// An index from a record's value (`RecordName`) to the batches that contain the record and the nodes that store
     /// those batches.
     named: SortedMap<TopicPartition, SortedMap<RecordName, Vec<(NodeId, BatchInfo)>>>,
-    /// For each transactional batch in the leader's log: the outcome of its transaction, and the short values
-    /// (`RecordName`) that identify its records.
-    decided: SortedMap<TopicPartition, SortedMap<Offset, (Decided, Vec<RecordName>)>>,
+    /// For each transactional batch in the leader's log: the outcome of its transaction.
+    decided: SortedMap<TopicPartition, BTreeMap<Offset, Decided>>,
 }
 
 impl Disks<'_> {
@@ -269,51 +262,33 @@ impl Disks<'_> {
         &mut self,
         committed_log: &CommittedLog,
         send: &Send,
+        batch: Option<BatchInfo>,
         fate: RecordFate,
         ledger: &Ledger,
     ) -> RecordFate {
-        let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
+        let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), batch) else {
             return fate;
         };
         let Some(leader) = committed_log.current_leader().filter(|_| fate == RecordFate::Kept) else {
             return fate;
         };
         let read = self.read;
-        let decided = self.decided.entry(send.partition).or_insert_with(|| {
-            let log = read(committed_log.replicas[leader].node, send.partition);
-            let mut decided = decided(&log);
-            let named = |batch: &RecordBatch| {
-                let offset = batch.header.base_offset;
-                let names =
-                    || if ledger.transactions.has_named_records() { names_in(batch) } else { Vec::new() };
-                Some((offset, (decided.remove(&offset)?, names())))
-            };
-            log.iter().filter_map(named).collect_map()
-        });
-        let is_cleaned = self
-            .history
-            .cleanups
-            .get(send.partition)
-            .is_some_and(|cleanup| cleanup.cleaned.contains_key(&batch));
-        match decided.get(&batch.base_offset) {
-            // The acknowledged record is lost, because the log has a different record at its offset. The broker never
-            // appended the record's batch: it mistook that batch for a duplicate of another, delayed batch.
-            Some((_, names)) if send.is_named() && !is_cleaned && !names.contains(&send.record) => {
-                RecordFate::Lost { declared: None, how: MISTAKEN_FOR_ANOTHER.to_owned() }
-            }
-            Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => {
-                RecordFate::Torn(*marker)
-            }
-            Some((Decided::Aborted(_), _)) => RecordFate::Aborted,
-            Some((Decided::Open, _)) => RecordFate::Open,
-            Some((Decided::Committed(_), _)) | None => fate,
+        let outcomes = || decided(&read(committed_log.replicas[leader].node, send.partition));
+        match self.decided.entry(send.partition).or_insert_with(outcomes).get(&batch.base_offset) {
+            Some(Decided::Aborted(marker)) if transaction.end == End::Committed => RecordFate::Torn(*marker),
+            Some(Decided::Aborted(_)) => RecordFate::Aborted,
+            Some(Decided::Open) => RecordFate::Open,
+            Some(Decided::Committed(_)) | None => fate,
         }
     }
 
     /// Searches the replicas' logs for the value of a sent record, and returns the batch that contains it. This is
-    /// needed if the producer received no offset. If several replicas have the record, the current leader's batch is
-    /// preferred.
+    /// needed if the producer received no offset or a wrong one. If several replicas have the record, the current
+    /// leader's batch is preferred.
     fn find(&mut self, committed_log: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
+        if ledger.is_mistaken(send) {
+            return ledger.other_attempt_of_mistaken(send, committed_log);
+        }
         // Search only if the batch is unknown and the record can be recognized by its value. That value must be a short
         // text from the scenario.
         if send.batch.is_some() || !is_listed(send, ledger) {

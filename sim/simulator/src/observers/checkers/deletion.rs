@@ -8,6 +8,7 @@
 //!    checked.
 
 use super::consumed::Delivered;
+use super::exchanges::Exchange;
 use super::ledger::{Ledger, Outcome, Send};
 use super::memory::committed_log::{CommittedLog, holding};
 use super::memory::history::History;
@@ -20,6 +21,7 @@ use kafka::broker::replica::view::Role;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
+use kafka::messages::produce::ProduceResponse;
 use kafka::time::Time;
 
 /// The partitions that were deleted with their topic during the last event, and the responses that clients received
@@ -53,6 +55,19 @@ impl Checks {
             self.end_offset_monotone.topic_is_deleted(partition);
             self.at_least_once.topic_is_deleted(partition, &self.groups);
             self.external.topic_is_deleted(partition);
+        }
+    }
+
+    /// Remembers which offsets a Produce response takes from a topic that has replaced a deleted one.
+    pub(super) fn keep_offsets_of_new_topics(&mut self, exchange: Exchange, response: &ProduceResponse) {
+        for outcome in &response.partitions {
+            let partition = outcome.partition;
+            if self.history.deleted.get(partition).is_some()
+                && let Ok(offset) = outcome.result
+                && self.history.get(partition).is_some_and(|log| log.replica(exchange.server).is_some())
+            {
+                self.history.deleted.on_produced(partition, exchange.client, offset);
+            }
         }
     }
 
@@ -146,8 +161,8 @@ pub(super) fn is_of_deleted_topic(
                     && matches!(other.outcome, Outcome::Acked(acked_at, _) if acked_at == at)
             };
             let batch = committed_log.replica_of(*broker).and_then(|seen| holding(&seen.batches, *offset));
-            let is_in_new_log =
-                batch.is_some_and(|batch| ledger.send_of(partition, batch).is_none_or(shares_batch));
+            let is_in_new_log = deleted.may_be_of_new_topic(send.producer, *offset)
+                && batch.is_some_and(|batch| ledger.send_of(partition, batch).is_none_or(shares_batch));
             *offset < deleted.end && send.at <= deleted.last_append && !is_in_new_log
         }
         Delivery::Polled { position, batches, .. } if batches.is_empty() => only_deleted_reaches(*position),

@@ -227,7 +227,10 @@ impl Checks {
             Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
         });
         if let Request::Produce(produce) = request.0 {
-            self.ledger.rewritten.on_request(exchange.server, produce, nodes);
+            let ledger = &mut self.ledger;
+            ledger.rewritten.on_request(exchange.server, produce, nodes);
+            let ends = (exchange.client, exchange.server);
+            ledger.duplicates.on_request(ends, produce, nodes, &self.history, &ledger.rewritten);
         }
         self.late_heartbeats.on_request(exchange.client, request.0, nodes);
         self.owed_responses.extend(OwedResponse::of(exchange, request.0, nodes));
@@ -265,6 +268,9 @@ impl Checks {
         self.pass_to_tap(|| {
             Message::new(event, exchange, Content::Response(Box::new(response.clone())), nodes)
         });
+        if let Response::Produce(produced) = response {
+            self.keep_offsets_of_new_topics(exchange, produced);
+        }
         let mut findings = Vec::new();
         let Checks { exchanges, ledger, force, .. } = self;
         let mut context = Context { at: nodes.now, event, nodes, ledger, force, findings: &mut findings };

@@ -9,6 +9,7 @@
 
 mod acked_batches;
 mod external;
+mod mistaken_sends;
 mod names;
 
 pub(super) use external::{Acknowledged, FIRST_EXTERNAL};
@@ -16,6 +17,7 @@ pub(super) use names::Names;
 pub use names::acks_name;
 
 use super::memory::history::History;
+use super::memory::mistaken_duplicates::MistakenDuplicates;
 use super::memory::retried_batches::RetriedBatches;
 use super::memory::rewritten_batches::RewrittenBatches;
 use super::memory::shared_list::SharedList;
@@ -187,6 +189,9 @@ pub struct Ledger {
     unanswered: Unanswered,
     pub(crate) retried: RetriedBatches,
     pub(crate) rewritten: RewrittenBatches,
+    pub(crate) duplicates: MistakenDuplicates,
+    /// The `send()` calls that were acknowledged with the offset of another batch, each with the CRC of its own batch.
+    mistaken: SortedMap<SendId, u32>,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
     under_way: SortedSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches exactly as the producer sent them. The producer receives no
@@ -315,7 +320,8 @@ impl Ledger {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
                 let batch = base_offset
-                    .and_then(|offset| self.acked_batch(*send, (*partition, offset), *broker, history));
+                    .and_then(|offset| self.acked_batch(*send, (*partition, offset), *broker, history))
+                    .filter(|batch| self.confirm_batch(*send, batch));
                 let rest = batch.zip(*base_offset).map_or(Vec::new(), |(batch, offset)| {
                     self.entries_after(*send, (*partition, batch), offset, *broker, history)
                 });

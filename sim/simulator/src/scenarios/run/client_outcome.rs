@@ -46,7 +46,6 @@ impl<'a> Runner<'a> {
     pub(in crate::scenarios) fn client_outcome(&self) -> ClientOutcome<'a> {
         let mut ended = self.fork().runner(self.ready, self.era);
         let audit = ended.audit();
-        ended.forget_mistaken_batches(&audit);
         let figures = Figures::of(&ended.world, &audit);
         let experience = Experience::of(&ended.world, &audit);
         ClientOutcome { ended, audit, figures, experience }

@@ -52,13 +52,6 @@ impl Runner<'_> {
         audit
     }
 
-    /// Corrects the ledger where the audit has found that a `send()` call was matched with the batch of another.
-    pub(super) fn forget_mistaken_batches(&mut self, audit: &Audit) {
-        for send in audit.mistaken_for_others() {
-            self.world.checks.ledger.forget_batch(send);
-        }
-    }
-
     /// Determines what happened to every record and which correctness properties were violated, and builds the result
     /// of the run.
     pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
@@ -81,7 +74,6 @@ impl Runner<'_> {
             self.world.check_derived_state(event);
             self.world.checks.finish(at, event, &self.world.nodes, &audit);
         }
-        self.forget_mistaken_batches(&audit);
         self.record_violations();
         self.world.recorder.finish();
         let violations = self.world.checks.violations().to_vec();

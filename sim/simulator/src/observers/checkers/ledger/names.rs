@@ -4,7 +4,7 @@ use super::{Ledger, Outcome, Send};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::memory::committed_log::{Committed, CommittedLog};
-use kafka::command::{NodeCommand, ProducerRecord, SendId};
+use kafka::command::{NodeCommand, ProducerRecord};
 use kafka::ids::TopicPartition;
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
@@ -39,13 +39,6 @@ impl Ledger {
             && matches!(name(&records[0]), RecordName::Own(_))
         {
             Arc::make_mut(&mut self.names).insert(*send, records.iter().map(name).collect());
-        }
-    }
-
-    /// Stops naming a batch after a `send()` call whose records the batch has turned out not to contain.
-    pub(crate) fn forget_batch(&mut self, send: SendId) {
-        if let Some(send) = self.get_mut(send) {
-            send.batch = None;
         }
     }
 

@@ -6,7 +6,7 @@
 use super::cleanup::CleanupHistory;
 use super::committed_log::CommittedLog;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::ids::{Offset, TopicPartition};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use std::sync::Arc;
@@ -29,6 +29,8 @@ pub(in crate::observers::checkers) struct DeletedPartition {
     pub start: Offset,
     /// An upper bound for the time at which the last record was appended to the deleted partition.
     pub last_append: Time,
+    /// For each producer, the lowest offset that a leader of the new topic has sent in a Produce response.
+    first_of_new_topic: SortedMap<NodeId, Offset>,
 }
 
 impl DeletedTopics {
@@ -42,10 +44,19 @@ impl DeletedTopics {
     pub fn add(&mut self, committed_log: &CommittedLog, cleanup: Option<&CleanupHistory>, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(committed_log.partition).or_default());
         deleted.start = deleted.start.max(committed_log.deleted);
+        deleted.first_of_new_topic.clear();
         let held = committed_log.replicas.iter().flat_map(|seen| seen.batches.iter());
         let held = held.chain(cleanup.into_iter().flat_map(|cleanup| cleanup.originals.keys()));
         held.chain(committed_log.drops.iter().map(|drop| &drop.batch))
             .for_each(|batch| deleted.add(batch, at));
+    }
+
+    /// Called when a leader of the partition's present topic sends `offset` to a producer in a Produce response.
+    pub fn on_produced(&mut self, partition: TopicPartition, producer: NodeId, offset: Offset) {
+        let Some(deleted) = self.partitions.get_mut(&partition) else { return };
+        if !deleted.may_be_of_new_topic(producer, offset) {
+            Arc::make_mut(deleted).first_of_new_topic.insert(producer, offset);
+        }
     }
 
     /// Stores the offset and CRC of the batches that a broker has appended to its replica of an already deleted topic.
@@ -64,6 +75,11 @@ impl DeletedPartition {
     /// Returns whether a replica had the batch with this base offset and CRC.
     pub fn holds(&self, base_offset: Offset, crc: u32) -> bool {
         self.batches.contains(&(base_offset, crc))
+    }
+
+    /// Returns whether a leader of the new topic may have acknowledged this offset to a producer.
+    pub fn may_be_of_new_topic(&self, producer: NodeId, offset: Offset) -> bool {
+        self.first_of_new_topic.get(&producer).is_some_and(|first| *first <= offset)
     }
 
     fn add(&mut self, batch: &BatchInfo, at: Time) {

@@ -14,6 +14,7 @@ pub mod history;
 pub mod late_heartbeats;
 pub mod logical_log;
 mod logs;
+pub(crate) mod mistaken_duplicates;
 pub mod quorum_seen;
 pub(crate) mod retried_batches;
 pub(crate) mod reused_offsets;

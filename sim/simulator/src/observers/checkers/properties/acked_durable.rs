@@ -149,11 +149,16 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
 pub fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, _) in audit.losses() {
         let RecordFate::Lost { declared: None, how: cause } = &record.fate else { continue };
-        let (Some(committed_log), Some(batch)) = (history.get(record.partition), record.batch) else {
-            continue;
+        let partition = record.partition;
+        let Some(committed_log) = history.get(partition) else { continue };
+        // A record that a leader has taken for a duplicate has an offset, but no batch.
+        let (name, offset) = match (record.batch, record.offsets()) {
+            (Some(batch), _) => (context.ledger.name(partition, &batch), batch.base_offset),
+            (None, Some(offsets)) if record.is_named => (record.name.to_string(), Offset(offsets.start)),
+            (None, Some(offsets)) => (format!("#{}", offsets.start), Offset(offsets.start)),
+            (None, None) => continue,
         };
-        let (partition, name) = (record.partition, context.ledger.name(record.partition, &batch));
-        let record_name = format!("{name} ({partition} offset {})", batch.base_offset);
+        let record_name = format!("{name} ({partition} offset {offset})");
         let line = match record.acks {
             Acks::All => format!("{record_name} was acked with acks=all, but the record is lost: {cause}."),
             // With `acks=0` or `acks=1`, Kafka guarantees that a record is durable only after the high watermark has
@@ -162,6 +167,6 @@ pub fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
                 format!("{record_name} was committed, but the record is lost: {cause}.")
             }
         };
-        context.find(&INFO, committed_log, batch.base_offset, || vec![line]);
+        context.find(&INFO, committed_log, offset, || vec![line]);
     }
 }
