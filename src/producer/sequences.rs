@@ -462,6 +462,7 @@ impl Producer {
         is_definite: bool,
         env: &mut Env<'_>,
     ) {
+        let may_reuse = !(batch.may_have_been_appended && self.client.rules().reused_sequence.is_reserved());
         let Some(sequences) = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch)) else {
             return;
         };
@@ -478,9 +479,9 @@ impl Producer {
             }
         } else if is_gap && !sequences.is_transactional {
             sequences.reset_producer_id(env.now, env);
-        } else if sequences.rule.counts_what_is_acked() {
+        } else if may_reuse && sequences.rule.counts_what_is_acked() {
             sequences.numbers(partition).next = first;
-        } else if ClientCheck::SequencesAfterFailedBatch.decides(is_definite) {
+        } else if may_reuse && ClientCheck::SequencesAfterFailedBatch.decides(is_definite) {
             let count = batch.records.count() as i32;
             sequences.numbers(partition).next -= count;
             let later = |batch: &ProducerBatch| batch.sequence() > first;

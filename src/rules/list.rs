@@ -461,6 +461,7 @@ rules! {
     stale_registration: quorum::stale_registration::StaleRegistration,
     late_fetch: late_fetch::LateFetch,
     renumbered_batch: renumbered_batch::RenumberedBatch,
+    reused_sequence: reused_sequence::ReusedSequence,
     removed_gap: share::removed_gap::RemovedGap,
     planted_in_share_groups: share::planted::PlantedInShareGroups,
     planted_in_groups: group::planted::PlantedInGroups,

@@ -90,6 +90,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("stale-registration", &["registers-again"], PREVENTS_A_FLAW),
     ("late-fetch", &["discarded"], PREVENTS_A_FLAW),
     ("renumbered-batch", &["failed"], PREVENTS_A_FLAW),
+    ("reused-sequence", &["reserved"], PREVENTS_A_FLAW),
     ("first-start", &["at-once"], IN_WHAT_IF),
     ("aborted-window", &["at-once"], IN_WHAT_IF),
     ("removed-gap", &["skipped"], IN_WHAT_IF),

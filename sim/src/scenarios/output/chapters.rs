@@ -273,6 +273,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "timestamp-in-the-future",
             "duplicate-in-a-new-epoch",
             "retry-after-expiry",
+            "sequence-reused-after-timeout",
             "first-batch-overtaken",
             "idle-producer-in-outage",
             "split-batch-overtaken",

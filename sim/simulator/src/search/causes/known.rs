@@ -23,6 +23,7 @@ mod details;
 pub mod list;
 mod offsets;
 mod outdated;
+mod sequences;
 
 pub use list::KNOWN;
 

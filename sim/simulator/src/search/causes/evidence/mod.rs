@@ -54,6 +54,8 @@ pub enum Evidence {
     SplitBatch,
     /// A batch was committed with two producer epochs.
     ResentInNewEpoch,
+    /// The lost record was taken for a duplicate after its producer had failed a batch that may have been written.
+    SequenceReused,
     /// An unclean election removed the marker of the hanging transaction, or records of its coordinator.
     TransactionEndLost,
     /// The hanging transaction has timed out, but not according to the clock of its coordinator.
@@ -153,6 +155,7 @@ impl Evidence {
             Evidence::TransactionEndLost => {
                 ["stable-offset-arrives", "committed-read", "whole-transaction"].contains(&property)
             }
+            Evidence::SequenceReused => property == "acked-durable",
             Evidence::LateRequest => property == "committed-read",
             Evidence::CoordinatorClockBehind
             | Evidence::DivergenceDeleted
@@ -206,6 +209,7 @@ impl Evidence {
             Evidence::RepeatedMarker => transactions::repeated_marker(&run, violation?),
             Evidence::SplitBatch => producers::overtaken_part(&run, violation?),
             Evidence::ResentInNewEpoch => producers::resent_in_new_epoch(&run, violation?),
+            Evidence::SequenceReused => producers::sequence_reused(&run, violation?),
             Evidence::TransactionEndLost => transactions::end_lost(&run, violation?),
             Evidence::LoadedStateTruncated if !self.explains(violation?.property) => None,
             Evidence::LoadedStateTruncated => transactions::loaded_state_truncated(&run, violation?),

@@ -1,4 +1,4 @@
-//! Evidence of the known flaws in which a producer duplicates or reorders its own records.
+//! Evidence of the known flaws in which a producer duplicates, reorders or loses its own records.
 
 use super::Run;
 use crate::base::nodes::Process;
@@ -37,6 +37,26 @@ pub(super) fn resent_in_new_epoch(run: &Run<'_>, violation: &Violation) -> Optio
         first = first.base_offset,
         again = again.base_offset
     ))
+}
+
+/// Searches the failing run for a record that was acknowledged with the offset of another batch, after its producer had
+/// failed a batch that may have been written. That must be the offset of the violation.
+pub(super) fn sequence_reused(run: &Run<'_>, violation: &Violation) -> Option<String> {
+    let (partition, offset) = (violation.partition, violation.offset);
+    let world = run.end()?;
+    let ledger = &world.checks.ledger;
+    let sends = || ledger.sends().filter(|send| send.partition == partition);
+    let has_offset = |send: &Send| matches!(send.outcome, Outcome::Acked(_, Some(acked)) if acked == offset);
+    let mistaken = sends().find(|send| ledger.is_mistaken(send) && has_offset(send))?;
+    let mut earlier = sends().filter(|send| send.producer == mistaken.producer && send.id < mistaken.id);
+    let is_after_failure = earlier.any(|send| matches!(send.outcome, Outcome::Failed(_, _, true)));
+    is_after_failure.then(|| {
+        format!(
+            "{producer} failed a batch that was written at offset {offset} of {partition}, and sent another one with \
+             the same sequence numbers.",
+            producer = world.nodes.name(mistaken.producer)
+        )
+    })
 }
 
 /// Searches the failing run for a record of a split batch that a later record of its producer has overtaken. One of the

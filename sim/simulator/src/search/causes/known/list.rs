@@ -1,6 +1,6 @@
 //! The entries of the list of known flaws.
 
-use super::{End, Known, compaction, coordinators, offsets, outdated};
+use super::{End, Known, compaction, coordinators, offsets, outdated, sequences};
 use crate::scenarios::step::Step;
 use crate::search::causes::change::rules_of;
 use crate::search::causes::deleted_producer_state::without_deletion;
@@ -694,4 +694,5 @@ pub const KNOWN: &[Known] = &[
     outdated::OUTDATED_INSTANCE,
     outdated::OFFLINE_ASSIGNMENT,
     compaction::SKIPPED_TOMBSTONE,
+    sequences::REUSED_SEQUENCE,
 ];
