@@ -179,6 +179,8 @@ pub(super) struct Shards {
     pub runtime: Runtime<Change, (Name, OnAppend)>,
     pub newest: Logged,
     pub committed: Logged,
+    /// How many removals of a group have been committed.
+    pub removals: u64,
     pub timers: Timers<TimerKey, Task>,
     /// For each consumer group: the version of `topics` with which its subscribed topics were last compared.
     pub compared_at: SortedMap<Name, i64>,
@@ -212,6 +214,7 @@ impl Shards {
             runtime: Runtime::new(topic, limits),
             newest: Logged::default(),
             committed: Logged::default(),
+            removals: 0,
             timers: Timers::new(),
             compared_at: SortedMap::new(),
             last_loaded: SortedMap::new(),
@@ -277,6 +280,14 @@ impl GroupCoordinator {
     #[doc(hidden)]
     pub fn committed_consumer_group(&self, name: &str) -> Option<&ConsumerGroup> {
         self.shards.committed.consumer_group(name)
+    }
+
+    /// Returns how many removals of a group this coordinator has committed.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn committed_removals(&self) -> u64 {
+        self.shards.removals
     }
 
     /// Returns whether a heartbeat has compared a consumer group's subscribed topics with the current ones.
@@ -514,6 +525,7 @@ impl GroupCoordinator {
     /// Applies a change to the committed state. `base` is the offset of its batch.
     pub(super) fn commit(&mut self, shard: i32, change: Change, base: Offset, env: &mut Env<'_>) {
         self.shards.committed.replay(&change, &self.era.rules).expect("the change has been replayed before");
+        self.shards.removals += u64::from(change.removes_group());
         match change {
             Change::Offsets { group: name, producer_id: Some(producer_id), offsets } => {
                 self.track_transaction(&name, producer_id);

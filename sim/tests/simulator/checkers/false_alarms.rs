@@ -120,6 +120,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("at-least-once", include_str!("found_plans/offset-outlives-its-topic.json")),
         ("acked-durable", include_str!("found_plans/duplicate-acked-before-kill.json")),
         ("acked-durable", include_str!("found_plans/late-ack-of-deleted-topic.json")),
+        ("group-epoch-monotone", include_str!("found_plans/group-replaced-in-one-batch.json")),
         ("weak-isr", include_str!("found_plans/compacted-end-after-unclean-election.json")),
         ("share-progress", include_str!("found_plans/lock-expires-on-deposed-leader.json")),
         ("share-start-offset", include_str!("found_plans/uncommitted-load-of-deposed-coordinator.json")),

@@ -18,6 +18,8 @@ pub(in crate::observers::checkers) struct ConsumerGroupSeen {
     newest: Arc<ConsumerGroup>,
     /// The group as of the high watermark.
     committed: Option<Arc<ConsumerGroup>>,
+    /// How many removals of a group the coordinator had committed.
+    removals: u64,
 }
 
 /// Checks a consumer group against its last observed state. Returns the new state, or `None` for a classic group.
@@ -36,6 +38,9 @@ pub(super) fn observe(
                 .find(info, log, Offset(i64::from(newest.epoch)), || vec![format!("group {name}: {line}")]);
         }
     };
+    // One batch can remove a group and create another of its name, with a member that has kept its id.
+    let removals = group.coordinator.committed_removals();
+    let before = before.filter(|before| before.by != by || before.removals == removals);
     let own = before.as_ref().filter(|before| before.by == by);
     let unchanged = own.map(|own| &own.newest).filter(|known| ***known == *newest).cloned();
     if unchanged.is_none() {
@@ -63,5 +68,5 @@ pub(super) fn observe(
     let newest = unchanged.unwrap_or_else(|| Arc::new(newest.clone()));
     let share =
         |now: &ConsumerGroup| if *now == *newest { Arc::clone(&newest) } else { Arc::new(now.clone()) };
-    Some(ConsumerGroupSeen { by, committed: committed.map(share), newest })
+    Some(ConsumerGroupSeen { by, committed: committed.map(share), newest, removals })
 }
