@@ -60,7 +60,7 @@ use crate::config::{BrokerConfig, LogDirsConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
-use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId, Offset, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, CallId, ControllerEpoch, NodeId, Offset, TopicPartition};
 use crate::log::partition_log::PartitionLog;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, EpochQuestion};
@@ -189,6 +189,14 @@ impl Broker {
     #[doc(hidden)]
     pub fn id(&self) -> BrokerId {
         self.data.config.id
+    }
+
+    /// Returns the broker epoch that this process has got from a KRaft controller.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn registered_epoch(&self) -> Option<BrokerEpoch> {
+        self.data.replicas.registered_as
     }
 
     /// Returns the broker's `broker.rack`.

@@ -23,6 +23,7 @@ use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
+use crate::flaw;
 use crate::ids::{CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use crate::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
@@ -33,6 +34,7 @@ use crate::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkers
 use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input};
 use crate::safety::TransactionCheck;
+use crate::subject::Subject;
 use crate::time::{Micros, Time};
 use crate::transaction::coordinator::TransactionCoordinator;
 use crate::transaction::markers::{Leads, Told};
@@ -226,11 +228,15 @@ impl DataPlane {
         {
             let replica = self.replicas.partition(partition);
             let end = replica.map_or(Offset::ZERO, |it| it.log.end_offset());
-            if self.era.rules.uncommitted_transaction_state.is_awaited()
-                && replica.is_some_and(|it| it.high_watermark < end)
+            if let Some(committed) = replica.map(|replica| replica.high_watermark)
+                && committed < end
             {
-                self.with_transactions().coordinator.postpone_load(env.now);
-                break;
+                if self.era.rules.uncommitted_transaction_state.is_awaited() {
+                    self.with_transactions().coordinator.postpone_load(env.now);
+                    break;
+                }
+                let subject = Subject::of(partition).with_offsets(committed..=Offset(end.0 - 1));
+                flaw::mark("uncommitted-transaction-state", subject);
             }
             let mut load = self.with_transactions().coordinator.take_load(partition.partition, env.now);
             let Some(end) = self.continue_load(partition, &mut load, end, LOAD_BUFFER, env) else {

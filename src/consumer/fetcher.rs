@@ -29,6 +29,7 @@ use super::{Consumer, PendingCall, Purpose};
 use crate::client::{FetchSessionHandler, Leader, Metadata, Readiness};
 use crate::command::Delivery;
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::compression::CompressionType;
@@ -38,6 +39,7 @@ use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
+use crate::subject::Subject;
 use crate::time::Time;
 
 /// The replica that a partition is currently fetched from.
@@ -319,6 +321,13 @@ impl Consumer {
             ErrorCode::OFFSET_OUT_OF_RANGE
                 if ClientCheck::OutOfRangeAtFormerPosition.decides(fetch_offset != position.offset) => {}
             ErrorCode::OFFSET_OUT_OF_RANGE => {
+                if let Some(group) = self.config.group.id.as_ref().filter(|_| position.offset_epoch.is_none())
+                {
+                    flaw::mark(
+                        "offset-without-epoch",
+                        Subject::of(partition).at(position.offset).with_group(group),
+                    );
+                }
                 if !assigned.reset_by_policy(policy) {
                     let position = position.offset;
                     env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));

@@ -82,8 +82,8 @@ impl GroupCoordinator {
         let (now, retention, rule) = (env.wall, self.config.offsets_retention, self.era.rules.offset_expiry);
         self.remove_offsets(OffsetsRemoval::Expired, env, |group| {
             let expired = group.expired(rule.runs(group.users()), retention, now);
-            if !group.members.is_empty() {
-                mark_expiry("unsubscribed-expiry", &group.name, &expired);
+            if !group.members.is_empty() && !expired.is_empty() {
+                group.mark_expiry("unsubscribed-expiry", retention, now);
             }
             expired
         });
@@ -183,6 +183,16 @@ impl Group {
         expired.map(|(partition, _)| *partition).collect()
     }
 
+    /// Marks a known flaw for each offset that expires only because no member subscribes to its topic at this moment.
+    pub(super) fn mark_expiry(&self, name: &'static str, retention: Micros, now: Timestamp) {
+        for (partition, CommittedRecord { committed, .. }) in &self.offsets {
+            let is_old = now.0 - committed.commit_timestamp.0 >= retention.millis() as i64;
+            if is_old && !self.is_subscribed_to(partition.topic) && !self.is_pending(*partition) {
+                flaw::mark(name, Subject::of(*partition).at(committed.offset).with_group(&self.name));
+            }
+        }
+    }
+
     pub(super) fn users(&self) -> Users {
         match (&self.protocol_type, self.state) {
             (None, _) => Users::Simple,
@@ -220,12 +230,5 @@ impl Group {
     /// ended yet.
     pub(super) fn is_pending(&self, partition: TopicPartition) -> bool {
         self.pending_commits.contains_key(&partition) || self.is_unstable(partition)
-    }
-}
-
-/// Marks a known flaw for each offset that expires although its group is still in use.
-pub(super) fn mark_expiry(name: &'static str, group: &str, expired: &[TopicPartition]) {
-    for partition in expired {
-        flaw::mark(name, Subject::of(*partition).with_group(group));
     }
 }

@@ -3,7 +3,6 @@
 
 use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend, Requester};
-use super::expiry::mark_expiry;
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::Key;
 use super::shards::{Change, Kind};
@@ -120,12 +119,14 @@ impl GroupCoordinator {
             Kind::Classic { .. } => group.users(),
             Kind::Share(_) => return,
         };
-        let expired =
-            group.expired(self.era.rules.offset_expiry.runs(users), self.config.offsets_retention, env.wall);
-        if !self.is_empty(name) {
-            mark_expiry("unsubscribed-expiry", name, &expired);
-        } else if matches!(kind, Kind::Consumer(_)) && matches!(users, Users::Members { .. }) {
-            mark_expiry("empty-group-expiry", name, &expired);
+        let retention = self.config.offsets_retention;
+        let expired = group.expired(self.era.rules.offset_expiry.runs(users), retention, env.wall);
+        if !expired.is_empty() {
+            if !self.is_empty(name) {
+                group.mark_expiry("unsubscribed-expiry", retention, env.wall);
+            } else if matches!(kind, Kind::Consumer(_)) && matches!(users, Users::Members { .. }) {
+                group.mark_expiry("empty-group-expiry", retention, env.wall);
+            }
         }
         let mut awaits_marker = || {
             !group.pending_txn_offsets.is_empty()

@@ -14,6 +14,7 @@ use super::shards::{Change, Kind};
 use super::{Name, share};
 use crate::collections::SortedMap;
 use crate::coordinator::{End, LoadState, Reading};
+use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::log::records::{ControlRecord, TRANSACTIONAL};
@@ -21,6 +22,7 @@ use crate::messages::schema::Malformed;
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::safety::TransactionCheck;
+use crate::subject::Subject;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -103,6 +105,9 @@ impl GroupCoordinator {
                 }
                 self.in_transactions.retain(|(of, _), _| *of != shard);
                 let partition = TopicPartition { topic: self.topic(), partition: shard };
+                if Inconsistent(reason) == Inconsistent::MIXED_GROUP {
+                    flaw::mark("missed-upgrade", Subject::of(partition));
+                }
                 for name in names {
                     self.groups.remove(&name);
                     env.note(|| Note::Group(name, GroupNote::LoadFailed { partition, reason }));

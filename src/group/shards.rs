@@ -306,14 +306,6 @@ impl GroupCoordinator {
         self.shards.inconsistencies.get(&partition).map(|inconsistent| inconsistent.0)
     }
 
-    /// Returns whether the load of a partition has failed at the record of a consumer group for a classic group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub fn has_found_mixed_group(&self, partition: i32) -> bool {
-        self.shards.inconsistencies.get(&partition) == Some(&Inconsistent::MIXED_GROUP)
-    }
-
     /// Returns the topics as the coordinator knows them.
     ///
     /// Internal: not covered by the compatibility promise.
@@ -471,6 +463,11 @@ impl GroupCoordinator {
             if let Entry::Change(change) = entry
                 && let Some(name) = change.group()
             {
+                if let Change::Consumer(_, Record::Subscription(member, None))
+                | Change::Share(_, share::records::Record::Subscription(member, None)) = change
+                {
+                    self.mark_if_untimed("reverted-leave", name, member);
+                }
                 let is_deletion = matches!(change, Change::Tombstones { .. }) || change.removes_group();
                 *changed.entry(name.clone()).or_insert(true) &=
                     is_deletion || matches!(change, Change::Consumer(_, record) if record.is_tombstone());
@@ -537,8 +534,9 @@ impl GroupCoordinator {
         match change {
             Change::Offsets { group: name, producer_id: Some(producer_id), offsets } => {
                 self.track_transaction(&name, producer_id);
-                let pending =
-                    self.table_entry(&name, env).pending_txn_offsets.entry(producer_id).or_default();
+                let group = self.table_entry(&name, env);
+                group.mark_lowered_offsets(producer_id, &offsets);
+                let pending = group.pending_txn_offsets.entry(producer_id).or_default();
                 pending.extend(offsets.into_iter().map(|(partition, committed)| {
                     (partition, CommittedRecord { appended_at: base, committed })
                 }));

@@ -17,7 +17,9 @@ use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::offsets::{Commit, commit_error};
+use super::records::OffsetAndMetadata;
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::txn_offset_commit::{
     REPORTS_UNKNOWN_GROUP, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
@@ -25,6 +27,7 @@ use crate::messages::txn_offset_commit::{
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::safety::GroupCheck;
+use crate::subject::Subject;
 
 impl GroupCoordinator {
     /// Handles TxnOffsetCommit. If the broker failed to verify the transaction with the transaction coordinator,
@@ -72,6 +75,7 @@ impl GroupCoordinator {
         self.track_transaction(&name, producer.0);
         let (group, mut context) =
             self.group_with_context(&name, env).expect("`accept_txn_commit` has found or created the group");
+        group.mark_lowered_offsets(producer.0, &commit.offsets);
         let pending = group.pending_txn_offsets.entry(producer.0).or_default();
         for (partition, committed) in &commit.offsets {
             // Use a placeholder for the commit record's offset in `__consumer_offsets`. The real offset is filled in
@@ -212,6 +216,24 @@ impl GroupCoordinator {
 }
 
 impl Group {
+    /// Marks the known flaw `late-offsets` for each of `offsets` that is about to replace a higher offset of the same
+    /// transaction.
+    pub(super) fn mark_lowered_offsets(
+        &self,
+        producer_id: i64,
+        offsets: &[(TopicPartition, OffsetAndMetadata)],
+    ) {
+        let Some(pending) = self.pending_txn_offsets.get(&producer_id) else { return };
+        for (partition, late) in offsets {
+            if let Some(replaced) = pending.get(partition)
+                && late.offset < replaced.committed.offset
+            {
+                let subject = Subject::of(*partition).with_offsets(late.offset..=replaced.committed.offset);
+                flaw::mark("late-offsets", subject.with_group(&self.name));
+            }
+        }
+    }
+
     /// Returns whether an open transaction has a pending offset for this partition.
     pub(super) fn is_unstable(&self, partition: TopicPartition) -> bool {
         self.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))

@@ -18,8 +18,10 @@ use super::records::{self, LOG_APPEND_TIME, RecordsError, TRANSACTIONAL, seal};
 use super::segment::{Added, RollReason, Segment};
 use crate::common::OFFSETS_TOPIC;
 use crate::disk::Disk;
+use crate::flaw;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::safety::LogCheck;
+use crate::subject::Subject;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 
@@ -186,6 +188,7 @@ impl PartitionLog {
         };
         let whole = Some(batches).filter(|batches| batches.len() > 1).filter(is_one_append);
         for (count, batch) in batches.iter().enumerate() {
+            self.mark_gap(&batch.header);
             let appended = match whole {
                 None => self.append_as_follower(batch, now, disk),
                 Some(whole) => self.check_fetched(batch).and_then(|()| {
@@ -204,6 +207,19 @@ impl PartitionLog {
             }
         }
         (batches.len(), Ok(()))
+    }
+
+    /// Marks the known flaws of a follower that passes offsets whose records the leader's cleaner has removed. The
+    /// follower cannot know whether a tombstone, a marker or the start of a leader epoch was among them.
+    fn mark_gap(&self, next: &BatchHeader) {
+        let passed = |last: Offset| Subject::of(self.partition).with_offsets(self.end..=last);
+        if next.base_offset > self.end || next.records_count <= next.last_offset_delta {
+            let last = next.base_offset.0.saturating_add(next.last_offset_delta.into());
+            flaw::mark("missed-tombstone", passed(Offset(last)));
+        }
+        if next.base_offset > self.end && self.latest_epoch() < Some(next.partition_leader_epoch) {
+            flaw::mark("missed-epoch-start", passed(next.base_offset));
+        }
     }
 
     /// Validates a batch that a follower has fetched, before the follower appends it.

@@ -38,7 +38,9 @@ use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
+use crate::flaw;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
+use crate::subject::Subject;
 use crate::time::{Time, Timestamp};
 use std::sync::Arc;
 
@@ -338,6 +340,17 @@ impl PartitionLog {
     /// high watermark. If the time `silent_since` is given, also expires each producer that has no open transaction and
     /// has not written after that time.
     pub fn forget(&mut self, high_watermark: Offset, silent_since: Option<Timestamp>) {
+        if let Some(since) = silent_since {
+            for (producer, entry) in
+                self.producers.known().iter().filter(|(_, entry)| entry.is_expired(since))
+            {
+                if let Some((oldest, newest)) = entry.batches.front().zip(entry.batches.back()) {
+                    let offsets = oldest.last_offset..=newest.last_offset;
+                    let subject = Subject::of(self.partition).with_offsets(offsets).with_producer(*producer);
+                    flaw::mark("expired-producer", subject);
+                }
+            }
+        }
         self.producers.forget(high_watermark, silent_since);
     }
 

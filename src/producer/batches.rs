@@ -10,12 +10,14 @@
 use super::open_batch::OpenBatch;
 use crate::command::{ProducerRecord, SendId};
 use crate::disk::HEADER_LENGTH;
+use crate::flaw;
 use crate::ids::TopicPartition;
 use crate::log::batch::{BatchHeader, MessageFormat, RecordSet};
 use crate::log::message_set;
 use crate::log::producer_state::sequence_after;
 use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
+use crate::subject::Subject;
 use crate::time::Time;
 
 /// The records in a producer batch that came from one `send()` call. In the simulator, one call can carry several
@@ -144,6 +146,9 @@ impl ProducerBatch {
             if batch.header.producer_id >= 0 {
                 self.is_renumbered = true;
                 self.earlier_crcs.push(batch.header.crc);
+                if identity != (batch.header.producer_id, batch.header.producer_epoch) {
+                    flaw::mark("new-epoch", Subject::of(self.partition).with_producer(identity.0));
+                }
             }
             self.records = RecordSet::Batch(numbered(batch, identity, sequence));
         }

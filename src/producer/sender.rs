@@ -23,6 +23,7 @@ use super::outcome::refused_before_append;
 use crate::client::Readiness;
 use crate::command::ClientError;
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::log::compression::CompressionType;
 use crate::messages::ApiKey;
@@ -34,6 +35,7 @@ use crate::note::{ClientNote, Note};
 use crate::rules::compacted_topic;
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
+use crate::subject::Subject;
 use crate::time::Time;
 
 /// The request id of a placeholder Produce request that is never sent. In some Kafka releases, a bug prevents the
@@ -233,6 +235,10 @@ impl Producer {
             if let Some(batch) = batch {
                 match response.result_of(outcome) {
                     Ok(offset) => {
+                        if batch.splits > 0 && !self.config.idempotence {
+                            let offsets = offset..=offset + (batch.records.count() as i64 - 1);
+                            flaw::mark("overtaken-parts", Subject::of(partition).with_offsets(offsets));
+                        }
                         self.on_batch_acked(&batch, offset);
                         self.deliver_acked(&batch, Some(offset), request.broker, env);
                     }

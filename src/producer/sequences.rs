@@ -25,6 +25,7 @@ use crate::command::ClientError;
 use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
+use crate::flaw;
 use crate::ids::{CallId, Offset, TopicPartition};
 use crate::log::producer_state::sequence_after;
 use crate::messages::ApiKey;
@@ -38,6 +39,7 @@ use crate::rules::next_epoch::NextEpoch;
 use crate::rules::refused_producer_id::RefusedProducerId;
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
+use crate::subject::Subject;
 use crate::time::Time;
 
 /// A producer id and its producer epoch.
@@ -472,6 +474,11 @@ impl Producer {
             error,
             ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber | KafkaError::UnknownProducerId)
         );
+        let mark_reuse = || {
+            if batch.may_have_been_appended {
+                flaw::mark("reused-sequence", Subject::of(partition));
+            }
+        };
         if sequences.rule.bumps_the_epoch() {
             if !sequences.restarts.contains(&partition)
                 && ClientCheck::EpochAfterFailedBatch.decides(is_gap || is_definite)
@@ -481,8 +488,10 @@ impl Producer {
         } else if is_gap && !sequences.is_transactional {
             sequences.reset_producer_id(env.now, env);
         } else if may_reuse && sequences.rule.counts_what_is_acked() {
+            mark_reuse();
             sequences.numbers(partition).next = first;
         } else if may_reuse && ClientCheck::SequencesAfterFailedBatch.decides(is_definite) {
+            mark_reuse();
             let count = batch.records.count() as i32;
             sequences.numbers(partition).next -= count;
             let later = |batch: &ProducerBatch| batch.sequence() > first;

@@ -10,6 +10,7 @@
 use super::partition_change::{Election, PartitionChange};
 use super::{ControllerResult, QuorumController};
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{BrokerId, DirectoryId, TopicId, TopicPartition};
 use crate::messages::Response;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
@@ -18,6 +19,7 @@ use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::{BrokerRegistrationChangeRecord, MetadataRecord};
 use crate::safety::ControllerCheck;
+use crate::subject::Subject;
 
 impl QuorumController {
     /// Returns the directory for a new replica: the broker's log directory, if it has exactly one.
@@ -105,6 +107,13 @@ impl QuorumController {
         let leaves_isr =
             ControllerCheck::AssignmentToFailedDirectory.decides(is_offline && state.isr.contains(&broker));
         let removal = leaves_isr.then(|| self.remove_from_isr(broker, (id, partition), state)).flatten();
-        Ok([self.change((id, partition), change, Some(Election::Online), &is_active), removal])
+        let assignment = self.change((id, partition), change, Some(Election::Online), &is_active);
+        if removal.is_some()
+            && state.leader == BrokerId::NONE
+            && matches!(&assignment, Some(MetadataRecord::PartitionChange(record)) if record.leader == Some(broker))
+        {
+            flaw::mark("offline-assignment", Subject::of(partition));
+        }
+        Ok([assignment, removal])
     }
 }

@@ -4,6 +4,7 @@ use super::partition_change::{Election, ElectionContext, PartitionChange};
 use super::{ControllerResult, QuorumController};
 use crate::config::{parse_boolean, parse_number};
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
@@ -12,6 +13,7 @@ use crate::metadata::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::MetadataRecord;
 use crate::safety::ControllerCheck;
+use crate::subject::Subject;
 
 /// The maximum number of elections in one run of a periodic task (`MAX_ELECTIONS_PER_IMBALANCE`).
 pub(super) const MAX_ELECTIONS: usize = 1000;
@@ -72,7 +74,16 @@ impl QuorumController {
             eligible_replicas: self.era.rules.eligible_replicas,
             planted: self.era.rules.planted_in_quorum,
         };
-        change.build(id, partition.partition, &context).map(MetadataRecord::from)
+        let restarted = change.unclean_shutdown;
+        let record = change.build(id, partition.partition, &context)?;
+        if let [last] = state.last_known_elr[..]
+            && record.leader == Some(last)
+            && state.isr.iter().chain(&state.elr).all(|candidate| Some(*candidate) == restarted)
+            && let Some(registration) = self.state.brokers.get(&last)
+        {
+            flaw::mark("last-leader", Subject::of(partition).with_node(registration.node));
+        }
+        Some(record.into())
     }
 
     /// Adds the metadata records that remove a broker from each ISR, where possible, and that end the broker's

@@ -143,6 +143,19 @@ fn a_cluster_without_a_controller_is_explained_by_the_last_resignation() {
 }
 
 #[test]
+fn a_rule_of_the_command_line_is_named() {
+    let said = why("truncation/high-watermark.json", "2.8", &["--rule", "truncation=to-high-watermark"]);
+    assert!(said.contains("This run overrides the rule truncation"), "{said}");
+}
+
+#[test]
+fn the_event_of_a_mark_is_shown() {
+    let said = why("consumer-protocol/leave-is-reverted.json", "4.4", &[]);
+    let (_, event) = said.split_once("The event in which this happens:\n").expect("the event is shown");
+    assert!(event.lines().next().is_some_and(|line| line.contains("broker-")), "{said}");
+}
+
+#[test]
 fn a_violation_in_the_last_step_has_its_cause() {
     let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" }, "may_miss": true,
         "cluster": { "controllers": 1, "brokers": 1, "disks": { "journal": "strict" } },

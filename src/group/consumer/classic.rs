@@ -114,6 +114,9 @@ impl GroupCoordinator {
     ) {
         let ClassicReply { requester, response, member, met, next } = reply;
         if let Some((error, api)) = error.zip(response.api()) {
+            if met == Timeout::Join {
+                self.mark_if_untimed("timed-out-join", name, &member);
+            }
             return env.reply(requester.to, refusal(api, requester.version, error));
         }
         self.shards.timers.cancel(&(name.clone(), Some((member.clone(), met))));

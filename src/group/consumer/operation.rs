@@ -8,14 +8,17 @@ use super::state::{ConsumerGroup, ConsumerMember};
 use crate::config::GroupTime;
 use crate::coordinator::Write;
 use crate::error::ErrorCode;
+use crate::flaw;
 use crate::group::Name;
 use crate::group::coordinator::{GroupCoordinator, OnAppend};
 use crate::group::shards::Change;
 use crate::group::topics::Topics;
+use crate::ids::TopicPartition;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::{Rule, Rules};
 use crate::safety::GroupCheck;
+use crate::subject::Subject;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -196,6 +199,14 @@ impl GroupCoordinator {
     #[doc(hidden)]
     pub fn timeout_of(&self, name: &Name, id: &Name, timeout: Timeout) -> Option<Time> {
         self.shards.timers.get(&(name.clone(), Some((id.clone(), timeout))))
+    }
+
+    /// Marks a known flaw if a member has no session timer after a failed write, and so never expires.
+    pub(in crate::group) fn mark_if_untimed(&self, flaw: &'static str, name: &Name, id: &Name) {
+        if self.timeout_of(name, id, Timeout::Session).is_none() {
+            let stored_in = TopicPartition { topic: self.topic(), partition: self.partition_of(name) };
+            flaw::mark(flaw, Subject::of(stored_in).with_group(name).with_member(id));
+        }
     }
 
     /// Restarts the session of a member of a consumer group or a share group, unless it has left temporarily.

@@ -29,8 +29,10 @@ pub(super) use round::Round;
 use super::partition_log::{BatchInfo, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
+use crate::flaw;
 use crate::ids::Offset;
 use crate::safety::LogCheck;
+use crate::subject::Subject;
 use crate::time::{Micros, Timestamp};
 use std::cmp::Ordering;
 
@@ -101,7 +103,18 @@ impl PartitionLog {
     /// Resets the log's cleaner checkpoint to the start of the log, if the checkpointed offset is out of range.
     pub fn reset_invalid_cleaner_checkpoint(&mut self) {
         if self.has_invalid_cleaner_checkpoint() {
+            self.mark_skipped_records(self.cleanable_start());
             self.lifecycle.first_dirty = Some(self.cleanable_start());
+        }
+    }
+
+    /// Marks the known flaw `skipped-tombstone` if the cleaner continues at `first_dirty` without having read the
+    /// deleted records before it.
+    fn mark_skipped_records(&self, first_dirty: Offset) {
+        let cleaned = self.lifecycle.first_dirty.unwrap_or(Offset::ZERO);
+        if cleaned < first_dirty {
+            let skipped = cleaned..=Offset(first_dirty.0 - 1);
+            flaw::mark("skipped-tombstone", Subject::of(self.partition).with_offsets(skipped));
         }
     }
 

@@ -95,6 +95,7 @@ impl PartitionLog {
     ) -> Result<Offset, LogError> {
         assert!(self.lifecycle.round.is_none(), "the log of {} is already being cleaned", self.partition);
         let map = OffsetMap::build(self, cleanable, capacity.max(1), disk)?;
+        self.mark_skipped_records(cleanable.first_dirty);
         let last_clean = self.segments().take_while(|segment| segment.base < cleanable.first_dirty).last();
         let retention = self.config.delete_retention.millis() as i64;
         let expired_file_time =

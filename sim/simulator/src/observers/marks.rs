@@ -2,15 +2,15 @@
 
 use crate::base::facts::EventId;
 use kafka::collections::SortedMap;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::subject::Subject;
 use kafka::time::Time;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The number of marks that are kept for one flaw and partition. The oldest are dropped, so that the memory of a long
-/// run is bounded.
-const KEPT: usize = 64;
+/// run is bounded. A follower that copies a compacted log can make dozens of marks in one step.
+const KEPT: usize = 256;
 
 /// One occurrence of a known flaw.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -23,6 +23,13 @@ pub struct Mark {
     pub at: Time,
     /// The event in which it did.
     pub event: EventId,
+}
+
+impl Mark {
+    /// Returns whether the flaw has affected this offset.
+    pub(crate) fn covers(&self, offset: Offset) -> bool {
+        self.subject.offsets.as_ref().is_some_and(|offsets| offsets.contains(&offset))
+    }
 }
 
 /// The name of a flaw, and the partition of its subject.

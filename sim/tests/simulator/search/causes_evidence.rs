@@ -39,6 +39,7 @@ fn evidence(flaw: &str, case: &Case, violation: Option<&Finding>) -> Option<Stri
         .unwrap()
         .evidence_in(&Run { case, world, violation, budget: Budget::default() })
         .flatten()
+        .map(|shown| shown.sentence)
 }
 
 #[test]
@@ -61,7 +62,7 @@ fn a_mark_is_evidence_only_for_its_own_subject_and_time() {
 }
 
 #[test]
-fn what_happened_to_another_group_is_no_evidence() {
+fn what_happened_to_another_offset_or_group_is_no_evidence() {
     for (name, flaw) in [
         ("consumer-protocol/idle-offset-expires", "empty-group-expiry"),
         ("groups/restart-before-first-commit", "first-commit"),
@@ -69,6 +70,9 @@ fn what_happened_to_another_group_is_no_evidence() {
         let case = builtin(name, "4.4");
         let mut violation = violations_of(&case).remove(0);
         assert!(evidence(flaw, &case, Some(&violation)).is_some(), "{name}");
+        let before_start =
+            Finding { subject: violation.subject.clone().at(Offset::NONE), ..violation.clone() };
+        assert_eq!(evidence(flaw, &case, Some(&before_start)), None, "{name}");
         violation.subject.group = Some("other".into());
         assert_eq!(evidence(flaw, &case, Some(&violation)), None, "{name}");
     }
@@ -449,7 +453,7 @@ fn a_late_offset_is_recognized_if_an_aborted_transaction_had_the_newer_one() {
     let violation = violations_of(&case).remove(0);
     assert_eq!(
         evidence("late-offsets", &case, Some(&violation)).unwrap(),
-        "A transaction stored offset 1 of orders-0 for billing after offset 2, which was sent later."
+        "A transaction stored offset 1 of orders-0 for billing after offset 2."
     );
 }
 

@@ -29,6 +29,7 @@ use crate::common::Component;
 use crate::config::{BrokerConfig, ConfigDescriber, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
+use crate::flaw;
 use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset, Topic};
 use crate::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -47,6 +48,7 @@ use crate::quorum::QuorumController;
 use crate::quorum::server::{dispatch, route};
 use crate::raft::QuorumConfig;
 use crate::raft::client::{RaftClient, RaftEvent};
+use crate::subject::Subject;
 use crate::time::{Micros, Time};
 use controller_channel::ControllerChannel;
 use directories::DirectoryIds;
@@ -374,6 +376,8 @@ impl KRaftControl {
                 let is_stale = matches!(answer.state, Err(KafkaError::StaleBrokerEpoch));
                 if is_stale && self.era.rules.stale_registration.registers_again() {
                     self.lifecycle.epoch = None;
+                } else if is_stale {
+                    flaw::mark("stale-registration", Subject::cluster());
                 }
                 answer.state.ok()
             }

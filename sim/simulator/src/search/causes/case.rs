@@ -21,6 +21,7 @@ use crate::scenarios::syntax::parsed::Parsed;
 use crate::scenarios::validate::{ValidScenario, validate_with};
 use crate::scenarios::words::Table;
 use kafka::era::{Era, Release};
+use kafka::rules::original_name;
 use std::sync::Arc;
 
 /// A scenario, a release and a seed: everything needed to repeat a run.
@@ -54,12 +55,23 @@ impl Case {
     }
 
     /// Returns a copy of the test case in which some Kafka behaviours differ from those of its release. Each element of
-    /// `rules` is the name of a behaviour and the value to use for it.
+    /// `rules` is the name of a behaviour and the value to use for it, which replaces any earlier override.
     #[must_use]
     pub fn with(&self, rules: &[Override]) -> Case {
         let mut case = self.clone();
+        case.rules.retain(|(own, _)| rules.iter().all(|(rule, _)| original_name(rule) != original_name(own)));
         case.rules.extend_from_slice(rules);
         case
+    }
+
+    /// Returns a copy of the test case with this plan, or `None` if it has that plan already.
+    pub(super) fn with_other_plan(&self, plan: Scenario) -> Option<Case> {
+        (plan != self.plan).then(|| Case {
+            plan,
+            release: self.release,
+            rules: self.rules.clone(),
+            seed: self.seed,
+        })
     }
 
     /// Returns a copy of the test case for another release.

@@ -23,7 +23,6 @@ use super::case::Case;
 use super::change::{has_quorum, later, up_to_date};
 use super::fixing_changes::FixingChanges;
 use super::flaws::KNOWN;
-use super::known::Known;
 use super::scope::Scope;
 use super::search::CauseSearch;
 use super::support::{Schedule, Support, Timing, Variation};
@@ -134,21 +133,24 @@ impl CauseSearch<'_> {
     /// the test case with every known fix applied.
     fn test(&self, fix: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
         let evidence: Vec<_> = fix.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
-        let evidence: Vec<String> = evidence.into_iter().flatten().collect();
+        let evidence: Vec<String> = evidence.into_iter().flatten().map(|shown| shown.sentence).collect();
+        let only_flaw = match fix.known[..] {
+            [known] if fix.rules.is_empty() && fix.release.is_none() => Some(known.evidence),
+            _ => None,
+        };
+        let is_shown =
+            !evidence.is_empty() && only_flaw.is_some_and(|flaw| flaw.explains.contains(&self.left[0]));
+        if is_shown && self.trusts_recognition {
+            return Some(Support { evidence, ..Support::default() });
+        }
         let fixed = fix.applied_to(self.base)?;
         let common = self.common_schedule(&fixed);
-        let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
-        let is_shown = |known: &Known| {
-            known.evidence.explains.contains(&self.left[0]) && !evidence.is_empty()
-                || !known.evidence.is_required && common.len() == self.schedule.len()
-        };
-        let is_direct_effect = fix.rules.is_empty()
-            && fix.release.is_none()
-            && matches!(fix.known[..], [known] if is_shown(known));
-        if is_direct_effect && self.trusts_recognition {
-            return Some(Support { same_until, evidence, ..Support::default() });
+        let keeps_timing =
+            common.len() == self.schedule.len() && only_flaw.is_some_and(|flaw| !flaw.is_required);
+        if keeps_timing && self.trusts_recognition {
+            return Some(Support { evidence, ..Support::default() });
         }
-        Some(Support { evidence, ..self.compare(&fixed, &common, is_direct_effect, all_fixes)? })
+        Some(Support { evidence, ..self.compare(&fixed, &common, is_shown || keeps_timing, all_fixes)? })
     }
 
     /// Returns whether reruns under different timing confirm that a changed scenario does not have the failure.

@@ -9,12 +9,16 @@
 //!
 //! Other failures of liveness have no such event, because they consist of something that does not happen. Nor has a
 //! violation that shows only in the checks at the end of the run.
+//!
+//! Once the cause is known, `trial why` also shows the event of the flaw's mark, or of the rule's decision.
 
+use super::change::Change;
 use super::failing_run::{is_removal, is_routine, lines};
 use super::failure::Failure;
 use super::related::is_elsewhere;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::observation::committed_log::Drop;
+use crate::observers::marks::Mark;
 use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::Line;
 use crate::observers::trace::kept::Kept;
@@ -23,6 +27,7 @@ use crate::scenarios::run::RunResult;
 use kafka::collections::Collect;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
+use kafka::note::Decided;
 use kafka::note::value::Value;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
@@ -71,6 +76,29 @@ pub fn deciding_event(result: &RunResult, failure: &Failure) -> Option<usize> {
         Failure::Violates(_) if failure.is_of_liveness() => None,
         Failure::Violates(_) => of_violation(result, failure),
     }
+}
+
+/// Returns the index of the recorded line that shows the event in which a node has made a mark.
+pub(super) fn marked_event(result: &RunResult, mark: &Mark) -> Option<usize> {
+    let own = lines(result).filter(|(_, line)| line.event == mark.event);
+    let is_about_other =
+        |line: &Line| mark.subject.partition.is_some_and(|partition| !is_about(line, partition));
+    own.min_by_key(|(_, line)| (is_about_other(line), line.zoom != Zoom::Story)).map(|(index, _)| index)
+}
+
+/// Returns the index of the last recorded line before a failure that one of the changed rules has decided. Prefers the
+/// partition of the failure.
+pub(super) fn decision_of(result: &RunResult, failure: &Failure, changes: &[Change]) -> Option<usize> {
+    let violation = failure.first_violation(result)?;
+    let is_changed = |decided: Decided| changes.iter().any(|change| change.rule == decided.rule);
+    let decisions =
+        lines(result).filter(|(_, line)| line.at <= violation.at && line.decided.is_some_and(is_changed));
+    decisions.max_by_key(|(_, line)| is_about(line, violation.partition)).map(|(index, _)| index)
+}
+
+/// Returns whether a line can concern a partition, because not all of its facts name another one.
+fn is_about(line: &Line, partition: TopicPartition) -> bool {
+    !line.facts.iter().all(|fact| is_elsewhere(fact, partition))
 }
 
 fn story(result: &RunResult) -> impl DoubleEndedIterator<Item = (usize, &Line)> {
@@ -208,7 +236,7 @@ fn line_of<'a>(result: &'a RunResult, violation: &Violation) -> Option<(usize, &
     if is_checked_at_end {
         return None;
     }
-    let is_here = |line: &Line| !line.facts.iter().all(|fact| is_elsewhere(fact, violation.partition));
+    let is_here = |line: &Line| is_about(line, violation.partition);
     let own = story(result).filter(|(_, line)| line.event == violation.event && !is_routine(line));
     let own = own.min_by_key(|(_, line)| (!is_here(line), importance(line)));
     let distance = |line: &Line| line.at.0.abs_diff(violation.at.0);

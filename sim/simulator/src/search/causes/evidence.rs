@@ -5,7 +5,8 @@
 //! Otherwise a bug in Trial could pass as a known flaw of Kafka.
 //!
 //! The best evidence is a mark of the node that performs the flaw ([`kafka::flaw`]), because the failing run already
-//! has it. For a flaw that no node can see, the run is repeated under observation ([`super::replay`]).
+//! has it. A flaw that no node can see is read from the checkers' history if possible. Otherwise the run is repeated
+//! under observation ([`super::replay`]).
 
 use super::replay::Run;
 use crate::base::nodes::Nodes;
@@ -30,9 +31,22 @@ pub struct Evidence {
 #[derive(Copy, Clone)]
 enum Source {
     Switch,
-    Mark { parts: &'static [Part], sentence: &'static str },
+    Mark { parts: &'static [Part], sentence: &'static str, condition: Condition },
+    History(fn(&World, &Finding) -> Option<String>),
     Replay(fn(&Run<'_>, &Finding) -> Option<String>),
     ReplayForAnyFailure(fn(&Run<'_>) -> Option<String>),
+}
+
+/// Returns whether a mark has led to a violation. It gets the state of the run at that violation.
+type Condition = fn(&Mark, &Finding, &World) -> bool;
+
+/// How a failing run shows a known flaw.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Shown {
+    /// What has happened, for the user.
+    pub sentence: String,
+    /// The latest mark that matches the violation, if the evidence is a mark.
+    pub mark: Option<Mark>,
 }
 
 /// A set of changes to Kafka's behaviour.
@@ -49,20 +63,20 @@ pub enum Changes {
 pub enum Part {
     /// The partition.
     Partition,
+    /// The partition under which the violation is listed. For a committed offset, that is the log which stores it.
+    Log,
     /// The offsets, which must overlap.
     Offsets,
     /// The group. The violation must have one.
     Group,
-    /// The member of the group.
-    Member,
-    /// The producer id.
-    Producer,
     /// The `transactional.id`.
     TransactionalId,
-    /// The node of the mark's subject, or else the node that made the mark.
+    /// The node that made the mark.
     Node,
     /// The event, for a flaw whose violation is detected in the step that performs it.
     Event,
+    /// The violated property, which must be one that the flaw usually violates.
+    Property,
 }
 
 impl Evidence {
@@ -79,10 +93,21 @@ impl Evidence {
     /// `sentence` describes the mark. It may have `{millis}`, `{node}`, and these parts of the mark's subject:
     /// `{partition}`, `{offset}`, `{last_offset}`, `{group}`, `{member}`, `{producer}` and `{transactional_id}`.
     pub(super) const fn marked(parts: &'static [Part], sentence: &'static str) -> Evidence {
-        Evidence::of(Source::Mark { parts, sentence })
+        Evidence::of(Source::Mark { parts, sentence, condition: |_, _, _| true })
     }
 
-    /// Requires that `find` returns a sentence for the run's violation.
+    /// Adds the preconditions of a marked flaw that the marking node cannot know.
+    pub(super) const fn only_if(self, condition: Condition) -> Evidence {
+        let Source::Mark { parts, sentence, .. } = self.source else { panic!("only a mark has a condition") };
+        Evidence { source: Source::Mark { parts, sentence, condition }, ..self }
+    }
+
+    /// Requires that `find` returns a sentence for the violation, and for the state of the run at that time.
+    pub(super) const fn in_history(find: fn(&World, &Finding) -> Option<String>) -> Evidence {
+        Evidence::of(Source::History(find))
+    }
+
+    /// Requires that `find`, which repeats the run, returns a sentence for the run's violation.
     pub(super) const fn replayed(find: fn(&Run<'_>, &Finding) -> Option<String>) -> Evidence {
         Evidence::of(Source::Replay(find))
     }
@@ -111,30 +136,34 @@ impl Evidence {
         matches!(self.source, Source::Mark { .. })
     }
 
-    /// Searches a failing run for this evidence of `flaw`. Returns a sentence that describes what was found.
-    pub(super) fn find(&self, flaw: &str, run: &Run<'_>) -> Option<String> {
-        match self.source {
+    /// Searches a failing run for this evidence of `flaw`, which usually `violates` these properties.
+    pub(super) fn find(&self, flaw: &str, violates: &[&str], run: &Run<'_>) -> Option<Shown> {
+        let sentence = match self.source {
             Source::Switch => None,
-            Source::Mark { sentence, .. } => {
-                Some(describe(self.mark(flaw, run.violation?, run.world)?, sentence, &run.world.nodes))
+            Source::Mark { parts, sentence, condition } => {
+                let violation = run.violation?;
+                let world = run.at_violation()?;
+                let is_match = |mark: &&Mark| {
+                    mark.event <= violation.event
+                        && parts.iter().all(|part| part.agrees(mark, violation, violates))
+                        && condition(mark, violation, &world)
+                };
+                let mark = world.marks.of(flaw).filter(is_match).max_by_key(|mark| mark.event)?;
+                return Some(Shown {
+                    sentence: describe(mark, sentence, &world.nodes),
+                    mark: Some(mark.clone()),
+                });
             }
+            Source::History(find) => find(&*run.at_violation()?, run.violation?),
             Source::Replay(find) => find(run, run.violation?),
             Source::ReplayForAnyFailure(find) => find(run),
-        }
-    }
-
-    /// Returns the latest mark of `flaw` that matches a violation.
-    pub(super) fn mark<'a>(&self, flaw: &str, violation: &Finding, world: &'a World) -> Option<&'a Mark> {
-        let Source::Mark { parts, .. } = self.source else { return None };
-        let earlier = world.marks.of(flaw).filter(|mark| mark.event <= violation.event);
-        earlier
-            .filter(|mark| parts.iter().all(|part| part.agrees(mark, violation)))
-            .max_by_key(|mark| mark.event)
+        };
+        Some(Shown { sentence: sentence?, mark: None })
     }
 }
 
 impl Part {
-    fn agrees(self, mark: &Mark, violation: &Finding) -> bool {
+    fn agrees(self, mark: &Mark, violation: &Finding, violates: &[&str]) -> bool {
         fn agree<T: PartialEq>(one: &Option<T>, other: &Option<T>) -> bool {
             one.is_none() || other.is_none() || one == other
         }
@@ -142,16 +171,16 @@ impl Part {
         let violated = &violation.subject;
         match self {
             Part::Partition => agree(&marked.partition, &violated.partition),
+            Part::Log => marked.partition == Some(violation.partition()),
             Part::Offsets => match (&marked.offsets, &violated.offsets) {
                 (Some(one), Some(other)) => one.start() <= other.end() && other.start() <= one.end(),
                 _ => true,
             },
             Part::Group => marked.group == violated.group,
-            Part::Member => agree(&marked.member, &violated.member),
-            Part::Producer => agree(&marked.producer, &violated.producer),
             Part::TransactionalId => agree(&marked.transactional_id, &violated.transactional_id),
-            Part::Node => agree(&marked.node.or(Some(mark.node)), &violated.node),
+            Part::Node => agree(&Some(mark.node), &violated.node),
             Part::Event => mark.event == violation.event,
+            Part::Property => violates.contains(&violation.property),
         }
     }
 }

@@ -5,7 +5,8 @@
 //! no search of its own. A loss that the settings allow always gets one, to name the setting that prevents it.
 
 use super::attribution::can_follow;
-use super::change::{Change, later_releases};
+use super::change::{Change, later_releases, overrides, with_requests_of};
+use super::deciding_event::{decision_of, marked_event};
 use super::failing_run::{FailingRun, is_routine, lines};
 use super::failure::{Failure, names_of};
 use super::fixing_changes::{FixingChanges, Reason};
@@ -60,6 +61,8 @@ pub struct Fix {
     pub support: Option<Support>,
     /// The failures of the whole run with the fix, or `None` if that run has not ended.
     pub remaining: Option<Vec<Failure>>,
+    /// The event in which a node performs the flaw, or in which the rule decides.
+    pub performed: Option<SliceEvent>,
     /// The first event that only the run without the fix has.
     pub only_without: Option<SliceEvent>,
     /// The first event that only the run with the fix has.
@@ -91,6 +94,7 @@ impl Finding {
                     changes: changes.clone(),
                     support: None,
                     remaining: None,
+                    performed: None,
                     only_without: None,
                     only_with: None,
                 };
@@ -206,7 +210,7 @@ fn search_for(finding: &mut Finding, run: &FailingRun<'_>, reruns: Reruns<'_>) {
     let support = changes.as_ref().and_then(|changes| search.support(changes));
     // The result of a search that has lost some of its reruns means nothing.
     if !of_search.limit.is_reached() {
-        finding.fix = changes.map(|changes| describe(run, support, changes, reruns));
+        finding.fix = changes.map(|changes| describe(&fallback, support, changes, reruns));
         try_changes(finding, &fallback);
     }
     if finding.changes().is_some_and(|changes| changes.rules.is_empty() && changes.release.is_none()) {
@@ -258,19 +262,44 @@ fn try_changes(finding: &mut Finding, fallback: &Fallback<'_>) {
 
 /// Runs the whole scenario with a fix, and compares it with the failing run.
 fn describe(
-    run: &FailingRun<'_>,
+    fallback: &Fallback<'_>,
     support: Option<Support>,
     changes: FixingChanges,
     reruns: Reruns<'_>,
 ) -> Fix {
+    let Fallback { run, failure, search, .. } = fallback;
     let fixed = changes.applied_to(run.case).and_then(|case| reruns.finish(&case, true));
+    let apart = apart_from_upgrade(run, failure, &changes, reruns);
+    let compared = match &apart {
+        Some([without, with]) => Some((without, with)),
+        None => fixed.as_ref().map(|fixed| (run.result(), fixed)),
+    };
+    let mut shown = changes.known.iter().filter_map(|known| search.evidence(known).flatten());
+    let marked = shown.find_map(|shown| marked_event(run.result(), &shown.mark?));
+    let performed = marked.or_else(|| decision_of(run.result(), failure, &changes.rules));
     Fix {
         changes,
         support,
         remaining: fixed.as_ref().map(Failure::all),
-        only_without: fixed.as_ref().and_then(|fixed| first_only_in(run.result(), fixed)),
-        only_with: fixed.as_ref().and_then(|fixed| first_only_in(fixed, run.result())),
+        performed: performed
+            .map(|index| of_entry(index, &run.result().world.recorder.entries()[index], Part::Cause)),
+        only_without: compared.and_then(|(without, with)| first_only_in(without, with)),
+        only_with: compared.and_then(|(without, with)| first_only_in(with, without)),
     }
+}
+
+/// Returns the runs without and with the rules of a fix that also upgrades the cluster. Both have the later release,
+/// so that only those rules make them differ. Returns `None` unless just the first has the failure.
+fn apart_from_upgrade(
+    run: &FailingRun<'_>,
+    failure: &Failure,
+    changes: &FixingChanges,
+    reruns: Reruns<'_>,
+) -> Option<[RunResult; 2]> {
+    let case = with_requests_of(run.case, changes.release.filter(|_| !changes.rules.is_empty())?)?;
+    let without = reruns.finish(&case, true).filter(|result| failure.is_in(result))?;
+    let with = reruns.finish(&case.with(&overrides(&changes.rules)), true)?;
+    (!failure.is_in(&with)).then_some([without, with])
 }
 
 /// Returns the first line of one story that another story does not have. Times and order are ignored, because most

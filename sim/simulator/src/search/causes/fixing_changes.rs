@@ -107,11 +107,10 @@ impl FixingChanges {
         for known in &self.known {
             case = known.prevented_in(&case)?;
         }
-        match self.release {
-            Some(release) => case = upgraded(&case, release),
-            None => case.rules.extend(overrides(&self.rules)),
-        }
-        Some(case)
+        Some(match self.release {
+            Some(release) => upgraded(&case, release),
+            None => case.with(&overrides(&self.rules)),
+        })
     }
 
     /// Returns the release that the fix upgrades to, if none of its rules explains why that helps.

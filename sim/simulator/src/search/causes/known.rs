@@ -10,13 +10,11 @@
 
 use super::case::Case;
 use super::change::has_quorum;
-use super::evidence::Evidence;
+use super::evidence::{Evidence, Shown};
 use super::replay::Run;
 use super::scope::Scope;
 use crate::observers::checkers::PROPERTIES;
-use crate::observers::checkers::findings::{Finding, PropertyKind};
-use crate::observers::marks::Mark;
-use crate::simulation::World;
+use crate::observers::checkers::findings::PropertyKind;
 use kafka::era::Release;
 use kafka::rules::Subject;
 use std::fmt;
@@ -118,25 +116,17 @@ impl fmt::Display for End {
 impl Known {
     /// Searches a failing run for evidence that this bug was triggered. Returns:
     ///
-    /// - `Some(Some(sentence))` with a description of the evidence, if it was found;
+    /// - `Some(Some(shown))` if the evidence was found;
     /// - `None` if no evidence was found, so the bug must not be reported as the cause;
     /// - `Some(None)` if no evidence is needed, because the simulator has a switch that turns the bug off.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn evidence_in(&self, run: &Run<'_>) -> Option<Option<String>> {
-        let sentence = self.evidence.find(self.name, run);
+    pub fn evidence_in(&self, run: &Run<'_>) -> Option<Option<Shown>> {
+        let shown = self.evidence.find(self.name, self.violates, run);
         // An edit of the scenario can hide any failure, so it always needs evidence.
         let edits_plan = || self.prevented_in(run.case).is_some_and(|fixed| fixed.plan != run.case.plan);
-        (sentence.is_some() || !self.evidence.is_required && !edits_plan()).then_some(sentence)
-    }
-
-    /// Returns the latest mark of this flaw that matches a violation. Its event is the one that decided the violation.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub fn mark_for<'a>(&self, violation: &Finding, world: &'a World) -> Option<&'a Mark> {
-        self.evidence.mark(self.name, violation, world)
+        (shown.is_some() || !self.evidence.is_required && !edits_plan()).then_some(shown)
     }
 
     /// Returns whether the flaw can be the cause of this failure. A flaw that only stops progress can prepare the

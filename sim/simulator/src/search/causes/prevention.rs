@@ -54,7 +54,7 @@ pub(super) fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
 pub(super) fn with_ordered_journal(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     plan.cluster.disks.journal = JournalWord::InOrder;
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
 /// Holds the responses of these APIs instead of their requests, if the plan resets connections. A sender repeats its
@@ -91,7 +91,7 @@ pub(super) fn with_classic_protocol(case: &Case) -> Option<Case> {
         application.matches_at_broker = None;
         application.revocation_takes = None;
     });
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
 /// Applies `remove` to each `application` of a plan. One that has no option left would be invalid, and is dropped.
@@ -111,7 +111,7 @@ pub(super) fn remove_application_options(plan: &mut Scenario, remove: fn(&mut Ap
 pub(super) fn without_cleaner(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     plan.cluster.settings.replace("log.cleaner.enable", "false");
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
 /// Returns whether `role` names a controller in a KRaft cluster.
@@ -196,7 +196,7 @@ pub(super) fn with_clean_elections(case: &Case) -> Option<Case> {
         Step::Set(set) if set.settings.get(UNCLEAN).is_some() => Vec::new(),
         step => vec![step.clone()],
     });
-    let clean = (plan != case.plan).then(|| Case { plan, ..case.clone() })?;
+    let clean = case.with_other_plan(plan)?;
     // Where unclean elections are enabled, the election of an eligible replica without records counts as one.
     with_quorum_rule(&clean, "eligible-replicas", "assigned").or(Some(clean))
 }

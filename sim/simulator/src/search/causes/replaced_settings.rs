@@ -5,20 +5,16 @@
 
 use super::case::Case;
 use crate::scenarios::words::Setting;
-use kafka::config::{ConfigKind, Definition};
-use kafka::era::Release;
+use kafka::config::{ConfigKind, is_missing_from};
+use kafka::era::{Era, Release};
 
 /// Each newer setting, and the setting that did its job before.
 const REPLACED: &[(&str, &str)] = &[("producer.id.expiration.ms", "transactional.id.expiration.ms")];
 
-fn exists_in(release: Release, setting: &str) -> bool {
-    Definition::find(ConfigKind::Broker, setting).is_some_and(|known| known.default_in(release).is_some())
-}
-
 /// Returns the setting that does the job of `setting` in a release.
 pub(super) fn in_force_in(release: Release, setting: &'static str) -> &'static str {
     match REPLACED.iter().find(|(newer, _)| *newer == setting) {
-        Some((_, older)) if !exists_in(release, setting) => older,
+        Some((_, older)) if is_missing_from(ConfigKind::Broker, &Era::of(release), setting) => older,
         _ => setting,
     }
 }
@@ -27,8 +23,7 @@ pub(super) fn in_force_in(release: Release, setting: &'static str) -> &'static s
 pub(super) fn upgraded(case: &Case, release: Release) -> Case {
     let mut upgraded = case.in_release(release);
     for (newer, older) in REPLACED {
-        if !exists_in(case.release, newer)
-            && exists_in(release, newer)
+        if in_force_in(case.release, newer) != in_force_in(release, newer)
             && let Some(Setting(value)) = case.plan.cluster.settings.get(older)
         {
             upgraded.plan.cluster.settings.replace(newer, value);

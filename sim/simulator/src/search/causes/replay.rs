@@ -8,6 +8,7 @@ use crate::simulation::World;
 use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
+use std::borrow::Cow;
 
 /// The properties whose violation means that a record is missing. Such a violation has the offset of that record.
 pub(super) const OF_A_MISSING_RECORD: &[&str] =
@@ -17,7 +18,7 @@ pub(super) const OF_A_MISSING_RECORD: &[&str] =
 pub struct Run<'a> {
     /// The test case that fails.
     pub case: &'a Case,
-    /// The state of the run at its violation or later, which has the marks of flaws.
+    /// The state of the run at its violation or later.
     pub world: &'a World,
     /// The violation that needs a cause, or `None` if the run fails in another way.
     pub violation: Option<&'a Finding>,
@@ -55,9 +56,13 @@ impl Run<'_> {
         Some(self.case.watched(self.budget, &mut onlooker)?.result.world)
     }
 
-    /// Repeats the failing run, and returns the state of the simulation just after the violation.
-    pub(super) fn end(&self) -> Option<World> {
-        self.watch(|_| {})
+    /// Returns the state of the run at its violation. The run is repeated only if `world` is a later state.
+    pub(super) fn at_violation(&self) -> Option<Cow<'_, World>> {
+        if self.world.now() <= self.until() {
+            Some(Cow::Borrowed(self.world))
+        } else {
+            self.watch(|_| {}).map(Cow::Owned)
+        }
     }
 }
 

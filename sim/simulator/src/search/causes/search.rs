@@ -8,6 +8,7 @@
 
 use super::case::Case;
 use super::cleanup::cleans_up;
+use super::evidence::Shown;
 use super::failure::{BUDGET, NEVER_ENDS};
 use super::fixing_changes::FixingChanges;
 use super::known::Known;
@@ -83,7 +84,7 @@ pub struct CauseSearch<'a> {
     /// The processor time for reruns. Once it is used up, the result of the search must be discarded too.
     limit: Limit<'a>,
     /// The evidence that the failing run has for each known flaw that has been looked for.
-    evidence: RefCell<SortedMap<&'static str, Option<Option<String>>>>,
+    evidence: RefCell<SortedMap<&'static str, Option<Option<Shown>>>>,
     /// The events before the failure that can start a known flaw, and that had no reason.
     wrong_triggers: WrongTriggers<'a>,
     /// Whether a cause that the failing run itself shows is accepted without reruns under other timing.
@@ -308,7 +309,7 @@ impl<'a> CauseSearch<'a> {
 
     /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]). A run
     /// with a wrong trigger is evidence of none.
-    pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
+    pub(super) fn evidence(&self, known: &Known) -> Option<Option<Shown>> {
         if self.limit.is_reached() {
             return None;
         }

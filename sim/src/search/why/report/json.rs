@@ -61,6 +61,7 @@ fn finding(why: &Why, finding: &Finding) -> Value {
         "failure": finding.failure.name(),
         "consequences": names(&finding.consequences),
         "deciding_event": why.deciding_event(&finding.failure).map(event_data),
+        "event_of_cause": fix.and_then(|fix| fix.performed.as_ref()).map(event_data),
         "reason": reason(finding),
         "support": support,
         "remaining_with_fix": fix.and_then(|fix| fix.remaining.as_deref()).map(names),

@@ -95,14 +95,20 @@ fn cause(why: &Why, finding: &Finding) -> Vec<String> {
     }
     lines.extend(indented(&sentences(finding, why.case.release)));
     let Some(fix) = finding.fix.as_ref().filter(|_| !finding.is_fixed_by_default()) else { return lines };
-    if why.deciding_event(&finding.failure).is_none() {
-        for (side, event) in [("without", &fix.only_without), ("with", &fix.only_with)] {
-            if let Some(event) = event {
-                lines.push(format!("  The first event that occurs only {side} the fix:"));
-                lines.extend(
-                    event_lines(std::slice::from_ref(event)).iter().map(|line| format!("    {line}")),
-                );
-            }
+    let deciding = why.deciding_event(&finding.failure);
+    let events = match &fix.performed {
+        Some(event) if deciding.is_some_and(|deciding| deciding.entry == event.entry) => Vec::new(),
+        Some(_) => vec![("The event in which this happens", &fix.performed)],
+        None if deciding.is_some() => Vec::new(),
+        None => vec![
+            ("The first event that occurs only without the fix", &fix.only_without),
+            ("The first event that occurs only with the fix", &fix.only_with),
+        ],
+    };
+    for (heading, event) in events {
+        if let Some(event) = event {
+            lines.push(format!("  {heading}:"));
+            lines.extend(event_lines(std::slice::from_ref(event)).iter().map(|line| format!("    {line}")));
         }
     }
     lines.extend(fix.support.iter().flat_map(|support| indented(&test_in_words(support))));

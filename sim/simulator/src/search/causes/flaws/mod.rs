@@ -1,6 +1,8 @@
 //! The known flaws: Kafka bugs and design flaws that no release fixes for all clusters. Each has one file, with its
 //! text, its releases, its prevention, its evidence and its stories. CONTRIBUTING.md says how to add one.
 
+mod prelude;
+
 use super::known::{Details, Known};
 
 mod replication {
@@ -93,6 +95,7 @@ mod share_groups {
 
 /// The evidence that several flaws have in common.
 mod shared {
+    pub mod duplicates;
     pub mod groups;
     pub mod metadata_loss;
     pub mod power_loss;

@@ -19,11 +19,7 @@ pub struct ChangedDefault {
 }
 
 /// Returns the default of a setting, or `None` if the release lacks the setting or has no value for it.
-pub(in crate::search::causes) fn default_in(
-    release: Release,
-    kind: ConfigKind,
-    setting: &str,
-) -> Option<&'static str> {
+pub(super) fn default_in(release: Release, kind: ConfigKind, setting: &str) -> Option<&'static str> {
     match default_of(kind, &Era::of(release), setting)? {
         DefaultValue::Value(value) => Some(value),
         DefaultValue::Null | DefaultValue::Required => None,

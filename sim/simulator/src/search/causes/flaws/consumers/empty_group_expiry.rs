@@ -1,9 +1,7 @@
 //! The known flaw `empty-group-expiry`: a consumer skips records, or reads them again.
 
-use crate::search::causes::evidence::{Evidence, Part};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_group_rule;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::groups::follows_from_expiry;
 
 pub const FLAW: Known = Known {
     name: "empty-group-expiry",
@@ -15,8 +13,9 @@ pub const FLAW: Known = Known {
     violates: &["at-least-once", "exactly-one-result"],
     evidence: Evidence::marked(
         &[Part::Partition, Part::Group],
-        "Group {group} had no members, and lost its offset of {partition} at {millis} ms.",
+        "Group {group} had no members, and lost its offset {offset} of {partition} at {millis} ms.",
     )
+    .only_if(follows_from_expiry)
     .explaining(&["at-least-once", "exactly-one-result"]),
     without: |case| with_group_rule(case, "empty-group-expiry", "after-members"),
 };

@@ -1,18 +1,14 @@
 //! The known flaw `first-commit`: a consumer skips records.
+//!
+//! No node can mark it. A consumer that resets its position cannot know that another member has started earlier.
 
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::names::ClientKind;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::{Setting, Table};
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::groups::{is_about, membership_of};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::all_steps;
-use crate::search::causes::replay::Run;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "first-commit",
@@ -57,7 +53,7 @@ fn with_earliest_reset(case: &Case) -> Option<Case> {
             client.settings.replace("auto.offset.reset", "earliest");
         }
     }
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
 /// Searches the failing run for a group without a committed offset that applied `auto.offset.reset` a second time, and

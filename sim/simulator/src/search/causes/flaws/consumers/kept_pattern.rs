@@ -1,10 +1,6 @@
 //! The known flaw `kept-pattern`: a partition has no consumer.
 
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::{Evidence, Part};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::remove_application_options;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "kept-pattern",
@@ -18,6 +14,7 @@ pub const FLAW: Known = Known {
         &[Part::Group],
         "At {millis} ms {node} kept the former pattern of member {member} of group {group}.",
     )
+    .only_if(is_assigned_by_pattern)
     .explaining(&["consumer-progress"]),
     without: with_local_patterns,
 };
@@ -35,7 +32,7 @@ pub const DETAILS: Details = Details {
     scenarios: &["consumer-protocol/coordinator-keeps-pattern"],
     prevention: "let the member's session expire before it restarts, or give it a new `group.instance.id`.",
     test: "the plan with patterns that the consumers match. In the failing run, a full heartbeat must have omitted the \
-        pattern of a member of that group.",
+        pattern of a member, which is assigned the partition only through that pattern.",
     real_brokers: "reproduced on 4.4.0.",
 };
 
@@ -43,5 +40,23 @@ pub const DETAILS: Details = Details {
 fn with_local_patterns(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     remove_application_options(&mut plan, |application| application.matches_at_broker = None);
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
+}
+
+/// Returns whether a member of the marked group is assigned a partition whose topic it has not named. If the violation
+/// is the lack of progress in one partition, it must be that one. A static member may have a new id since the mark.
+fn is_assigned_by_pattern(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some(name) = &mark.subject.group else { return false };
+    let stuck = violation.subject.partition.filter(|_| violation.property == "consumer-progress");
+    world.nodes.brokers().any(|(_, broker)| {
+        let Some(group) = broker.groups().consumer_group(name) else { return false };
+        group.members.values().any(|member| {
+            let named = &member.subscription.topics;
+            let assigned = broker.groups().topics().named(member.assignment.taken());
+            let mut unnamed = assigned.iter().filter(|partition| !named.contains(partition.topic.name()));
+            member.subscription.pattern.is_some()
+                && !named.is_empty()
+                && unnamed.any(|partition| stuck.is_none_or(|stuck| stuck == *partition))
+        })
+    })
 }

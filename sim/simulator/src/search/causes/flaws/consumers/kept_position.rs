@@ -1,20 +1,17 @@
 //! The known flaw `kept-position`: a consumer skips records.
+//!
+//! No node can mark it. Positions and committed offsets have no topic id, so nothing shows that one belongs to a
+//! deleted topic.
 
 use crate::base::nodes::Process;
-use crate::observers::checkers::findings::Finding;
 use crate::observers::checkers::observation::tap::{Content, Message};
-use crate::search::causes::evidence::{Changes, Evidence};
-use crate::search::causes::flaws::shared::groups::{committed_epoch, is_about};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_topic_deletion;
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::groups::is_about;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::{Request, Response};
-use kafka::rules::Subject;
 use std::sync::mpsc::channel;
 
 pub const FLAW: Known = Known {
@@ -194,6 +191,12 @@ fn epoch_of_deleted_topic(run: &Run<'_>, violation: &Finding) -> Option<String> 
         return Some(format!("{source}, but the new {partition} is in epoch {current}."));
     }
     None
+}
+
+/// Returns the highest leader epoch that a coordinator has with a group's committed offset.
+fn committed_epoch(world: &World, group: &str, partition: TopicPartition) -> Option<LeaderEpoch> {
+    let copies = world.nodes.brokers().filter_map(|(_, broker)| broker.groups().group(group));
+    copies.filter_map(|copy| copy.offsets.get(&partition)?.committed.leader_epoch).max()
 }
 
 /// Returns the leader epoch that a ListOffsets response has for a partition.

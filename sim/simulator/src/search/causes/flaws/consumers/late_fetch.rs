@@ -1,9 +1,6 @@
 //! The known flaw `late-fetch`: a consumer skips records.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "late-fetch",

@@ -1,11 +1,6 @@
 //! The known flaw `missed-upgrade`: a coordinator serves none of its groups.
 
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_cleaner;
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "missed-upgrade",
@@ -16,7 +11,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Coordinators,
     violates: &["coordinator-loads"],
-    evidence: Evidence::replayed_for_any_failure(upgrade_missed).explaining(&["coordinator-loads"]),
+    evidence: Evidence::marked(
+        &[],
+        "{node} found the record of a consumer group for a classic group in {partition}.",
+    )
+    .only_if(was_compacted_elsewhere)
+    .explaining(&["coordinator-loads"]),
     without: without_offsets_compaction,
 };
 
@@ -45,25 +45,8 @@ fn without_offsets_compaction(case: &Case) -> Option<Case> {
     if has_protocol { without_cleaner(case) } else { None }
 }
 
-/// Searches the failing run for a coordinator that finds the record of a consumer group after that of a classic group,
-/// in a log with records that another broker's cleaner has removed first.
-fn upgrade_missed(run: &Run<'_>) -> Option<String> {
-    run.first(|world| {
-        for (node, broker) in world.nodes.brokers() {
-            let groups = broker.groups();
-            for partition in broker.partitions().into_iter().filter(|it| it.topic == groups.topic()) {
-                if groups.has_found_mixed_group(partition.partition)
-                    && let Some(cleanup) = world.checks.history.cleanups.get(partition)
-                    && cleanup.compacted.values().any(|removal| removal.node != node)
-                {
-                    let name = world.nodes.name(node);
-                    return Some(format!(
-                        "After another broker had compacted {partition}, {name} found the record of a consumer \
-                         group for a classic group."
-                    ));
-                }
-            }
-        }
-        None
-    })
+/// Returns whether the cleaner of another broker was the first to remove a record of the coordinator's partition.
+fn was_compacted_elsewhere(mark: &Mark, _: &Finding, world: &World) -> bool {
+    let cleanup = mark.subject.partition.and_then(|partition| world.checks.history.cleanups.get(partition));
+    cleanup.is_some_and(|cleanup| cleanup.compacted.values().any(|removal| removal.node != mark.node))
 }

@@ -1,17 +1,14 @@
 //! The known flaw `offered-partition`: two members own one partition.
+//!
+//! No node can mark it. The coordinator does not know that the member will take the partition, and the member does not
+//! know that the offer is withdrawn.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::groups::membership_of;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_classic_protocol;
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::{MemberState, Membership, RebalanceEvent};
 use kafka::ids::{NodeId, TopicPartition};
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "offered-partition",

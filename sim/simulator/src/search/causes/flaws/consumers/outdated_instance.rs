@@ -1,14 +1,13 @@
 //! The known flaw `outdated-instance`: a static member stops.
+//!
+//! No node can mark it. The coordinator does not know that it has been replaced.
 
-use crate::observers::checkers::findings::Finding;
-use crate::observers::checkers::observation::tap::Content;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::groups::is_of_former_leader;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::replay::Run;
+use crate::base::nodes::Process;
+use crate::observers::checkers::observation::tap::{Content, Message};
+use crate::search::causes::flaws::prelude::*;
+use kafka::broker::replica::view::Role;
 use kafka::error::ErrorCode;
-use kafka::rules::Subject;
+use kafka::ids::TopicPartition;
 use std::sync::mpsc::channel;
 
 pub const FLAW: Known = Known {
@@ -46,7 +45,7 @@ fn without_static_members(case: &Case) -> Option<Case> {
     for (_, client) in &mut plan.cluster.clients.0 {
         client.settings.0.retain(|(name, _)| name != "group.instance.id");
     }
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
 /// Returns evidence if the last broker that fenced the static member no longer coordinated its group.
@@ -70,4 +69,13 @@ fn fenced_by_former_coordinator(run: &Run<'_>, violation: &Finding) -> Option<St
         }
     })?;
     evidence
+}
+
+/// Returns whether the server of a message acts as a partition's leader, although the controller has replaced it.
+fn is_of_former_leader(message: &Message, partition: TopicPartition, world: &World) -> bool {
+    let Process::Broker(broker) = &*message.server else { return false };
+    let Some((state, _)) = world.nodes.control_plane().partition_state(partition) else { return false };
+    broker
+        .replica(partition)
+        .is_some_and(|view| view.role == Role::Leader && view.leader_epoch < state.leader_epoch)
 }

@@ -1,16 +1,12 @@
 //! The known flaw `position-validation`: a consumer skips records.
+//!
+//! No node can mark it. A consumer before 2.3 gets no leader epoch with which it could notice the other log.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::case::Case;
 use crate::search::causes::change::rules_of;
-use crate::search::causes::evidence::{Changes, Evidence};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_clean_elections, with_rule};
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::ids::Offset;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "position-validation",

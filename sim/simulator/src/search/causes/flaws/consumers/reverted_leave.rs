@@ -1,14 +1,7 @@
 //! The known flaw `reverted-leave`: partitions stay with a member that has left.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::untimed_members::{Untimed, find_untimed_member};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_size_limits;
-use crate::search::causes::replay::Run;
-use kafka::ids::TopicPartition;
-use kafka::rules::Subject;
-use kafka::time::Micros;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::untimed_members::is_untimed;
 
 pub const FLAW: Known = Known {
     name: "reverted-leave",
@@ -18,7 +11,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Coordinators,
     violates: &["derived-state", "group-converges", "consumer-progress"],
-    evidence: Evidence::replayed(leave_reverted).explaining(&["derived-state"]),
+    evidence: Evidence::marked(
+        &[],
+        "At {millis} ms {node} could not append the removal of {member} from group {group}.",
+    )
+    .only_if(is_untimed)
+    .explaining(&["derived-state"]),
     without: without_size_limits,
 };
 
@@ -34,23 +32,7 @@ pub const DETAILS: Details = Details {
     scenarios: &["consumer-protocol/leave-is-reverted"],
     prevention: "move the leadership of the group's partition of `__consumer_offsets`.",
     test: "the plan without its changes of `max.message.bytes`. In the failing run, a member of the group must have \
-        lost its session timer while that limit refused its removal.",
+        lost its session timer while its removal failed.",
     real_brokers: "reproduced on 4.4.0. With `trial confirm --keep`, the output of consumer-2 has only an empty \
         assignment.",
 };
-
-/// Searches the failing run for a member that has had no session timer since its coordinator could not append.
-fn leave_reverted(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    /// The records that remove a member are larger than this.
-    const REMOVAL_BYTES: u64 = 128;
-    let Untimed { group, id, .. } = find_untimed_member(run, violation, &|member, broker, untimed_for| {
-        let groups = broker.groups();
-        let partition =
-            TopicPartition { topic: groups.topic(), partition: groups.partition_of(&member.group) };
-        let limit = broker.replica(partition).map(|view| view.log.config().max_message_bytes);
-        untimed_for == Micros::ZERO && limit.is_some_and(|it| it < REMOVAL_BYTES)
-    })?;
-    Some(format!(
-        "The coordinator of group {group} could not append the removal of {id}, which has no session timer."
-    ))
-}

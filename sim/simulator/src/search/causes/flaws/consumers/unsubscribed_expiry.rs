@@ -1,9 +1,7 @@
 //! The known flaw `unsubscribed-expiry`: a consumer skips records, or reads them again.
 
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::{Evidence, Part};
-use crate::search::causes::known::{Details, End, Known};
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::groups::follows_from_expiry;
 
 pub const FLAW: Known = Known {
     name: "unsubscribed-expiry",
@@ -15,8 +13,9 @@ pub const FLAW: Known = Known {
     violates: &["at-least-once", "exactly-one-result"],
     evidence: Evidence::marked(
         &[Part::Partition, Part::Group],
-        "Group {group} had no subscriber of the topic, and lost its offset of {partition} at {millis} ms.",
+        "Group {group} had no subscriber of the topic, and lost its offset {offset} of {partition} at {millis} ms.",
     )
+    .only_if(follows_from_expiry)
     .explaining(&["at-least-once", "exactly-one-result"]),
     without: without_offset_expiry,
 };
@@ -44,5 +43,5 @@ fn without_offset_expiry(case: &Case) -> Option<Case> {
     case.plan.cluster.settings.get(RETENTION)?;
     let mut plan = case.plan.clone();
     plan.cluster.settings.replace(RETENTION, "5256000");
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }

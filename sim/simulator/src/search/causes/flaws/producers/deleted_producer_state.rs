@@ -1,12 +1,10 @@
 //! The known flaw `deleted-producer-state`: a record is written twice.
+//!
+//! No node can mark it. The leader cannot tell the retry from the first batch of a new producer.
 
-use crate::observers::checkers::findings::Finding;
-use crate::observers::checkers::properties::were_sent_alike;
 use crate::search::causes::cleanup::without_deletion;
-use crate::search::causes::evidence::{Changes, Evidence};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::duplicates::earlier_copies;
 
 pub const FLAW: Known = Known {
     name: "deleted-producer-state",
@@ -18,7 +16,7 @@ pub const FLAW: Known = Known {
     subject: Subject::Producing,
     violates: &["exactly-once-append"],
     // A change that shifts a deletion or an election hides the flaw.
-    evidence: Evidence::replayed(retried_batch_deleted)
+    evidence: Evidence::in_history(retried_batch_deleted)
         .explaining(&["exactly-once-append"])
         .hidden_by(Changes::Of(&[Subject::Committing, Subject::Compacting, Subject::Controlling])),
     without: without_deletion,
@@ -43,16 +41,10 @@ pub const DETAILS: Details = Details {
 
 /// Looks for evidence that a retried batch was appended twice because its first copy had already been deleted.
 /// `violation` must report a duplicate batch, and the first copy must be below the leader's log start offset.
-fn retried_batch_deleted(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let world = run.end()?;
+fn retried_batch_deleted(world: &World, violation: &Finding) -> Option<String> {
     let partition = violation.partition();
-    let committed_log =
-        world.checks.history.get(partition).filter(|_| violation.property == "exactly-once-append")?;
-    let again = committed_log.committed_at(violation.offset())?.batch;
-    let leader = &committed_log.replicas[committed_log.current_leader()?];
-    let mut deleted =
-        committed_log.committed.iter().map(|old| old.batch).take_while(|old| old.last_offset < leader.start);
-    let first = deleted.find(|old| were_sent_alike(partition, old, &again, &world.checks.ledger))?;
+    let leader = world.checks.history.get(partition)?.leader()?;
+    let first = earlier_copies(world, violation).into_iter().find(|old| old.last_offset < leader.start)?;
     Some(format!(
         "The batch at offset {offset} of {partition} was deleted before its retry arrived: the log of the leader, \
          {broker}, starts at offset {start}.",

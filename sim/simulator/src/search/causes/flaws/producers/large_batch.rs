@@ -1,10 +1,6 @@
 //! The known flaw `large-batch`: a batch is never written.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule_reverted;
-use kafka::era::Release;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "large-batch",

@@ -1,11 +1,6 @@
 //! The known flaw `new-epoch`: a record is written twice.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_rule, with_value};
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "new-epoch",
@@ -15,7 +10,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Producing,
     violates: &["exactly-once-append"],
-    evidence: Evidence::replayed(resent_in_new_epoch).explaining(&["exactly-once-append"]),
+    evidence: Evidence::marked(
+        &[Part::Partition],
+        "At {millis} ms {node} gave a batch for {partition} a new epoch. Both copies were committed.",
+    )
+    .only_if(has_copy_of_other_epoch)
+    .explaining(&["exactly-once-append"]),
     without: |case| with_rule(with_value(case, "lost-sequence", "new-epoch")?, "renumbered-batch", "failed"),
 };
 
@@ -35,23 +35,16 @@ pub const DETAILS: Details = Details {
     real_brokers: "not reproduced.",
 };
 
-/// Searches the failing run for a batch that was committed before and after its producer had given it a new epoch. The
-/// second copy must be at the offset of the violation.
-fn resent_in_new_epoch(run: &Run<'_>, violation: &Finding) -> Option<String> {
+/// Returns whether the batch at the offset of the violation was committed before, with another epoch.
+fn has_copy_of_other_epoch(_: &Mark, violation: &Finding, world: &World) -> bool {
     let partition = violation.partition();
-    let world = run.end()?;
-    let log = world.checks.history.get(partition)?;
     let ledger = &world.checks.ledger;
-    let again = ledger.rewritten.as_sent(partition, &log.committed_with(violation.offset())?.batch);
+    let Some(log) = world.checks.history.get(partition) else { return false };
+    let Some(again) = log.committed_with(violation.offset()) else { return false };
+    let again = ledger.rewritten.as_sent(partition, &again.batch);
     // The producer id, epoch and sequence number are part of a batch's CRC.
     let other_attempts = ledger.retried.other_attempts(partition, again.crc);
-    let committed = log.committed.iter().map(|it| ledger.rewritten.as_sent(partition, &it.batch));
+    let committed = log.committed.iter().map(|old| ledger.rewritten.as_sent(partition, &old.batch));
     let mut before = committed.take_while(|batch| *batch != again);
-    let first = before.find(|batch| batch.crc != again.crc && other_attempts.contains(&batch.crc))?;
-    Some(format!(
-        "The producer resent a batch in a new epoch. It was committed at offset {first} of {partition}, and again at \
-         offset {again}.",
-        first = first.base_offset,
-        again = again.base_offset
-    ))
+    before.any(|batch| batch.crc != again.crc && other_attempts.contains(&batch.crc))
 }

@@ -1,19 +1,7 @@
 //! The known flaw `overtaken-parts`: records are reordered.
 
-use crate::base::nodes::Process;
-use crate::observers::checkers::accounts::ledger::{Outcome, Send};
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::words::Setting;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_size_limits;
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
-use kafka::collections::SortedSet;
-use kafka::ids::{Offset, TopicPartition};
-use kafka::producer::batches::ProducerBatch;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "overtaken-parts",
@@ -23,7 +11,10 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Producing,
     violates: &["producer-order"],
-    evidence: Evidence::replayed(overtaken_part),
+    evidence: Evidence::marked(
+        &[Part::Partition, Part::Offsets, Part::Node, Part::Property],
+        "{node} had split a batch, and a part of it was written at offset {offset} of {partition}.",
+    ),
     without: with_one_in_flight,
 };
 
@@ -36,7 +27,7 @@ pub const DETAILS: Details = Details {
     source: "`Sender.completeBatch` splits and enqueues a batch after `MESSAGE_TOO_LARGE` without calling `canRetry`.",
     scenarios: &["producer/split-batch-overtaken"],
     prevention: "`max.in.flight.requests.per.connection=1`, or `batch.size` below `max.message.bytes`.",
-    test: "producers without retries have one request in flight. A batch must have been split in the run.",
+    test: "producers without retries have one request in flight. The overtaken record must be in a split batch.",
     real_brokers: "not reproduced.",
 };
 
@@ -53,45 +44,5 @@ fn with_one_in_flight(case: &Case) -> Option<Case> {
             client.settings.replace("max.in.flight.requests.per.connection", "1");
         }
     }
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
-}
-
-/// Returns the batches that producers have sent to a partition, and that are not complete.
-fn unfinished(world: &World, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
-    let producers = world.nodes.slots.iter().filter_map(|slot| match &*slot.process {
-        Process::Producer(producer) => Some(producer),
-        _ => None,
-    });
-    producers.flat_map(move |producer| producer.unfinished(partition)).map(|(batch, _)| batch)
-}
-
-/// Searches the failing run for a record of a split batch that a later record of its producer has overtaken. One of the
-/// two must be at the offset of the violation.
-fn overtaken_part(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let partition = violation.partition();
-    let mut split = SortedSet::new();
-    let world = run.watch(|world| {
-        for batch in unfinished(world, partition).filter(|batch| batch.splits > 0) {
-            split.extend(batch.parts().map(|part| part.send));
-        }
-    })?;
-    let acknowledged = |send: &Send| -> Option<Offset> {
-        match send.outcome {
-            Outcome::Acked(_, offset) if send.partition == partition => offset,
-            _ => None,
-        }
-    };
-    let ledger = &world.checks.ledger;
-    split.into_iter().filter_map(|id| ledger.get(id)).find_map(|part| {
-        let offset = acknowledged(part)?;
-        let later = ledger.sends().filter(|send| send.producer == part.producer && send.id > part.id);
-        let overtaking = later
-            .filter_map(acknowledged)
-            .find(|other| *other < offset && [offset, *other].contains(&violation.offset()))?;
-        Some(format!(
-            "{producer} split the batch with the record at offset {offset} of {partition}. Its later record at offset \
-             {overtaking} was written first.",
-            producer = world.nodes.name(part.producer)
-        ))
-    })
+    case.with_other_plan(plan)
 }

@@ -1,12 +1,7 @@
 //! The known flaw `reused-sequence`: an acknowledged record is not written.
 
-use crate::observers::checkers::accounts::ledger::{Outcome, Send};
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule;
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::observers::checkers::accounts::ledger::Outcome;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "reused-sequence",
@@ -16,7 +11,14 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Producing,
     violates: &["acked-durable"],
-    evidence: Evidence::replayed(sequence_reused).explaining(&["acked-durable"]),
+    // Later releases prevent most forms of the flaw, and such a change is the better explanation.
+    evidence: Evidence::marked(
+        &[Part::Partition],
+        "At {millis} ms {node} failed a batch that {partition} had, and reused its sequence numbers.",
+    )
+    .only_if(is_taken_for_duplicate)
+    .explaining(&["acked-durable"])
+    .hidden_by(Changes::Of(&[])),
     without: |case| with_rule(case, "reused-sequence", "reserved"),
 };
 
@@ -39,23 +41,13 @@ pub const DETAILS: Details = Details {
     real_brokers: "reproduced on 4.4.0.",
 };
 
-/// Searches the failing run for a record that was acknowledged with the offset of another batch, after its producer had
-/// failed a batch that may have been written. That must be the offset of the violation.
-fn sequence_reused(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let partition = violation.partition();
-    let offset = violation.offset();
-    let world = run.end()?;
+/// Returns whether the marking producer got the violation's offset for a record that the leader has not appended.
+fn is_taken_for_duplicate(mark: &Mark, violation: &Finding, world: &World) -> bool {
     let ledger = &world.checks.ledger;
-    let sends = || ledger.sends().filter(|send| send.partition == partition);
-    let has_offset = |send: &Send| matches!(send.outcome, Outcome::Acked(_, Some(acked)) if acked == offset);
-    let mistaken = sends().find(|send| ledger.is_mistaken(send) && has_offset(send))?;
-    let mut earlier = sends().filter(|send| send.producer == mistaken.producer && send.id < mistaken.id);
-    let is_after_failure = earlier.any(|send| matches!(send.outcome, Outcome::Failed(_, _, true)));
-    is_after_failure.then(|| {
-        format!(
-            "{producer} failed a batch that was written at offset {offset} of {partition}, and sent another one with \
-             the same sequence numbers.",
-            producer = world.nodes.name(mistaken.producer)
-        )
+    ledger.sends().any(|send| {
+        send.producer == mark.node
+            && send.partition == violation.partition()
+            && matches!(send.outcome, Outcome::Acked(_, Some(acked)) if acked == violation.offset())
+            && ledger.is_mistaken(send)
     })
 }

@@ -1,14 +1,11 @@
 //! The known flaw `forgotten-vote`: committed metadata is lost.
+//!
+//! No node can mark it. A controller with an empty disk does not know that it has voted before.
 
 use crate::scenarios::step::{DiskStep, Fault, Step};
-use crate::search::causes::case::Case;
 use crate::search::causes::change::has_quorum;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::metadata_loss::{is_blank, metadata_lost};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{is_controller, without_steps};
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "forgotten-vote",

@@ -1,13 +1,10 @@
 //! The known flaw `metadata-in-page-cache`: committed metadata is lost.
+//!
+//! No node can mark it. A controller without its directory does not know that it has had one.
 
 use crate::scenarios::cluster::JournalWord;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::metadata_loss::{is_blank, metadata_lost};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::written_back_by;
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "metadata-in-page-cache",

@@ -1,16 +1,7 @@
 //! The known flaw `offline-assignment`: a leader is outside its ISR.
 
-use crate::observers::checkers::findings::Finding;
-use crate::observers::checkers::observation::tap::Content;
 use crate::scenarios::step::Step;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_steps;
-use crate::search::causes::replay::Run;
-use kafka::ids::BrokerId;
-use kafka::messages::Request;
-use kafka::rules::Subject;
-use std::sync::mpsc::channel;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "offline-assignment",
@@ -20,7 +11,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Controlling,
     violates: &["isr-subset", "derived-state"],
-    evidence: Evidence::replayed(elected_by_assignment).explaining(&["isr-subset", "derived-state"]),
+    evidence: Evidence::marked(
+        &[Part::Partition],
+        "At {millis} ms {node} elected a replica of {partition} that was assigned to a failed directory.",
+    )
+    .only_if(|_, violation, _| violation.subject.partition.is_some())
+    .explaining(&["isr-subset", "derived-state"]),
     without: |case| without_steps(case, |step| matches!(step, Step::LogDir(_))),
 };
 
@@ -36,38 +32,7 @@ pub const DETAILS: Details = Details {
         request (4.3.0).",
     scenarios: &["quorum/late-assignment-to-failed-directory"],
     prevention: "no setting.",
-    test: "the plan without failures of directories. In the failing run, the leader must have assigned its replica in \
-        the preceding leader epoch, which had no leader.",
+    test: "the plan without failures of directories. In the failing run, one assignment must have elected a replica \
+        and removed it from the ISR.",
     real_brokers: "not reproduced. `trial confirm` cannot move a replica between directories.",
 };
-
-/// Searches the failing run for a broker with a failed directory that assigned a replica while its partition had no
-/// leader, and that leads the partition outside the ISR in the next leader epoch.
-fn elected_by_assignment(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let partition = violation.subject.partition?;
-    let (tap, messages) = channel();
-    let mut elections = Vec::new();
-    run.first(|world| {
-        world.checks.tap.open(&tap);
-        let state = world.checks.history.get(partition)?.state.as_ref()?;
-        let entry = (world.nodes.control_plane().topic_id(partition.topic)?, partition.partition);
-        for message in messages.try_iter() {
-            if let Content::Request(request, _) = &message.content
-                && let Request::AssignReplicasToDirs(assignment) = &**request
-                && assignment.partitions.contains(&entry)
-                && state.leader == BrokerId::NONE
-            {
-                elections.push((assignment.broker, state.leader_epoch.0 + 1));
-            }
-        }
-        if !elections.contains(&(state.leader, state.leader_epoch.0)) || state.isr.contains(&state.leader) {
-            return None;
-        }
-        let leader = world.nodes.broker_node(state.leader)?;
-        let directory = world.nodes.broker(leader)?.offline_directories().next()?;
-        let name = world.nodes.name(leader);
-        Some(format!(
-            "{name} became the leader of {partition} by assigning a directory after {directory} had failed."
-        ))
-    })
-}

@@ -1,14 +1,7 @@
 //! The known flaw `stale-registration`: a broker stays fenced.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_quorum_rule;
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::scope::Scope;
-use kafka::collections::SortedMap;
-use kafka::messages::Request;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "stale-registration",
@@ -18,7 +11,11 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Controlling,
     violates: &["isr-refills"],
-    evidence: Evidence::replayed(registration_replaced),
+    evidence: Evidence::marked(
+        &[],
+        "At {millis} ms {node} got STALE_BROKER_EPOCH, and did not register again.",
+    )
+    .only_if(is_replaced),
     without: |case| with_quorum_rule(case, "stale-registration", "registers-again"),
 };
 
@@ -37,34 +34,21 @@ pub const DETAILS: Details = Details {
     real_brokers: "not reproduced.",
 };
 
-/// Searches the failing run for a registration of a broker's process that replaced the one of a later process.
-fn registration_replaced(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    // The incarnation ids in the order in which they were first sent, and the latest that each broker has registered.
-    let mut sent = Vec::new();
-    let mut latest = SortedMap::new();
-    run.first(|world| {
-        world.under_way(&mut |request| {
-            if let Request::BrokerRegistration(registration) = request
-                && !sent.contains(&registration.incarnation)
-            {
-                sent.push(registration.incarnation);
-            }
-        });
-        let (controller, _) = world.nodes.quorum_controller(world.nodes.active_controller()?.0)?;
-        controller.applied().brokers.iter().find_map(|(broker, registration)| {
-            // A process that was registered before the first step is older than all others.
-            let rank = sent.iter().position(|id| *id == registration.incarnation);
-            let (_, epoch) = *latest.entry(*broker).or_insert((rank, registration.epoch));
-            if registration.epoch <= epoch {
-                return None;
-            }
-            let (earlier_rank, _) = latest.insert(*broker, (rank, registration.epoch))?;
-            let is_related = Scope::of(violation.property) != Scope::Replication
-                || world.nodes.control_plane().assigned(violation.partition()).contains(broker);
-            let millis = world.now().millis();
-            (rank < earlier_rank && is_related).then(|| {
-                format!("At {millis} ms a previous process of broker {broker} was registered again.")
-            })
+/// Returns whether the controller has a later registration of the marking broker than the running process. A violation
+/// between replicas must be in a partition of that broker.
+fn is_replaced(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let nodes = &world.nodes;
+    let Some(broker) = nodes.broker(mark.node) else { return false };
+    let Some(own_epoch) = broker.registered_epoch() else { return false };
+    let mut controllers = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
+    let is_related = Scope::of(violation.property) != Scope::Replication
+        || nodes.control_plane().assigned(violation.partition()).contains(&broker.id());
+    is_related
+        && controllers.any(|(controller, _)| {
+            controller
+                .applied()
+                .brokers
+                .get(&broker.id())
+                .is_some_and(|registered| registered.epoch > own_epoch)
         })
-    })
 }

@@ -1,10 +1,6 @@
 //! The known flaw `abandoned-reassignment`: acknowledged records are lost.
 
-use crate::search::causes::evidence::{Evidence, Part};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule;
-use crate::search::causes::replay::OF_A_MISSING_RECORD;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "abandoned-reassignment",

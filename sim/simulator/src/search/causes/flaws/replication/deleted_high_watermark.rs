@@ -1,14 +1,11 @@
 //! The known flaw `deleted-high-watermark`: a replica's high watermark covers uncommitted records.
+//!
+//! No node can mark it. The checkpoint has no topic id, so the broker cannot tell that an entry belongs to a deleted
+//! log.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_rule, without_topic_deletion};
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
+use crate::search::causes::flaws::prelude::*;
 use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "deleted-high-watermark",

@@ -1,9 +1,6 @@
 //! The known flaw `isr-from-log`: an ISR member lacks committed records.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_quorum_rule;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "isr-from-log",

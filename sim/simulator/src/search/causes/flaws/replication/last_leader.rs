@@ -1,13 +1,8 @@
 //! The known flaw `last-leader`: acknowledged records are lost.
 
 use crate::scenarios::step::{DiskStep, Fault, LogDirFault, LogDirStep, Step};
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::power_loss::{Readmission, trusted_after_loss};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{keeps_eligible, without_steps, written_back_by};
-use crate::search::causes::replay::OF_A_MISSING_RECORD;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "last-leader",
@@ -18,8 +13,7 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Controlling,
     violates: &["acked-durable", "leader-completeness", "candidate-completeness", "end-offset-monotone"],
-    evidence: Evidence::replayed_for_any_failure(|run| trusted_after_loss(run, Readmission::LastKnownLeader))
-        .explaining(OF_A_MISSING_RECORD),
+    evidence: Evidence::replayed_for_any_failure(elected_after_loss).explaining(OF_A_MISSING_RECORD),
     without: last_leader_written_back,
 };
 
@@ -58,4 +52,10 @@ fn last_leader_written_back(case: &Case) -> Option<Case> {
         Some(intact) => written_back_by(&intact, false).or(Some(intact)),
         None => written_back_by(case, false),
     }
+}
+
+/// Searches the failing run for a last known leader that had lost records. Only the election has a mark.
+fn elected_after_loss(run: &Run<'_>) -> Option<String> {
+    run.world.marks.of(FLAW.name).next()?;
+    trusted_after_loss(run, Readmission::LastKnownLeader)
 }

@@ -1,17 +1,8 @@
 //! The known flaw `missed-epoch-start`: a replica keeps uncommitted records.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::case::Case;
 use crate::search::causes::cleanup::relies_on_compaction;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_cleaner;
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
-use kafka::broker::replica::view::Role;
-use kafka::collections::SortedMap;
-use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use kafka::ids::Offset;
 
 pub const FLAW: Known = Known {
     name: "missed-epoch-start",
@@ -22,7 +13,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Compacting,
     violates: &["log-matching", "prefix-per-epoch"],
-    evidence: Evidence::replayed(epoch_start_missed).explaining(&["log-matching", "prefix-per-epoch"]),
+    evidence: Evidence::marked(
+        &[Part::Log],
+        "{node} took offset {last_offset} of {partition} for the start of an epoch that had begun in a gap.",
+    )
+    .only_if(has_epoch_begun_earlier)
+    .explaining(&["log-matching", "prefix-per-epoch"]),
     without: without_compaction,
 };
 
@@ -39,8 +35,8 @@ pub const DETAILS: Details = Details {
         recorded start of the next epoch.",
     scenarios: &["log/compaction-hides-epoch-start"],
     prevention: "set `min.compaction.lag.ms` above the longest absence of a broker.",
-    test: "the plan with `log.cleaner.enable=false`. In the failing run, a leader must have a gap in its log where an \
-        earlier epoch started, and a later start in its leader epoch cache.",
+    test: "the plan with `log.cleaner.enable=false`. In the failing run, a follower must have passed a gap in \
+        which a leader epoch started.",
     real_brokers: "not reproduced.",
 };
 
@@ -50,37 +46,11 @@ fn without_compaction(case: &Case) -> Option<Case> {
     if relies_on_compaction(&case.plan) { without_cleaner(case) } else { None }
 }
 
-/// Searches the failing run for a start offset in a leader's epoch cache that is too high, because the leader's log
-/// lacks the first batches of that epoch. If logs differ, the missing batches must reach the offset at which they do.
-fn epoch_start_missed(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let differing = FLAW.violates.contains(&violation.property).then_some(violation.offset());
-    let mut starts = SortedMap::new();
-    run.first(|world| wrong_start(world, violation.partition(), differing, &mut starts))
-}
-
-/// Describes a wrong start offset of an epoch, and collects the true ones in `starts`.
-fn wrong_start(
-    world: &World,
-    partition: TopicPartition,
-    differing: Option<Offset>,
-    starts: &mut SortedMap<LeaderEpoch, Offset>,
-) -> Option<String> {
-    world.nodes.brokers().find_map(|(node, broker)| {
-        let view = broker.replica(partition).filter(|view| view.role == Role::Leader)?;
-        starts.entry(view.leader_epoch).or_insert(view.log.end_offset());
-        starts.iter().find_map(|(epoch, start)| {
-            let recorded = view.log.epochs().iter().find(|entry| entry.epoch >= *epoch)?.start;
-            let is_gap =
-                view.log.batches_from(*start).first().is_some_and(|next| next.base_offset >= recorded);
-            let is_related = differing.is_none_or(|offset| (*start..=recorded).contains(&offset));
-            (view.log.start_offset() <= *start && *start < recorded && is_gap && is_related).then(|| {
-                format!(
-                    "Leader epoch {epoch} of {partition} started at offset {start}, but the leader epoch \
-                     cache of the current leader, {broker}, says offset {recorded}. That broker \
-                     replicated the log after compaction had removed the first batches of the epoch.",
-                    broker = world.nodes.name(node)
-                )
-            })
-        })
-    })
+/// Returns whether a leader epoch has started within the marked gap. If logs differ, they must do so in that gap.
+fn has_epoch_begun_earlier(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some(gap) = &mark.subject.offsets else { return false };
+    let Some(log) = world.checks.history.get(violation.partition()) else { return false };
+    let epoch_before = |offset: &Offset| log.committed_with(Offset(offset.0 - 1)).map(|old| old.batch.epoch);
+    let is_related = !FLAW.violates.contains(&violation.property) || gap.contains(&violation.offset());
+    is_related && epoch_before(gap.start()) < epoch_before(gap.end())
 }

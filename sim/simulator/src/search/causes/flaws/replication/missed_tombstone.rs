@@ -1,21 +1,10 @@
 //! The known flaw `missed-tombstone`: replicas of a compacted topic differ.
 
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Setting;
-use crate::search::causes::case::Case;
 use crate::search::causes::cleanup::{DEFAULT_DELETE_RETENTION, relies_on_compaction};
-use crate::search::causes::evidence::{Changes, Evidence};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::replace_steps;
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
-use bytes::Bytes;
-use kafka::collections::{SortedMap, SortedSet};
-use kafka::ids::{NodeId, Offset, TopicPartition};
-use kafka::log::batch::RecordBatch;
-use kafka::log::partition_log::{BatchInfo, PartitionLog};
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use kafka::collections::SortedSet;
 
 pub const FLAW: Known = Known {
     name: "missed-tombstone",
@@ -27,9 +16,13 @@ pub const FLAW: Known = Known {
     subject: Subject::Compacting,
     violates: &["compacted-replicas-agree"],
     // A change that shifts when tombstones expire hides the flaw.
-    evidence: Evidence::replayed(tombstone_missed)
-        .explaining(&["compacted-replicas-agree"])
-        .hidden_by(Changes::Any),
+    evidence: Evidence::marked(
+        &[Part::Log],
+        "{node} missed a tombstone or a marker between offsets {offset} and {last_offset} of {partition}.",
+    )
+    .only_if(has_missed_ending)
+    .explaining(&["compacted-replicas-agree"])
+    .hidden_by(Changes::Any),
     without: with_tombstones_kept,
 };
 
@@ -86,171 +79,37 @@ fn with_tombstones_kept(case: &Case) -> Option<Case> {
         }
         vec![step]
     });
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
-/// Searches the failing run for a replica that never copied a tombstone or a marker, which the cleaner had removed.
-fn tombstone_missed(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let mut observer = Observer::new(violation.partition());
-    run.first(|world| {
-        observer.observe(world);
-        None
-    });
-    observer.evidence((violation.property == "compacted-replicas-agree").then_some(violation.offset()))
-}
-
-/// Identifies the key that a tombstone deletes, or the transaction that a transaction marker ends.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Ended {
-    /// A record key, whose value is deleted by a tombstone with the same key.
-    Value(Bytes),
-    /// An open transaction, identified by its producer id. A transaction marker with the same producer id ends it.
-    Transaction(i64),
-}
-
-/// The state of one replica's log, as needed to detect that the replica missed a tombstone or transaction marker.
-#[derive(Default)]
-struct Replica {
-    /// The replica's log end offset when its log was last read.
-    end: Offset,
-    /// The keys that have a value in this replica's log, and the transactions that are still open in it.
-    open: SortedSet<Ended>,
-    /// The offsets of the tombstones and transaction markers that this replica never copied. Each offset is stored
-    /// under the tombstone's record key or the marker's transaction.
-    missed: SortedMap<Ended, Offset>,
-}
-
-impl Replica {
-    /// Advances the replica's tracked log end offset to `offset`, across a gap in its log.
-    ///
-    /// Also records the tombstones and transaction markers that the replica missed in the gap. A tombstone counts only
-    /// if the replica still has a value for its key. A marker counts only if its transaction is still open on the
-    /// replica.
-    fn skip_to(&mut self, offset: Offset, endings: &SortedMap<Offset, Ended>) {
-        for (at, ended) in endings.range(self.end.min(offset)..offset) {
-            if self.open.contains(ended) {
-                self.missed.entry(ended.clone()).or_insert(*at);
+/// Returns whether the marked gap had a tombstone of an earlier value, or the marker of an open transaction. If
+/// replicas differ, the tombstone must belong to the value in which they do. A missed marker can affect any key.
+fn has_missed_ending(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some(cleanup) = world.checks.history.cleanups.get(violation.partition()) else { return false };
+    let Some(gap) = &mark.subject.offsets else { return false };
+    let differing = FLAW.violates.contains(&violation.property).then_some(violation.offset());
+    let mut open_transactions = SortedSet::new();
+    for (batch, content) in cleanup.contents.iter().take_while(|(batch, _)| batch.base_offset <= *gap.end()) {
+        if batch.base_offset >= *gap.start() {
+            if batch.is_control
+                && cleanup.cleaned.contains_key(batch)
+                && open_transactions.contains(&content.producer)
+            {
+                return true;
             }
-        }
-        self.end = offset;
-    }
-
-    fn append(&mut self, batch: &RecordBatch, endings: &mut SortedMap<Offset, Ended>) {
-        let (info, transaction) =
-            (BatchInfo::of(&batch.header), Ended::Transaction(batch.header.producer_id));
-        for record in batch.records().map_while(Result::ok) {
-            self.skip_to(record.offset, endings);
-            self.end = record.offset + 1;
-            endings.remove(&record.offset);
-            if info.is_control {
-                self.open.remove(&transaction);
-                endings.insert(record.offset, transaction.clone());
-                continue;
+        } else if batch.is_control {
+            open_transactions.remove(&content.producer);
+        } else {
+            if batch.is_transactional {
+                open_transactions.insert(content.producer);
             }
-            if info.is_transactional {
-                self.open.insert(transaction.clone());
-            }
-            let Some(value) = record.key.map(Ended::Value) else { continue };
-            if record.value.is_none() {
-                endings.insert(record.offset, value.clone());
-            } else {
-                self.open.insert(value.clone());
-            }
-            // Only a non-transactional record is sure to replace the earlier value of its key. A transactional record
-            // may still be aborted.
-            if !info.is_transactional {
-                self.missed.remove(&value);
-                if record.value.is_none() {
-                    self.open.remove(&value);
-                }
+            let values = content.records.iter().filter(|record| !record.is_tombstone);
+            let related = values.filter(|value| differing.is_none_or(|offset| offset == value.offset));
+            let tombstones = related.filter_map(|value| cleanup.expired_tombstones.get(value.key.as_ref()?));
+            if tombstones.flatten().any(|tombstone| gap.contains(tombstone)) {
+                return true;
             }
         }
     }
-}
-
-/// Watches the appends of all replicas of a partition, to find tombstones and transaction markers that a replica never
-/// copied.
-struct Observer {
-    partition: TopicPartition,
-    /// The tombstones and transaction markers that any replica has appended, by offset.
-    endings: SortedMap<Offset, Ended>,
-    /// The keys of the records that any replica has appended, with their offsets.
-    keys: SortedSet<(Offset, Ended)>,
-    /// The name of each broker that has a replica of the partition, and the state of that replica.
-    replicas: SortedMap<NodeId, (String, Replica)>,
-}
-
-impl Observer {
-    fn new(partition: TopicPartition) -> Observer {
-        Observer { partition, endings: SortedMap::new(), keys: SortedSet::new(), replicas: SortedMap::new() }
-    }
-
-    /// Reads the records that the partition's replicas have appended since the last call, to detect missed tombstones
-    /// and transaction markers. Call this after each simulation event.
-    fn observe(&mut self, world: &World) {
-        for (node, broker) in world.nodes.brokers() {
-            let Some(view) = broker.replica(self.partition) else { continue };
-            let (_, replica) = self
-                .replicas
-                .entry(node)
-                .or_insert_with(|| (world.nodes.name(node).to_string(), Replica::default()));
-            let (start, end) = (view.log.start_offset(), view.log.end_offset());
-            if end == replica.end {
-                continue;
-            }
-            if !(start + 1..end).contains(&replica.end) {
-                // The replica's log may have been truncated or emptied since it was last read. A tombstone or
-                // transaction marker may have been removed, so discard the tracked state and read the log again from
-                // its start.
-                *replica = Replica { end: start, ..Replica::default() };
-            }
-            for batch in batches_from(world, node, view.log, replica.end) {
-                replica.append(&batch, &mut self.endings);
-                let records = batch.records().map_while(Result::ok);
-                self.keys
-                    .extend(records.filter_map(|record| Some((record.offset, Ended::Value(record.key?)))));
-            }
-            replica.skip_to(end, &self.endings);
-        }
-    }
-
-    /// Describes a tombstone or transaction marker that a replica never copied, for the failure report. Returns `None`
-    /// if no replica missed one.
-    ///
-    /// A missed tombstone does not count if the replica has a later non-transactional record with the same key. With
-    /// `differing`, it must have the key of the record at that offset. A missed marker can affect any key.
-    fn evidence(&self, differing: Option<Offset>) -> Option<String> {
-        let is_related = |ended: &Ended| {
-            matches!(ended, Ended::Transaction(_))
-                || differing.is_none_or(|at| self.keys.contains(&(at, ended.clone())))
-        };
-        self.replicas.values().find_map(|(broker, replica)| {
-            let (ended, offset) = replica.missed.iter().find(|(ended, _)| is_related(ended))?;
-            let tombstone_or_marker = match ended {
-                Ended::Value(key) => {
-                    format!("tombstone of the key {key}", key = String::from_utf8_lossy(key))
-                }
-                Ended::Transaction(producer) => format!("transaction marker of producer id {producer}"),
-            };
-            Some(format!(
-                "{broker} never copied the {tombstone_or_marker} at offset {offset} of {partition}: the \
-                 leader's cleaner had removed it.",
-                partition = self.partition,
-            ))
-        })
-    }
-}
-
-/// Reads the batches of a replica's log, starting at offset `from`. Reads from a copy of the simulated disk, so that
-/// the read cannot affect the simulation.
-fn batches_from(world: &World, node: NodeId, log: &PartitionLog, mut from: Offset) -> Vec<RecordBatch> {
-    let mut disk = world.disk(node).without_read_faults();
-    let mut all = Vec::new();
-    while let Ok(batches) = log.read(from, log.end_offset(), u32::MAX, true, &mut disk)
-        && let Some(next) = batches.last().map(|last| last.header.next_offset()).filter(|next| *next > from)
-    {
-        from = next;
-        all.extend(batches);
-    }
-    all
+    false
 }

@@ -1,13 +1,9 @@
 //! The known flaw `page-cache`: acknowledged records are lost.
+//!
+//! No node can mark it. Neither the broker nor the controller knows that a power failure has removed records.
 
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::power_loss::{Readmission, trusted_after_loss};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{keeps_eligible, written_back_by};
-use crate::search::causes::replay::OF_A_MISSING_RECORD;
-use kafka::era::Release;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "page-cache",

@@ -1,13 +1,10 @@
 //! The known flaw `reused-offsets`: records that are acknowledged after an unclean election are lost.
+//!
+//! No node can mark it. The new leader does not know what another replica has deleted.
 
-use crate::observers::checkers::findings::Finding;
 use crate::observers::checkers::observation::reused_offsets::Reuse;
 use crate::search::causes::cleanup::without_deletion;
-use crate::search::causes::evidence::{Changes, Evidence};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::replay::{OF_A_MISSING_RECORD, Run};
-use crate::simulation::World;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "reused-offsets",
@@ -19,7 +16,7 @@ pub const FLAW: Known = Known {
     subject: Subject::Storing,
     violates: &["acked-durable", "isr-refills"],
     // A change that shifts a deletion or an election hides the flaw.
-    evidence: Evidence::replayed(offsets_reused).explaining(OF_A_MISSING_RECORD).hidden_by(Changes::Of(&[
+    evidence: Evidence::in_history(offsets_reused).explaining(OF_A_MISSING_RECORD).hidden_by(Changes::Of(&[
         Subject::Committing,
         Subject::Compacting,
         Subject::Controlling,
@@ -51,8 +48,7 @@ pub const DETAILS: Details = Details {
 };
 
 /// Searches the failing run for a leader that lacked records which another replica had deleted.
-fn offsets_reused(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let world = &run.end()?;
+fn offsets_reused(world: &World, violation: &Finding) -> Option<String> {
     let is_about_record = OF_A_MISSING_RECORD.contains(&violation.property);
     let mut reuses = world.checks.history.reused.of(violation.partition()).rev();
     let reuse = reuses.find(|reuse| !is_about_record || misses_reuse(world, violation, reuse))?;

@@ -1,11 +1,6 @@
 //! The known flaw `skipped-tombstone`: a deleted key returns.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule;
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "skipped-tombstone",
@@ -15,7 +10,11 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Compacting,
     violates: &["compaction-keeps-latest"],
-    evidence: Evidence::replayed(tombstone_skipped).explaining(&["compaction-keeps-latest"]),
+    evidence: Evidence::marked(
+        &[Part::Partition, Part::Offsets, Part::Node, Part::Property],
+        "The cleaner of {node} skipped the deleted offsets {offset} to {last_offset} of {partition}.",
+    )
+    .explaining(&["compaction-keeps-latest"]),
     without: |case| with_rule(case, "restored-records", "at-once"),
 };
 
@@ -34,28 +33,3 @@ pub const DETAILS: Details = Details {
         tombstone while it was below the log start offset.",
     real_brokers: "reproduced on 4.4.0.",
 };
-
-/// Searches the failing run for a cleaner whose checkpoint passed the removed tombstone while that was below the log
-/// start offset. The tombstone must be back in the log after a restart.
-fn tombstone_skipped(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let partition = violation.partition();
-    let offset = violation.offset();
-    let node = violation.subject.node.filter(|_| violation.property == "compaction-keeps-latest")?;
-    let mut was_dirty = true;
-    // The incarnation of the broker's process in which the checkpoint has passed the deleted tombstone.
-    let mut skipped_in = None;
-    run.first(|world| {
-        let log = world.nodes.broker(node)?.replica(partition)?.log;
-        let life = world.nodes.slot(node).life;
-        let is_deleted = offset < log.start_offset();
-        let is_dirty = log.cleaner_checkpoint().is_none_or(|checkpoint| checkpoint <= offset);
-        if was_dirty && !is_dirty {
-            skipped_in = is_deleted.then_some(life);
-        }
-        was_dirty = is_dirty;
-        (skipped_in? != life && !is_deleted && !is_dirty).then(|| {
-            let name = world.nodes.name(node);
-            format!("The cleaner of {name} skipped the deleted offset {offset} of {partition}, and a crash restored it.")
-        })
-    })
-}

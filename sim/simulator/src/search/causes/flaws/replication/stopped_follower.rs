@@ -1,9 +1,6 @@
 //! The known flaw `stopped-follower`: a replica stays out of the ISR.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_rule_reverted;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "stopped-follower",

@@ -1,14 +1,11 @@
 //! The known flaw `unflushed-directory`: a replica loses flushed records.
+//!
+//! No node can mark it. It happens in the file system, while the broker is off.
 
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::cluster::JournalWord;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_ordered_journal;
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
 use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "unflushed-directory",

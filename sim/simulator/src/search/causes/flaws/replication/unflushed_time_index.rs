@@ -1,11 +1,8 @@
 //! The known flaw `unflushed-time-index`: retention deletes records too early.
+//!
+//! No node can mark it. It happens in the file system, while the broker is off.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::written_back_by;
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "unflushed-time-index",

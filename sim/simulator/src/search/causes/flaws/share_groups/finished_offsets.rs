@@ -1,13 +1,9 @@
 //! The known flaw `finished-offsets`: a share group skips records.
+//!
+//! No node can mark it. A share-partition does not know that other records have had the offsets that it has finished.
 
 use crate::observers::checkers::accounts::share_fates::Fate;
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_clean_elections, with_share_groups, written_back_by};
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "finished-offsets",
@@ -17,7 +13,7 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::ShareGroups,
     violates: &["share-no-skip"],
-    evidence: Evidence::replayed(finished_offsets_reused).explaining(&["share-no-skip"]),
+    evidence: Evidence::in_history(finished_offsets_reused).explaining(&["share-no-skip"]),
     without: |case| without_allowed_losses(with_share_groups(case)?),
 };
 
@@ -46,8 +42,7 @@ fn without_allowed_losses(case: &Case) -> Option<Case> {
 }
 
 /// Searches the failing run for a skipped record that replaced a lost one, which its share group had finished.
-fn finished_offsets_reused(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let world = run.end()?;
+fn finished_offsets_reused(world: &World, violation: &Finding) -> Option<String> {
     let partition = violation.partition();
     let log = world.checks.history.get(partition).filter(|log| log.has_declared_loss())?;
     let loss = if log.unclean.is_some() { "an unclean election" } else { "a power failure" };

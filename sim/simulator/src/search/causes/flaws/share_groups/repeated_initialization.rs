@@ -1,9 +1,6 @@
 //! The known flaw `repeated-initialization`: a share group loses its progress.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_share_rule;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "repeated-initialization",

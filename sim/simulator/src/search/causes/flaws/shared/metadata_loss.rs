@@ -1,7 +1,6 @@
 //! Evidence of the known flaws in which a KRaft controller loses committed metadata.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::scope::Scope;
 use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset};
@@ -24,7 +23,7 @@ pub fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Opt
     }
     // Lost copies do no harm unless the others are no majority, or the quorum then elects or commits wrongly.
     let is_of_quorum = |violation: &Finding| Scope::of(violation.property) == Scope::Quorum;
-    let has_quorum_failed = run.end()?.checks.findings().iter().any(is_of_quorum);
+    let has_quorum_failed = run.at_violation()?.checks.findings().iter().any(is_of_quorum);
     let mut committed = Offset::ZERO;
     // Maps each controller to two values, as last observed: the incarnation number of its process, and the end offset
     // of its metadata log.

@@ -1,20 +1,17 @@
 //! Evidence of the two known flaws in which a replica is trusted although it has lost its page cache.
 //!
 //! A lost page cache alone proves nothing: replication is meant to survive it. The evidence is the way in which the
-//! replica came to be trusted again. The eligible leader replicas are computed here from the changes of the ISR, as
-//! KIP-966 defines them, so that a controller with a wrong set does not look like the flaw.
+//! replica came to be trusted again. A controller marks the election of a last known leader. If its set of eligible
+//! leader replicas was wrong, that election is a wrong trigger ([`crate::search::causes::triggers`]).
 
-use crate::observers::checkers::findings::Finding;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Drop, Seen, StateSeen, find};
-use crate::search::causes::replay::{OF_A_MISSING_RECORD, Run, can_explain};
-use crate::simulation::World;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::replay::can_explain;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
-use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
-use kafka::messages::Request;
 use kafka::time::Time;
-use std::collections::BTreeSet;
 
 /// How a replica that has lost records comes to be trusted again.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -124,25 +121,8 @@ struct Observer {
     starts: SortedMap<BrokerId, (u32, Offset)>,
     /// The members of the ISR, and those that a leader has proposed, each with its incarnation when it entered.
     members: SortedMap<BrokerId, u32>,
-    leader_epoch: Option<LeaderEpoch>,
-    isr: Vec<BrokerId>,
-    /// The latest ISR that was not empty.
-    last_isr: Vec<BrokerId>,
-    /// The latest leader in the active controller's state.
-    latest_leader: Option<BrokerId>,
-    /// That leader, when the controller last had none for the partition. One commit can cover its election and its
-    /// fencing, so that it is not in `last_isr`.
-    former_leader: Option<BrokerId>,
-    /// The replicas that have left the ISR since it last had `min.insync.replicas` members.
-    eligible: BTreeSet<BrokerId>,
-    /// The members of the active controller's ISR since that last had the minimum. One commit can cover several
-    /// changes, so the committed states alone do not show who has left before then.
-    since_minimum: BTreeSet<BrokerId>,
-    minimum: usize,
-    /// The brokers that have registered after an unclean shutdown, and have not entered the ISR since.
-    unclean: BTreeSet<BrokerId>,
     /// For each broker, the latest incarnation that was elected as the last known leader.
-    last_known: SortedMap<BrokerId, u32>,
+    last_known: SortedMap<NodeId, u32>,
 }
 
 impl Observer {
@@ -152,22 +132,16 @@ impl Observer {
             && let Some((controller, _)) = world.nodes.quorum_controller(node)
         {
             self.has_elr = controller.applied().is_elr_enabled();
-            if let Some(state) = controller.applied().partition(log.partition) {
-                if state.isr.len() >= log.min_insync_replicas.min(state.replicas.len()) {
-                    self.since_minimum.clear();
-                }
-                self.since_minimum.extend(&state.isr);
-                if state.leader == BrokerId::NONE {
-                    self.former_leader = self.latest_leader;
-                } else {
-                    self.latest_leader = Some(state.leader);
-                }
+        }
+        for mark in world.marks.of("last-leader").filter(|mark| mark.at == world.now()) {
+            if let Some(elected) = mark.subject.node.filter(|_| mark.subject.partition == Some(log.partition))
+            {
+                self.last_known.insert(elected, world.nodes.slot(elected).life);
             }
         }
         self.read_losses(log, world.now());
         if let Some(state) = &log.state {
             self.read_members(state, log, life);
-            self.read_election(state, log.min_insync_replicas, life);
         }
         for loss in &mut self.losses {
             loss.is_guarded &= self.has_elr;
@@ -177,7 +151,7 @@ impl Observer {
                     !loss.is_guarded && self.members.get(&loss.broker).is_some_and(|it| *it < loss.life)
                 }
                 Readmission::LastKnownLeader => {
-                    self.last_known.get(&loss.broker).is_some_and(|it| *it >= loss.life)
+                    self.last_known.get(&seen.node).is_some_and(|it| *it >= loss.life)
                 }
             };
             // An elected replica is trusted before it has learned of its role.
@@ -228,31 +202,6 @@ impl Observer {
             self.members.entry(*broker).or_insert_with(|| life(*broker));
         }
     }
-
-    fn read_election(&mut self, state: &StateSeen, minimum: usize, life: impl Fn(BrokerId) -> u32) {
-        // The controller forgets the eligible replicas when `min.insync.replicas` changes.
-        if minimum != self.minimum {
-            self.minimum = minimum;
-            self.eligible.clear();
-        }
-        self.eligible.extend(&self.isr);
-        self.eligible.retain(|broker| state.assigned.contains(broker) && !self.unclean.contains(broker));
-        let is_election = self.leader_epoch.replace(state.leader_epoch) != Some(state.leader_epoch);
-        let has_eligible = !self.eligible.is_disjoint(&self.since_minimum);
-        let was_last = self.last_isr.contains(&state.leader)
-            || self.isr.is_empty() && self.former_leader == Some(state.leader);
-        if is_election && self.has_elr && !has_eligible && was_last {
-            self.last_known.insert(state.leader, life(state.leader));
-        }
-        self.unclean.retain(|broker| self.isr.contains(broker) || !state.isr.contains(broker));
-        if state.isr.len() >= minimum.min(state.assigned.len()) {
-            self.eligible.clear();
-        }
-        self.isr.clone_from(&state.isr);
-        if !state.isr.is_empty() {
-            self.last_isr.clone_from(&state.isr);
-        }
-    }
 }
 
 /// Returns whether another replica still had a batch when one lost it at the time `at`. An allowed loss is due to a
@@ -264,33 +213,14 @@ fn had_other_copy(log: &CommittedLog, batch: &BatchInfo, at: Time) -> bool {
         || intact.any(|seen| find(&seen.batches, batch.base_offset) == Some(batch))
 }
 
-/// Returns the brokers that are registering after an unclean shutdown.
-fn unclean_registrations(world: &World) -> Vec<BrokerId> {
-    let mut brokers = Vec::new();
-    world.under_way(&mut |request| {
-        if let Request::BrokerRegistration(registration) = request
-            && registration.previous_epoch.is_none_or(|epoch| epoch.0 < 0)
-        {
-            brokers.push(registration.broker);
-        }
-    });
-    brokers
-}
-
 /// Searches the failing run for a replica that lost committed records in a restart, and was trusted again in this way.
 pub fn trusted_after_loss(run: &Run<'_>, readmission: Readmission) -> Option<String> {
     let violation = run.violation;
     let mut observers = SortedMap::<TopicPartition, Observer>::new();
     let mut observe = |world: &World| {
-        let unclean = match readmission {
-            Readmission::StayedInIsr => Vec::new(),
-            Readmission::LastKnownLeader => unclean_registrations(world),
-        };
         for log in world.checks.history.committed_logs() {
             if violation.is_none_or(|violation| can_explain(log.partition, violation)) {
-                let observer = observers.entry(log.partition).or_default();
-                observer.unclean.extend(&unclean);
-                observer.observe(world, log, readmission);
+                observers.entry(log.partition).or_default().observe(world, log, readmission);
             }
         }
     };

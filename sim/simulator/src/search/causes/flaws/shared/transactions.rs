@@ -1,9 +1,8 @@
 //! Follows the transactions of a failing run. Evidence of a flaw must concern the producer whose record failed, or
 //! whose transaction hangs.
 
-use crate::observers::checkers::findings::Finding;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::replay::can_explain;
-use crate::simulation::World;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -21,15 +20,6 @@ pub struct Transaction {
     pub first: Offset,
 }
 
-/// The newest coordinator that has had a partition in a producer's transaction.
-#[derive(Copy, Clone)]
-pub struct Coordinator {
-    pub node: NodeId,
-    pub epoch: LeaderEpoch,
-    /// The last time at which it had the partition in the transaction.
-    pub until: Time,
-}
-
 /// The transactional producers of a run, and their transactions in the partitions that can explain a violation.
 pub struct Observer<'a> {
     violation: &'a Finding,
@@ -45,8 +35,8 @@ pub struct Observer<'a> {
     open: SortedMap<(NodeId, TopicPartition), Vec<Transaction>>,
     /// The producers that have appended a record at the offset of the violation, each with the time of that append.
     pub authors: SortedMap<i64, Time>,
-    /// The coordinators by producer id and partition.
-    pub coordinators: SortedMap<(i64, TopicPartition), Coordinator>,
+    /// For each producer id and partition, the epoch of the newest coordinator that has had it in a transaction.
+    pub coordinator_epochs: SortedMap<(i64, TopicPartition), LeaderEpoch>,
 }
 
 impl<'a> Observer<'a> {
@@ -59,23 +49,21 @@ impl<'a> Observer<'a> {
             log_ends: BTreeMap::new(),
             open: SortedMap::new(),
             authors: SortedMap::new(),
-            coordinators: SortedMap::new(),
+            coordinator_epochs: SortedMap::new(),
         }
     }
 
     pub fn observe(&mut self, world: &World) {
-        for (node, broker) in world.nodes.brokers() {
+        for (_, broker) in world.nodes.brokers() {
             let Some(coordinator) = broker.transactions() else { continue };
             for (id, metadata) in coordinator.transactions() {
                 let (producer, stored_in) = (metadata.now.producer.0, coordinator.partition_of(id));
                 self.ids.entry(producer).or_insert_with(|| (id.clone(), stored_in));
                 let Some(leader) = broker.replica(stored_in) else { continue };
-                let own = Coordinator { node, epoch: leader.leader_epoch, until: world.now() };
                 for partition in &metadata.now.partitions {
-                    let newest = self.coordinators.entry((producer, *partition)).or_insert(own);
-                    if own.epoch >= newest.epoch {
-                        *newest = own;
-                    }
+                    let newest =
+                        self.coordinator_epochs.entry((producer, *partition)).or_insert(leader.leader_epoch);
+                    *newest = leader.leader_epoch.max(*newest);
                 }
             }
         }
@@ -149,25 +137,30 @@ impl<'a> Observer<'a> {
         self.violation.property == "stable-offset-arrives"
             && open.any(|it| it.producer == producer && it.partition == partition && it.first <= offset)
     }
-
-    /// Returns the oldest open transaction of each partition, if it is involved in the violation.
-    pub fn hanging(&self) -> impl Iterator<Item = Transaction> {
-        let oldest = self.open.values().filter_map(|open| open.iter().copied().min_by_key(|it| it.first));
-        oldest.filter(|it| self.is_involved(it.producer, it.partition))
-    }
 }
 
-/// Returns the transactions that the coordinators have in memory, each with its coordinator.
-pub fn coordinated(world: &World) -> impl Iterator<Item = (NodeId, &TransitMetadata)> {
-    let coordinators =
-        world.nodes.brokers().filter_map(|(node, broker)| Some((node, broker.transactions()?)));
-    coordinators
-        .flat_map(|(node, coordinator)| coordinator.transactions().map(move |(_, it)| (node, &it.now)))
+/// Returns the oldest open transaction of each partition that can explain a violation.
+pub fn hanging(world: &World, violation: &Finding) -> impl Iterator<Item = Transaction> {
+    // A hanging transaction in an application's topic is itself the subject of this property.
+    let is_reported =
+        violation.property == "stable-offset-arrives" && !is_internal(violation.partition().topic.name());
+    let is_related = move |partition| {
+        partition == violation.partition() || !is_reported && can_explain(partition, violation)
+    };
+    world.checks.history.committed_logs().filter(move |log| is_related(log.partition)).filter_map(|log| {
+        let view = world.nodes.broker(log.leader()?.node)?.replica(log.partition)?;
+        let (producer, _, first) = view.log.open_transactions().min_by_key(|(.., first)| *first)?;
+        Some(Transaction { partition: log.partition, producer, first })
+    })
 }
 
 /// Returns the coordinator that still has to end a transaction, and its state of the transaction.
 pub fn coordinator_of(world: &World, transaction: Transaction) -> Option<(NodeId, &TransitMetadata)> {
-    coordinated(world).find(|(_, state)| {
-        state.producer.0 == transaction.producer && state.partitions.contains(&transaction.partition)
+    world.nodes.brokers().find_map(|(node, broker)| {
+        let mut states = broker.transactions()?.transactions().map(|(_, metadata)| &metadata.now);
+        let state = states.find(|state| {
+            state.producer.0 == transaction.producer && state.partitions.contains(&transaction.partition)
+        })?;
+        Some((node, state))
     })
 }

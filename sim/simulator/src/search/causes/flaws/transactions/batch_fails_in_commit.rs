@@ -1,10 +1,6 @@
 //! The known flaw `batch-fails-in-commit`: every transaction of a producer fails.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{has_own_epochs, with_rule, with_transactions};
-use kafka::era::Release;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "batch-fails-in-commit",

@@ -1,15 +1,12 @@
 //! The known flaw `deleted-marker`: a transaction hangs.
+//!
+//! No node can mark it. Without the deleted leader epoch, neither replica can notice that their logs differ.
 
-use crate::observers::checkers::findings::Finding;
 use crate::search::causes::cleanup::without_deletion;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::with_transactions;
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
 use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::log::partition_log::BatchInfo;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "deleted-marker",

@@ -1,19 +1,14 @@
 //! The known flaw `late-end`: a transaction is not atomic.
+//!
+//! No node can mark it. A late request has the producer id and the epoch of the next transaction, so its receiver
+//! cannot recognize it.
 
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::words::Setting;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::transactions::Observer;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{has_own_epochs, with_long_producer_timeouts, with_responses_held};
-use crate::search::causes::replay::Run;
-use crate::simulation::World;
 use kafka::command::{Delivery, TransactionCall};
-use kafka::era::Release;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::Request;
-use kafka::rules::Subject;
 use kafka::time::Time;
 
 pub const FLAW: Known = Known {

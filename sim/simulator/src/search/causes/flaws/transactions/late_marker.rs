@@ -1,19 +1,13 @@
 //! The known flaw `late-marker`: a transaction is not atomic.
+//!
+//! No node can mark it. A late marker has the producer id and the epoch of the next transaction, so the leader cannot
+//! recognize it.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::case::Case;
 use crate::search::causes::change::rules_of;
-use crate::search::causes::evidence::Evidence;
+use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::flaws::shared::transactions::Observer;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{
-    LONG_TIMEOUTS, can_time_out, has_own_epochs, with_responses_held, with_transactions,
-};
-use crate::search::causes::replay::Run;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::era::Release;
 use kafka::messages::Request;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "late-marker",

@@ -1,18 +1,6 @@
 //! The known flaw `late-offsets`: a transaction commits an outdated offset.
 
-use crate::base::nodes::Process;
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{LONG_TIMEOUTS, with_long_producer_timeouts, with_responses_held};
-use crate::search::causes::replay::Run;
-use kafka::collections::SortedMap;
-use kafka::command::{Delivery, TransactionCall};
-use kafka::ids::{Offset, TopicPartition};
-use kafka::messages::Request;
-use kafka::rules::Subject;
-use std::sync::Arc;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "late-offsets",
@@ -22,7 +10,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Transactions,
     violates: &["whole-transaction"],
-    evidence: Evidence::replayed(pending_offset_restored).explaining(&["whole-transaction"]),
+    evidence: Evidence::marked(
+        &[Part::Partition, Part::Group],
+        "A transaction stored offset {offset} of {partition} for {group} after offset {last_offset}.",
+    )
+    .only_if(is_newer_offset_lost)
+    .explaining(&["whole-transaction"]),
     without: without_late_offsets,
 };
 
@@ -38,7 +31,7 @@ pub const DETAILS: Details = Details {
     scenarios: &["transactions/late-offsets-replace-newer"],
     prevention: "call `sendOffsetsToTransaction` once in each transaction.",
     test: "transactional producers have long timeouts. In the failing run, one transaction must have stored the lost \
-        offset, and then one that was sent before it.",
+        offset, and then a lower one.",
     real_brokers: "reproduced on 4.4.0. With `trial confirm --keep`, `__consumer_offsets` has the offsets 1, 2 and 1 \
         before the commit marker.",
 };
@@ -55,70 +48,14 @@ fn without_late_offsets(case: &Case) -> Option<Case> {
     Some(with_responses_held(patient, &["TxnOffsetCommit"]))
 }
 
-/// An offset that a group coordinator has stored for an open transaction.
-struct PendingOffset {
-    offset: Offset,
-    /// The position of its record in the coordinator's log.
-    appended_at: Offset,
-    /// The number of events after which the producer first sent it in that transaction.
-    sent_after: u64,
-}
-
-/// Searches the failing run for a transaction that stores an offset after one that was sent later.
-fn pending_offset_restored(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let is_named = |group: &str| violation.subject.group.as_deref() == Some(group);
-    // The keys are a group, the first record of a transaction in the coordinator's log, and a partition.
-    let mut stored = SortedMap::<(Arc<str>, Offset, TopicPartition), Vec<PendingOffset>>::new();
-    // The transactional id that has sent each offset of a group's partition in its latest transaction, and when it
-    // first did so. After an abort, an application sends the same offsets again.
-    let mut sent = SortedMap::<(Arc<str>, TopicPartition, Offset), (Arc<str>, u64)>::new();
-    run.watch(|world| {
-        for (node, delivery) in world.deliveries() {
-            if let Delivery::Transaction { call: TransactionCall::Begin, result: Ok(()) } = delivery
-                && let Process::Producer(producer) = &*world.nodes.slot(*node).process
-            {
-                sent.retain(|_, (id, _)| producer.config().transactional_id.as_deref() != Some(&**id));
-            }
-        }
-        world.under_way(&mut |request| {
-            let Request::TxnOffsetCommit(commit) = request else { return };
-            for asked in &commit.partitions {
-                let key = (commit.group.group.clone(), asked.partition, asked.offset);
-                sent.entry(key).or_insert_with(|| (commit.transactional_id.clone(), world.events()));
-            }
-        });
-        for (_, broker) in world.nodes.brokers() {
-            let groups = broker.groups();
-            for group in groups.groups().filter(|it| !it.pending_txn_offsets.is_empty() && is_named(&it.name))
-            {
-                let shard =
-                    TopicPartition { topic: groups.topic(), partition: groups.partition_of(&group.name) };
-                for (producer, offsets) in &group.pending_txn_offsets {
-                    let first = broker.replica(shard).and_then(|view| view.log.open_transaction(*producer));
-                    let Some(first) = first else { continue };
-                    for (partition, record) in offsets {
-                        let offset = record.committed.offset;
-                        let appended_at = record.appended_at;
-                        let all = stored.entry((group.name.clone(), first, *partition)).or_default();
-                        if all.last().is_none_or(|last| last.appended_at < appended_at)
-                            && let Some(&(_, sent_after)) =
-                                sent.get(&(group.name.clone(), *partition, offset))
-                        {
-                            all.push(PendingOffset { offset, appended_at, sent_after });
-                        }
-                    }
-                }
-            }
-        }
-    })?;
-    let is_lost = |offset: Offset| violation.property != "whole-transaction" || offset == violation.offset();
-    stored.iter().find_map(|((group, _, partition), all)| {
-        let last = all.last()?;
-        let newer = all.iter().find(|it| it.sent_after > last.sent_after && is_lost(it.offset))?;
-        Some(format!(
-            "A transaction stored offset {last} of {partition} for {group} after offset {newer}, which was sent later.",
-            last = last.offset,
-            newer = newer.offset
-        ))
-    })
+/// Returns whether the group has the late offset in place of the one that a violation of `whole-transaction` misses.
+/// The late request of a fenced producer has a mark too, but its offset is dropped.
+fn is_newer_offset_lost(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some((group, offsets)) = mark.subject.group.as_ref().zip(mark.subject.offsets.as_ref()) else {
+        return false;
+    };
+    let committed =
+        violation.subject.partition.and_then(|input| world.checks.accounts().committed_offset(group, input));
+    violation.property != "whole-transaction"
+        || violation.offset() == *offsets.end() && committed == Some(*offsets.start())
 }

@@ -1,14 +1,11 @@
 //! The known flaw `lost-marker`: a transaction stays open.
+//!
+//! No node can mark it. The new leader does not know what it lacks, and the coordinator has completed the transaction.
 
-use crate::observers::checkers::findings::Finding;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Declared};
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::transactions::{Observer, Transaction, coordinator_of};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_clean_elections, with_transactions};
-use crate::search::causes::replay::Run;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::transactions::{Observer, Transaction, coordinator_of, hanging};
 use kafka::log::partition_log::BatchInfo;
-use kafka::rules::Subject;
 
 pub const FLAW: Known = Known {
     name: "lost-marker",
@@ -75,7 +72,7 @@ fn end_lost(run: &Run<'_>, violation: &Finding) -> Option<String> {
     let state_lost = |Transaction { partition, producer, .. }| {
         let (id, stored_in) = observer.ids.get(&producer)?;
         let log = history.get(*stored_in)?;
-        let last_known_in = observer.coordinators.get(&(producer, partition))?.epoch;
+        let last_known_in = *observer.coordinator_epochs.get(&(producer, partition))?;
         let offset = lost_uncleanly(log).find(|it| it.epoch <= last_known_in)?.base_offset;
         (log.unclean? > last_known_in).then(|| {
             format!("An unclean election removed the record at offset {offset} of {stored_in}, and the transaction of {id}.")
@@ -88,6 +85,6 @@ fn end_lost(run: &Run<'_>, violation: &Finding) -> Option<String> {
         };
         return observer.ended.iter().map(|(it, _)| *it).filter(is_involved).find_map(marker_lost);
     }
-    let mut forgotten = observer.hanging().filter(|it| coordinator_of(&world, *it).is_none());
+    let mut forgotten = hanging(&world, violation).filter(|open| coordinator_of(&world, *open).is_none());
     forgotten.find_map(|transaction| marker_lost(transaction).or_else(|| state_lost(transaction)))
 }

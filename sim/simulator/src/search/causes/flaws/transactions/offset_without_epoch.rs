@@ -1,21 +1,8 @@
 //! The known flaw `offset-without-epoch`: an exactly-once application commits results twice.
 
-use crate::observers::checkers::findings::Finding;
-use crate::observers::checkers::observation::tap::Content;
 use crate::scenarios::step::{Application, Step};
-use crate::search::causes::case::Case;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::groups::{committed_epoch, is_of_former_leader, membership_of};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::replace_steps;
-use crate::search::causes::replay::Run;
-use kafka::collections::SortedMap;
-use kafka::command::Delivery;
-use kafka::consumer::membership::RebalanceEvent;
-use kafka::error::ErrorCode;
-use kafka::ids::{NodeId, TopicPartition};
-use kafka::rules::Subject;
-use std::sync::mpsc::channel;
+use crate::search::causes::flaws::prelude::*;
+use kafka::ids::Offset;
 
 pub const FLAW: Known = Known {
     name: "offset-without-epoch",
@@ -25,7 +12,12 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Members,
     violates: &["exactly-one-result"],
-    evidence: Evidence::replayed(reset_by_former_leader).explaining(&["exactly-one-result"]),
+    evidence: Evidence::marked(
+        &[Part::Partition, Part::Group, Part::Property],
+        "{node} got OFFSET_OUT_OF_RANGE for its position {offset} in {partition}, which had no leader epoch.",
+    )
+    .only_if(was_position_valid)
+    .explaining(&["exactly-one-result"]),
     without: with_committed_epochs,
 };
 
@@ -41,8 +33,8 @@ pub const DETAILS: Details = Details {
     scenarios: &["transactions/offset-without-leader-epoch"],
     prevention: "commit the offsets of `ConsumerRecords.nextOffsets`, which have their leader epochs. Before 4.0, pass \
         `record.leaderEpoch()` to `OffsetAndMetadata`. Consumers before 2.2 ignore the epoch.",
-    test: "the plan with `commits_leader_epoch`. In the failing run, a former leader must have rejected a committed \
-        offset without an epoch, and the member must have gone back to before the repeated record.",
+    test: "the plan with `commits_leader_epoch`. In the failing run, a broker must have rejected a valid \
+        position without an epoch, past the repeated record.",
     real_brokers: "reproduced on 4.4.0.",
 };
 
@@ -62,55 +54,15 @@ fn with_committed_epochs(case: &Case) -> Option<Case> {
         }
         steps
     });
-    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+    case.with_other_plan(plan)
 }
 
-/// Searches the failing run for a member that went back to before the repeated input record, because a former leader
-/// had rejected its first position. That position must have been committed without a leader epoch.
-fn reset_by_former_leader(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    // For each assigned partition from which its member has yet to read: the former leader that has rejected a fetch.
-    let mut unread = SortedMap::<(NodeId, TopicPartition), Option<NodeId>>::new();
-    let (tap, messages) = channel();
-    run.first(|world| {
-        world.checks.tap.open(&tap);
-        for message in messages.try_iter() {
-            let Content::Response(response) = &message.content else { continue };
-            for ((member, partition), rejected_by) in unread.iter_mut() {
-                if *member == message.exchange.client
-                    && response.first_error(Some(*partition)) == Some(ErrorCode::OFFSET_OUT_OF_RANGE)
-                {
-                    *rejected_by = is_of_former_leader(&message, *partition, world).then_some(message.exchange.server);
-                }
-            }
-        }
-        for (node, delivery) in world.deliveries() {
-            match delivery {
-                Delivery::Rebalanced(RebalanceEvent::Assigned(added)) => {
-                    unread.extend(added.iter().map(|partition| ((*node, *partition), None)));
-                }
-                Delivery::Polled { partition, .. } => {
-                    unread.remove(&(*node, *partition));
-                }
-                Delivery::PositionReset { partition, from: Some(from), to } => {
-                    let Some(leader) = unread.remove(&(*node, *partition)).flatten() else { continue };
-                    let is_valid = *from <= world.checks.history.get(*partition)?.committed_end();
-                    let epoch = committed_epoch(world, membership_of(world, *node)?.group(), *partition);
-                    let input = &violation.subject;
-                    let repeats = violation.property == "exactly-one-result"
-                        && input.partition == Some(*partition)
-                        && input.offset().is_some_and(|offset| (*to..*from).contains(&offset));
-                    if is_valid && epoch.is_none() && repeats {
-                        return Some(format!(
-                            "{member} reset {partition} from {from} to {to}, after the former leader {leader} had \
-                             rejected that position.",
-                            member = world.nodes.name(*node),
-                            leader = world.nodes.name(leader)
-                        ));
-                    }
-                }
-                _ => {}
-            }
-        }
-        None
-    })
+/// Returns whether the rejected position is past the repeated input record, and its records were committed by then.
+/// Only a former leader can lack them.
+fn was_position_valid(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some((partition, position)) = mark.subject.partition.zip(mark.subject.offset()) else { return false };
+    let last_read =
+        world.checks.history.get(partition).and_then(|log| log.committed_with(Offset(position.0 - 1)));
+    violation.subject.offset().is_some_and(|repeated| repeated < position)
+        && last_read.is_some_and(|committed| committed.at <= mark.at)
 }

@@ -1,9 +1,6 @@
 //! The known flaw `refused-completion`: a producer cannot write in its next transaction.
 
-use crate::search::causes::evidence::{Evidence, Part};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::without_size_limits;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "refused-completion",

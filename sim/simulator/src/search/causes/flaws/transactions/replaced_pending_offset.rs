@@ -1,11 +1,7 @@
 //! The known flaw `replaced-pending-offset`: a committed transaction lacks its offset.
 
 use crate::search::causes::change::rules_of;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_rule, with_transactions};
-use kafka::era::Release;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "replaced-pending-offset",

@@ -1,15 +1,11 @@
 //! The known flaw `transaction-clock`: a transaction stays open longer.
+//!
+//! No node can mark it. The coordinator has no other clock with which to compare its own.
 
-use crate::observers::checkers::findings::Finding;
 use crate::scenarios::step::Step;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::transactions::{Observer, coordinated, coordinator_of};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_transactions, without_steps};
-use crate::search::causes::replay::Run;
-use kafka::collections::SortedMap;
-use kafka::rules::Subject;
-use kafka::time::{Micros, Time, Timestamp};
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::transactions::{coordinator_of, hanging};
+use kafka::time::Micros;
 
 pub const FLAW: Known = Known {
     name: "transaction-clock",
@@ -19,7 +15,7 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Transactions,
     violates: &["stable-offset-arrives"],
-    evidence: Evidence::replayed(clock_behind).explaining(&["stable-offset-arrives"]),
+    evidence: Evidence::in_history(clock_behind).explaining(&["stable-offset-arrives"]),
     without: |case| without_steps(with_transactions(case)?, |step| matches!(step, Step::StepClock(_))),
 };
 
@@ -42,19 +38,11 @@ pub const DETAILS: Details = Details {
 const CLEANUP_INTERVAL: Micros = Micros::from_millis(60_000);
 
 /// Searches the failing run for a hanging transaction that has timed out, but that its coordinator takes to be younger.
-fn clock_behind(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    let mut observer = Observer::new(violation);
-    // The true time at which each producer's transaction with this start timestamp began.
-    let mut began = SortedMap::<(i64, Timestamp), Time>::new();
-    let world = run.watch(|world| {
-        observer.observe(world);
-        for (_, state) in coordinated(world) {
-            began.entry((state.producer.0, state.start)).or_insert(world.now());
-        }
-    })?;
-    observer.hanging().find_map(|transaction| {
-        let (coordinator, state) = coordinator_of(&world, transaction)?;
-        let age = world.now().since(*began.get(&(transaction.producer, state.start))?).millis() as i64;
+fn clock_behind(world: &World, violation: &Finding) -> Option<String> {
+    hanging(world, violation).find_map(|transaction| {
+        let (coordinator, state) = coordinator_of(world, transaction)?;
+        let first_batch = world.checks.history.get(transaction.partition)?.committed_with(transaction.first)?;
+        let age = world.now().since(first_batch.at).millis() as i64;
         let measured = world.wall_clock(coordinator).0 - state.start.0;
         let is_overdue = age > state.timeout.millis() as i64;
         let is_noticed = measured > (state.timeout + CLEANUP_INTERVAL).millis() as i64;

@@ -1,14 +1,7 @@
 //! The known flaw `uncommitted-transaction-state`: aborted records are read.
 
-use crate::observers::checkers::findings::Finding;
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::flaws::shared::transactions::{
-    Coordinator, Observer, Transaction, coordinator_of,
-};
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_rule, with_transactions};
-use crate::search::causes::replay::Run;
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
+use crate::search::causes::flaws::shared::transactions::{coordinator_of, hanging};
 
 pub const FLAW: Known = Known {
     name: "uncommitted-transaction-state",
@@ -19,7 +12,13 @@ pub const FLAW: Known = Known {
     end: End::Never,
     subject: Subject::Transactions,
     violates: &["committed-read", "stable-offset-arrives"],
-    evidence: Evidence::replayed(loaded_state_truncated).explaining(&["stable-offset-arrives"]).optional(),
+    evidence: Evidence::marked(
+        &[],
+        "At {millis} ms {node} loaded uncommitted records of {partition}, which it truncated later.",
+    )
+    .only_if(is_hanging_after_truncation)
+    .explaining(&["stable-offset-arrives"])
+    .optional(),
     without: |case| with_rule(with_transactions(case)?, "uncommitted-transaction-state", "awaited"),
 };
 
@@ -44,26 +43,25 @@ pub const DETAILS: Details = Details {
     real_brokers: "both forms were reproduced on 4.4.0.",
 };
 
-/// Searches the failing run for a hanging transaction whose last coordinator had loaded an uncommitted record of an
-/// earlier leader, and truncated that record afterwards.
-fn loaded_state_truncated(run: &Run<'_>, violation: &Finding) -> Option<String> {
-    if violation.property != "stable-offset-arrives" {
-        return None;
-    }
-    let mut observer = Observer::new(violation);
-    let world = run.watch(|world| observer.observe(world))?;
-    let mut forgotten = observer.hanging().filter(|it| coordinator_of(&world, *it).is_none());
-    forgotten.find_map(|Transaction { partition, producer, .. }| {
-        let (id, stored_in) = observer.ids.get(&producer)?;
-        let log = world.checks.history.get(*stored_in).filter(|log| log.lost.is_empty())?;
-        let Coordinator { node, epoch, until } = *observer.coordinators.get(&(producer, partition))?;
-        let mut later = log.drops.iter().filter(|drop| drop.node == node && drop.at >= until);
-        let truncated = later.find(|drop| !drop.by_loss && drop.batch.epoch < epoch)?;
-        Some(format!(
-            "{name} had {partition} in the transaction of {id}, and then truncated offset {offset} of {stored_in}, \
-             which it had loaded.",
-            name = world.nodes.name(node),
-            offset = truncated.batch.base_offset
-        ))
-    })
+/// Returns whether the marking coordinator has truncated a record that it had loaded, and the violation is a hanging
+/// transaction of that log which no coordinator will end.
+fn is_hanging_after_truncation(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let Some(stored_in) = mark.subject.partition else { return false };
+    let Some(log) = world.checks.history.get(stored_in).filter(|log| log.lost.is_empty()) else {
+        return false;
+    };
+    let mut later = log.drops.iter().filter(|drop| drop.node == mark.node && drop.at >= mark.at);
+    let is_stored_elsewhere = |producer: i64| {
+        world.nodes.brokers().filter_map(|(_, broker)| broker.transactions()).any(|coordinator| {
+            let mut all = coordinator.transactions();
+            all.any(|(id, state)| {
+                state.now.producer.0 == producer && coordinator.partition_of(id) != stored_in
+            })
+        })
+    };
+    violation.property == "stable-offset-arrives"
+        && later.any(|drop| !drop.by_loss && mark.covers(drop.batch.last_offset))
+        && hanging(world, violation).any(|transaction| {
+            coordinator_of(world, transaction).is_none() && !is_stored_elsewhere(transaction.producer)
+        })
 }

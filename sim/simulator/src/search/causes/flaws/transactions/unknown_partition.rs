@@ -1,9 +1,6 @@
 //! The known flaw `unknown-partition`: a transaction stays open.
 
-use crate::search::causes::evidence::Evidence;
-use crate::search::causes::known::{Details, End, Known};
-use crate::search::causes::prevention::{with_rule, with_transactions};
-use kafka::rules::Subject;
+use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
     name: "unknown-partition",
