@@ -244,9 +244,8 @@ fn the_replay_line_in_the_manual_still_fails() {
 
 #[test]
 fn rare_failures_of_the_newest_release_have_their_causes() {
-    use simulator::search::explore::{Edition, trial};
-    let question =
-        trial::Question::read("4.4.0", &[], "everything", &[]).unwrap().of_edition(Edition::Second);
+    use simulator::search::explore::trial;
+    let question = trial::Question::read("4.4.0", &[], "everything", &[]).unwrap();
     // In the random run with seed 10742, the KRaft quorum loses committed metadata records. This is a rare case: the
     // batch boundaries of the metadata log then change while a controller is still reading that log.
     for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {

@@ -7,7 +7,6 @@
 use crate::{json_files, pages};
 use kafka::era::Era;
 use kafka::safety::{CheckSet, SafetyCheck};
-use simulator::search::explore::Edition;
 use simulator::search::explore::coverage::Coverage;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
@@ -127,16 +126,17 @@ fn the_names_of_checks_differ() {
 
 #[test]
 fn episodes_make_more_checks_decide() {
-    let decided_with = |edition| {
-        let question = Question::new(Era::parse(NEWEST).unwrap(), Profile::Transactions).of_edition(edition);
+    let decided_with = |is_simplified| {
+        let question =
+            Question { is_simplified, ..Question::new(Era::parse(NEWEST).unwrap(), Profile::Transactions) };
         let mut coverage = Coverage::default();
         for seed in 1..=24 {
             coverage.add(&question.searched_trial(seed).0.coverage);
         }
         coverage.checks.len()
     };
-    let without = decided_with(Edition::Second);
-    let with = decided_with(Edition::Third);
+    let without = decided_with(true);
+    let with = decided_with(false);
     assert!(with > without + without / 10, "{with} checks decide with episodes, and {without} without");
 }
 

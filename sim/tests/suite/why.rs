@@ -260,9 +260,9 @@ fn a_rule_that_only_changes_the_timing_is_no_cause() {
 
 #[test]
 fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
-    use simulator::search::explore::{Edition, trial::Question};
+    use simulator::search::explore::trial::Question;
     let rules = [("reassignment-tool".to_owned(), "znode".to_owned())];
-    let question = Question::read("2.8", &rules, "log", &[]).unwrap().of_edition(Edition::First);
+    let question = Question::read("2.8", &rules, "log", &[]).unwrap();
     for (seed, flaw) in [(1514, "deleted-producer-state"), (4354, "reused-offsets")] {
         let attribution = question.attributed_trial(seed).failure.unwrap().attribution.unwrap();
         assert_eq!(attribution.causes(), [&Cause::Known(flaw)], "seed {seed}");

@@ -10,9 +10,8 @@ use simulator::compat::grammar::Scenario;
 use simulator::compat::profiles::{FaultKind, Profile, released_kinds, released_weights, working_weights};
 use simulator::compat::shape::Shape;
 use simulator::scenarios::eras::Override;
-use simulator::search::explore::Edition;
 use simulator::search::explore::budget::{self, Budget};
-use simulator::search::explore::draw::{Draw, Draws};
+use simulator::search::explore::draw::{Draw, Draws, Random};
 use simulator::search::explore::faults::builder::{About, FaultBuilder};
 use simulator::search::explore::faults::individual;
 use simulator::search::explore::plan::{self, GeneratedPlan};
@@ -54,8 +53,9 @@ pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn
 }
 
 pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
-    let default = Question::new(era.clone(), profile.working()).of_edition(Edition::First);
-    let question = Question { rules: rules.to_vec(), base: ground.to_working(), ..default };
+    let default = Question::new(era.clone(), profile.working());
+    let question =
+        Question { rules: rules.to_vec(), is_simplified: true, base: ground.to_working(), ..default };
     Drawn::from_working(plan::generate(&question, seed).0)
 }
 
@@ -145,7 +145,8 @@ impl Drawing<'_> {
 
     pub fn make(&mut self, kind: FaultKind, budget: &mut Budget) {
         let shape = self.shape.working();
-        let mut builder = FaultBuilder::new(&shape, self.draw, self.name.clone(), self.about, budget);
+        let random = Random::starting_from(self.draw);
+        let mut builder = FaultBuilder::new(&shape, &random, self.name.clone(), self.about, budget);
         builder.epochs = self.epochs;
         builder.make(kind.working());
         (self.epochs, self.name) = (builder.epochs, builder.name);

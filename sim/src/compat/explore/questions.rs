@@ -21,7 +21,6 @@ use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{Onlooker, RunResult};
 use simulator::scenarios::syntax::json;
-use simulator::search::explore::Edition;
 use simulator::search::explore::{base_cluster, line, profile, trial};
 use std::fmt;
 use std::time::Duration;
@@ -124,22 +123,20 @@ impl Convert for Question {
     fn into_working(self) -> trial::Question {
         let (profile, rules) = (self.any_profile().into_working(), self.overrides());
         let Question { era, properties, ground, phases, .. } = self;
-        let (base, mixes_in_retention) = (ground.into_working(), phases != Phases::Fixed);
-        let edition = if mixes_in_retention { Edition::Third } else { Edition::First };
-        trial::Question { era, rules, profile, properties, base, phases, mixes_in_retention, edition }
-    }
-
-    fn from_working(question: trial::Question) -> Question {
-        let trial::Question {
+        let is_simplified = phases == Phases::Fixed;
+        trial::Question {
             era,
             rules,
             profile,
             properties,
-            base,
+            base: ground.into_working(),
             phases,
-            mixes_in_retention: _,
-            edition: _,
-        } = question;
+            is_simplified,
+        }
+    }
+
+    fn from_working(question: trial::Question) -> Question {
+        let trial::Question { era, rules, profile, properties, base, phases, is_simplified: _ } = question;
         let (profile, rules) = stored(profile, rules);
         Question { era, rules, profile, properties, ground: BaseCluster::from_working(base), phases }
     }

@@ -16,7 +16,6 @@ use super::results_file::{BASES, ReleaseResults, Unattributed};
 use crate::search::explore::line_reading::read;
 use kafka::era::{Era, Release};
 use simulator::search::causes::attribution::{Attribution, Explained};
-use simulator::search::explore::Edition;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::{Outcome, Question};
 
@@ -70,17 +69,9 @@ pub fn round(category: BugCategory) -> u64 {
 }
 
 /// Returns the parameters of the bug catalogue's trials for one Kafka release and one profile.
-///
-/// New runs must stay comparable with the catalogue's stored results. They are therefore generated in the same way as
-/// the stored runs:
-///
-/// - The periodic timers of all processes start from zero. Only in the `quorum` profile do they start at random
-///   offsets.
-/// - The plans are those of the first [`Edition`].
-/// - The `everything` profile generates no scenarios with log retention or compaction.
+/// Its plans are simplified, so that a profile tests only the bugs of its category.
 pub fn question(release: Release, profile: Profile) -> Question {
-    let question = Question::new(Era::of(release), profile);
-    if profile == Profile::Quorum { question.of_edition(Edition::First) } else { question.simplified() }
+    Question::new(Era::of(release), profile).simplified()
 }
 
 /// Runs the trial with number `trial` for a Kafka release. If it fails, searches for the cause.

@@ -4,7 +4,6 @@ use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::{Problem, list};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::Edition;
 use simulator::search::explore::base_cluster::BaseCluster;
 use simulator::search::explore::plan::{self, GeneratedPlan};
 use simulator::search::explore::profile::Profile;
@@ -122,16 +121,11 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 
 impl Asked {
     /// Returns the parameters that generate the line's plan. A line does not say whether it comes from the bug
-    /// catalogue or from an earlier edition, so those parameters are returned if they give the hash in `plan=`.
+    /// catalogue, so its parameters are returned if they give the hash in `plan=`.
     pub fn matching_question(&self) -> Question {
-        let gives_hash = |question: &Question| {
-            self.plan
-                .is_some_and(|wanted| plan::hash(&plan::generate(question, self.seed).0.scenario) == wanted)
-        };
-        let of_edition = |edition| self.question.clone().of_edition(edition);
-        let others =
-            [self.question.clone().simplified(), of_edition(Edition::First), of_edition(Edition::Second)];
-        others.into_iter().find(gives_hash).unwrap_or_else(|| self.question.clone())
+        let simplified = self.question.clone().simplified();
+        let gives = |wanted| plan::hash(&plan::generate(&simplified, self.seed).0.scenario) == wanted;
+        if self.plan.is_some_and(gives) { simplified } else { self.question.clone() }
     }
 
     /// Generates and validates the line's plan. [`Asked::check_plan`] tells whether it has the hash in `plan=`.

@@ -10,7 +10,7 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::write::write;
 use simulator::search::causes::executor::Alone;
-use simulator::search::explore::draw::{Draws, Stream};
+use simulator::search::explore::draw::Draws;
 use simulator::search::explore::guided::batch::Batch;
 use simulator::search::explore::guided::corpus::{Corpus, MOST_PLANS, MOST_STARTS};
 use simulator::search::explore::guided::root::Root;
@@ -56,7 +56,7 @@ fn the_file_of_a_continued_run_repeats_that_run_exactly() {
         assert!(after_steps.observer.stop().contains_key(state), "{case}");
 
         let mut third = second.clone();
-        third.branch(moment.at, Draws::new(seed).of(Stream::GuidedTrial, 0));
+        third.branch(moment.at, &Draws::new(seed).stream("trial"));
         (0..4).for_each(|ordinal| third.act(&Draws::new(seed + 1_000), ordinal));
         third.end_faults();
         let text = write(&Scenario { steps: third.scenario_steps(), ..root.validated.scenario().clone() });
@@ -74,12 +74,7 @@ fn the_corpus_keeps_a_limited_number_of_runs_and_prefers_rare_states() {
     let corpus_of = |trials: usize, new_states: u64| {
         let (mut corpus, common) = (Corpus::default(), u64::MAX);
         for trial in 0..trials as u64 {
-            let plan = Arc::new(GuidedPlan {
-                seed: trial,
-                steps: Vec::new(),
-                names: 0,
-                edition: Default::default(),
-            });
+            let plan = Arc::new(GuidedPlan { seed: trial, steps: Vec::new(), names: 0 });
             let states = (new_states * trial..new_states * (trial + 1)).chain([common]);
             corpus.add(trial, Some(&plan), &states.map(|state| (state, moment)).collect::<SortedMap<_, _>>());
         }

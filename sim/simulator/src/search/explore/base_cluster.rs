@@ -9,7 +9,7 @@
 //! 4. The scenario generator's summary of the cluster ([`Shape`]) is recomputed from the resulting cluster. If clients
 //!    have long timeouts, the end of the scenario is extended so that those timeouts can expire.
 
-use super::draw::{Draws, Purpose};
+use super::draw::Draws;
 use super::profile::Profile;
 use super::shape::{CONSUMER, Shape, broker, is_internal, millis};
 use super::{consumer_protocol, log, quorum, settings};
@@ -137,8 +137,8 @@ impl Own {
             log::complete_own_cluster(&mut own, &generated.settings);
         }
         shape.brokers = own.brokers.0.0.len() as u32;
-        let draw = draws.about(Purpose::Shape, 2);
-        own.controller_at.get_or_insert_with(|| broker(draw.up_to(0, u64::from(shape.brokers) - 1) as u32));
+        let random = draws.stream("own cluster");
+        own.controller_at.get_or_insert_with(|| broker(random.up_to(u64::from(shape.brokers) - 1) as u32));
         if own.network == Network::default() {
             own.network = generated.network.clone();
         }
@@ -146,20 +146,15 @@ impl Own {
             own.disks = generated.disks.clone();
         }
         let mut partitions = Vec::new();
-        for (index, (name, spec)) in own.topics.0.iter_mut().enumerate() {
-            place(
-                spec,
-                shape.brokers,
-                draws.about(Purpose::Assignment, 1_000 + index as u32).up_to(0, 1_000),
-                era,
-            );
+        for (name, spec) in &mut own.topics.0 {
+            place(spec, shape.brokers, random.up_to(1_000), era);
             if accepts_random_records(name, spec, profile) {
                 let all = spec.assignment.iter().flatten().enumerate();
                 partitions
                     .extend(all.map(|(number, of)| (TopicPartition::new(name, number as i32), of.clone())));
             }
         }
-        let first = draw.up_to(1, partitions.len() as u64 - 1) as usize;
+        let first = random.index_in(&partitions);
         partitions.rotate_left(first);
         partitions.truncate(BUSY);
         shape.partitions = partitions;

@@ -9,31 +9,21 @@
 //! one, such as an acknowledged record or a new leader. They stop waiting when the run's fault injection period ends.
 
 use super::budget::Budget;
-use super::draw::{Draw, Draws, Purpose};
+use super::draw::{Draws, Random};
 use super::faults::builder::{About, FaultBuilder};
 use super::faults::table::{Family, FaultKind};
-use super::shape::{Shape, broker_role};
+use super::shape::{Shape, broker_role, millis};
 use super::steps::{PATIENCE, has_isr, is_down};
-use super::workload::{Planned, batch, produce};
+use super::workload::{Planned, one_or_batch, produce};
 use crate::scenarios::condition::{Condition, ControllerIs, LeaderIs, ReplicaIs};
-use crate::scenarios::step::{Fault as DiskFault, RecordValue, Step, When};
+use crate::scenarios::step::{Fault as DiskFault, Step, When};
 use crate::scenarios::words::{Many, Partition, Span};
-use kafka::collections::{SharedSort, SortedMap};
-use kafka::ids::TopicPartition;
+use kafka::collections::SortedMap;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// The maximum number of rounds in a burst. A round is a group of up to [`ACTS`] faults and writes.
+/// The maximum number of rounds in a burst. A round delays messages, writes, changes the leader and writes again.
 const MOST_ROUNDS: u64 = 4;
-
-/// A burst is generated in rounds. This is the maximum number of actions in one round: delaying messages, a write, a
-/// leader change and another write.
-const ACTS: u32 = 4;
-
-/// The maximum number of actions (such as a leader change) in one burst of faults. Actions are numbered across all
-/// bursts, and the number selects an action's random values. Burst `n` starts at number `n * MOST_ACTS`, so bursts
-/// never share numbers.
-const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
 /// The fixed time or the event from which the delays in a burst are measured.
 #[derive(Clone)]
@@ -44,23 +34,20 @@ enum Anchor {
     Happens(Box<Condition>),
 }
 
-/// The state of a burst while it is being generated.
-struct BurstState {
-    /// The fixed time or the event from which the delay of the next action in this burst of faults is measured.
+/// A burst while it is being generated.
+struct Burst<'a> {
+    inputs: &'a Bursts<'a>,
+    random: &'a Random,
+    /// The number of the latest fault or write, which no other burst uses.
+    action: u32,
     anchor: Anchor,
-    /// When the next action in this burst of faults starts, as a delay after `anchor` (a fixed time or an event).
+    /// The delay from `anchor` to the next action.
     offset: Micros,
-    /// The partition's expected leader epoch after the faults generated so far for this burst. Other faults may make
-    /// the actual epoch higher.
+    /// The partition's leader epoch and the controller epoch after the faults so far. Other faults may raise them.
     epoch: i32,
-    /// The expected controller epoch after the faults generated so far for this burst. Other faults may make the actual
-    /// epoch higher.
     controller_epoch: i32,
-    /// The faults of this burst that have not been undone yet. Each tuple holds:
-    /// - the number of further rounds (groups of [`ACTS`] actions) for which the fault stays active;
-    /// - the delay before the fault is undone;
-    /// - the scenario steps that undo the fault.
-    held: Vec<(u64, Micros, Vec<Step>)>,
+    /// The steps that end the faults that are still active, each with the number of further rounds until then.
+    endings: Vec<(u64, Vec<Step>)>,
     /// The latest fault that delays or drops messages, and the latest other fault. A burst tends to repeat them.
     last_late: Option<FaultKind>,
     last_other: Option<FaultKind>,
@@ -86,179 +73,50 @@ pub struct Bursts<'a> {
 impl Bursts<'_> {
     /// Generates the steps of the `number`-th burst.
     pub fn generate(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
-        let draw = self.draws.about(Purpose::Burst, number);
-        let (anchor, epoch) = self.anchor(draw, number);
-        let mut burst = BurstState {
+        let random = &self.draws.stream(&format!("burst {number}"));
+        let (anchor, epoch) = self.anchor(random, number as i32);
+        let mut burst = Burst {
+            inputs: self,
+            random,
+            action: 100 * number,
             anchor,
             offset: Micros::ZERO,
             epoch,
             controller_epoch: 1 + number as i32,
-            held: Vec::new(),
+            endings: Vec::new(),
             last_late: None,
             last_other: None,
             planned: Vec::new(),
         };
-        if draw.one_in(4, 2) {
-            let stream = self.stream(draw, number);
-            self.add(&mut burst, vec![(Micros::ZERO, stream)]);
+        if random.one_in(2) {
+            burst.write_steadily(char::from(b'p' + number as u8));
         }
-        for round in 0..draw.between(0, 2, MOST_ROUNDS) as u32 {
-            let index = number * MOST_ACTS + round * ACTS;
-            let about = self.draws.about(Purpose::Act, index);
-            if about.in_ten(10, 7) {
-                self.fault(&mut burst, index, Family::Late, budget, had);
+        for _ in 0..random.between(2, MOST_ROUNDS) {
+            if random.in_ten(7) {
+                had.extend(burst.fault(Family::Late, budget));
             }
-            if about.in_ten(11, 6) {
-                self.write(&mut burst, index + 1);
-            }
-            let family = if about.one_in(12, 12) { Family::Other } else { Family::Change };
-            self.fault(&mut burst, index + 2, family, budget, had);
-            if about.in_ten(13, 6) {
-                self.write(&mut burst, index + 3);
-            }
-            self.undo_faults(&mut burst, false);
+            burst.maybe_write();
+            had.extend(burst.fault(if random.one_in(12) { Family::Other } else { Family::Change }, budget));
+            burst.maybe_write();
+            burst.end_faults(1);
         }
-        burst.offset = burst.offset + self.gap(draw, 5);
-        self.undo_faults(&mut burst, true);
+        burst.wait();
+        burst.end_faults(u64::MAX);
         burst.planned
     }
 
-    /// Adds the scenario steps that undo the active faults of a burst, one after the other. If `all` is true, every
-    /// fault is undone. Otherwise only the faults that are due to end are undone.
-    fn undo_faults(&self, burst: &mut BurstState, all: bool) {
-        for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
-            if rounds == 0 || all {
-                burst.offset = burst.offset + gap;
-                self.add(burst, steps.into_iter().map(|step| (Micros::ZERO, step)).collect());
-            } else {
-                burst.held.push((rounds - 1, gap, steps));
-            }
-        }
-    }
-
-    /// Adds a fault from the given [`Family`] (such as message delays or leader changes) to a sequence of related
-    /// faults. Does nothing if no fault kind of that family is enabled for the run.
-    fn fault(
-        &self,
-        burst: &mut BurstState,
-        index: u32,
-        family: Family,
-        budget: &mut Budget,
-        had: &mut BTreeSet<FaultKind>,
-    ) {
-        let act = self.draws.about(Purpose::Act, index);
-        burst.offset = burst.offset + self.gap(act, 0);
-        let kinds: Vec<(FaultKind, u32)> =
-            self.kinds.iter().filter(|(kind, _)| kind.family() == family).copied().collect();
-        if kinds.is_empty() {
-            return;
-        }
-        let last = if family == Family::Late { &mut burst.last_late } else { &mut burst.last_other };
-        let kind = last.filter(|_| act.one_in(6, 2)).unwrap_or_else(|| act.weighed(3, &kinds));
-        *last = Some(kind);
-        let draw = self.draws.about(Purpose::Fault, 1000 + index);
-        let about = About { focus: Some(self.focus), victim: Some(self.victim) };
-        let mut builder = FaultBuilder::new(self.shape, draw, format!("b{index}"), about, budget);
-        builder.make(kind);
-        let mut planned = std::mem::take(&mut builder.planned);
-        // Half of the time, take out the steps that undo this fault and schedule them later. The fault can then overlap
-        // with the next faults in the sequence.
-        let mut held: SortedMap<Micros, Vec<Step>> = SortedMap::new();
-        if act.one_in(4, 2) {
-            let (ends, begins): (Vec<Planned>, Vec<Planned>) =
-                planned.into_iter().partition(|(after, step)| *after > Micros::ZERO && undoes_fault(step));
-            planned = begins;
-            for (after, step) in ends {
-                held.entry(after).or_default().push(step);
-            }
-        }
-        if !self.add(burst, planned) {
-            return;
-        }
-        had.insert(kind);
-        let rounds = act.weighed(7, &[(0u64, 2), (1, 4), (MOST_ROUNDS, 3)]);
-        let gap = self.gap(act, 8);
-        burst.held.extend(held.into_values().map(|steps| (rounds, gap, steps)));
-        if family != Family::Change {
-            return;
-        }
-        burst.epoch += builder.epochs;
-        burst.controller_epoch += i32::from(kind == FaultKind::MoveController);
-        // Build the conditions that show that this fault has taken effect, such as "a new leader is elected". The next
-        // fault or write in the sequence may wait for one of them.
-        let of = Partition(self.focus().0);
-        let (epoch, controller) = (burst.epoch, burst.controller_epoch);
-        let led = |epoch| Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
-        let moved = |epoch| Condition::Controller(ControllerIs { is: None, epoch: Some(epoch) });
-        let victim = broker_role(self.victim);
-        let back = |epoch| {
-            let any = ReplicaIs::any(victim.clone(), of);
-            Condition::Replica(ReplicaIs { in_isr: Some(true), leader_epoch: Some(epoch), ..any })
-        };
-        let any: Vec<Condition> = match act.up_to(5, 9) {
-            0..6 if kind == FaultKind::MoveController => (controller..controller + 3).map(moved).collect(),
-            0..6 => (epoch..epoch + 3).map(led).collect(),
-            6 => (epoch..epoch + 3).map(back).collect(),
-            _ => return,
-        };
-        burst.anchor = Anchor::Happens(Box::new(Condition::Any(any)));
-        burst.offset = Micros::ZERO;
-    }
-
-    /// Adds a producer write to the burst of faults. The next action may wait for the write to be acknowledged.
-    fn write(&self, burst: &mut BurstState, index: u32) {
-        let act = self.draws.about(Purpose::Act, index);
-        burst.offset = burst.offset + self.gap(act, 0);
-        let value = format!("y{}", 1 + index);
-        let mut step = produce(self.shape, act.up_to(3, 7) as usize, self.focus);
-        if act.one_in(4, 4) {
-            step.values = Some(batch(&value));
-        } else {
-            step.value = Some(RecordValue::Text(value.clone()));
-        }
-        let is_there = self.add(burst, vec![(Micros::ZERO, Step::Produce(step))]);
-        if is_there && act.one_in(5, 4) {
-            burst.anchor = Anchor::Happens(Box::new(Condition::Acked(Many(vec![value]))));
-            burst.offset = Micros::ZERO;
-        }
-    }
-
-    /// Returns a step that produces records at a steady rate during the burst of faults.
-    fn stream(&self, draw: Draw, number: u32) -> Step {
-        let mut step = produce(self.shape, draw.up_to(7, 7) as usize, self.focus);
-        let letter = char::from(b'p' + number as u8);
-        step.values = Some((1..=60).map(|number| format!("{letter}{number}")).collect());
-        step.every = Some(Span(Micros(draw.of(8, &[50_000, 100_000, 200_000]))));
-        Step::Produce(step)
-    }
-
-    /// Adds scenario steps to a burst. Their times are measured from the burst's [`Anchor`], a fixed time or an event.
-    /// Returns false if nothing was added: either `steps` is empty, or the steps wait for an event and could not start
-    /// within the run's fault injection period.
-    fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
-        let anchored = self.anchored(&burst.anchor, burst.offset, steps);
-        let any = !anchored.is_empty();
-        burst.planned.extend(anchored);
-        any
-    }
-
-    fn focus(&self) -> &(TopicPartition, Vec<i32>) {
-        &self.shape.partitions[self.focus]
-    }
-
-    /// Chooses the time or event at which a burst starts. Also returns the partition's expected leader epoch at the
-    /// start of the burst. That epoch assumes that no other fault has changed it.
-    fn anchor(&self, draw: Draw, number: u32) -> (Anchor, i32) {
-        let (partition, replicas) = self.focus();
+    /// Chooses the time or event at which a burst starts. Also returns the partition's probable leader epoch by then.
+    fn anchor(&self, random: &Random, earlier_bursts: i32) -> (Anchor, i32) {
+        let (partition, replicas) = &self.shape.partitions[self.focus];
         let of = Partition(*partition);
-        let member = broker_role(draw.of(1, replicas));
-        let condition = match draw.up_to(2, 11) {
+        let member = broker_role(random.of(replicas));
+        let condition = match random.up_to(11) {
             0..4 => {
-                let last = self.window.0 / 1000 * 2 / 3;
-                return (Anchor::Moment(Micros(draw.between(3, 300, last) * 1000)), number as i32);
+                let start = millis(random.between(300, self.window.millis() * 2 / 3));
+                return (Anchor::Moment(start), earlier_bursts);
             }
             4..8 => {
-                let epoch = draw.weighed(3, &[(1, 4), (2, 3), (3, 2), (4, 1)]);
+                let epoch = random.weighed(&[(1, 4), (2, 3), (3, 2), (4, 1)]);
                 let is_elected = Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
                 return (Anchor::Happens(Box::new(is_elected)), epoch);
             }
@@ -267,53 +125,143 @@ impl Bursts<'_> {
             10 => Condition::Replica(ReplicaIs { in_isr: Some(false), ..ReplicaIs::any(member, of) }),
             _ => is_down(&member),
         };
-        (Anchor::Happens(Box::new(condition)), number as i32 + 1)
+        (Anchor::Happens(Box::new(condition)), earlier_bursts + 1)
+    }
+}
+
+impl Burst<'_> {
+    /// Lets about a network latency, a fetch, a timeout or a session timeout pass before the next action.
+    fn wait(&mut self) {
+        let session = self.inputs.shape.session.millis();
+        let ranges = [((1, 20), 4), ((20, 300), 3), ((300, 1_500), 2), ((session, session + 1_000), 1)];
+        let (least, most) = self.random.weighed(&ranges);
+        self.offset = self.offset + millis(self.random.between(least, most));
     }
 
-    /// Chooses the delay between two actions in a burst of faults. The delay is about as long as one of these: a
-    /// network latency, a fetch, a timeout or a session timeout.
-    fn gap(&self, draw: Draw, place: usize) -> Micros {
-        let session = self.shape.session.0 / 1000;
-        let millis = match draw.up_to(place, 9) {
-            0..4 => draw.between(place + 1, 1, 20),
-            4..7 => draw.between(place + 1, 20, 300),
-            7..9 => draw.between(place + 1, 300, 1_500),
-            _ => draw.between(place + 1, session, session + 1_000),
-        };
-        Micros(millis * 1000)
+    fn wait_for(&mut self, condition: Condition) {
+        self.anchor = Anchor::Happens(Box::new(condition));
+        self.offset = Micros::ZERO;
     }
 
-    /// Schedules scenario steps relative to `anchor`, which is a fixed time or an event such as a leader change. If the
-    /// event occurs so late that a fault would start after the fault injection period, the steps do not run.
-    fn anchored(&self, anchor: &Anchor, offset: Micros, steps: Vec<Planned>) -> Vec<Planned> {
-        let condition = match anchor {
-            Anchor::Moment(moment) => {
-                return steps.into_iter().map(|(after, step)| (*moment + offset + after, step)).collect();
+    /// Ends the faults whose time is over after some more rounds, one after the other.
+    fn end_faults(&mut self, rounds: u64) {
+        for (left, steps) in std::mem::take(&mut self.endings) {
+            if left < rounds {
+                self.wait();
+                self.add(steps.into_iter().map(|step| (Micros::ZERO, step)).collect());
+            } else {
+                self.endings.push((left - rounds, steps));
             }
-            Anchor::Happens(condition) => condition,
-        };
-        // Compute how long the steps can wait for their triggering event. Every fault must still start within the run's
-        // fault injection period. Steps that undo a fault may run after that period.
-        let begins = steps.iter().filter(|(_, step)| !ends(step)).map(|(after, _)| *after).max();
-        let last = offset + begins.unwrap_or(Micros::ZERO) + PATIENCE;
-        let Some(within) = self.window.0.checked_sub(last.0).filter(|within| *within > 0) else {
-            return Vec::new();
-        };
-        let mut planned: Vec<Planned> = Vec::new();
-        let mut moments: Vec<Micros> = steps.iter().map(|(after, _)| *after).collect();
-        moments.shared_sort();
-        moments.dedup();
-        for moment in moments {
-            let steps = steps.iter().filter(|(after, _)| *after == moment);
-            let steps: Vec<Step> = steps.map(|(_, step)| step.clone()).collect();
-            let after = offset + moment;
-            let after = (after > Micros::ZERO).then_some(Span(after));
-            let when =
-                When { condition: (**condition).clone(), within: Some(Span(Micros(within))), after, steps };
-            planned.push((Micros::ZERO, Step::When(when)));
         }
-        planned
     }
+
+    /// Adds a fault of a family, and returns its kind. Returns `None` if the plan can have no such fault.
+    fn fault(&mut self, family: Family, budget: &mut Budget) -> Option<FaultKind> {
+        let Bursts { shape, kinds, focus, victim, .. } = *self.inputs;
+        let random = self.random;
+        self.wait();
+        let kinds: Vec<_> = kinds.iter().filter(|(kind, _)| kind.family() == family).copied().collect();
+        if kinds.is_empty() {
+            return None;
+        }
+        let last = if family == Family::Late { &mut self.last_late } else { &mut self.last_other };
+        let kind = last.filter(|_| random.one_in(2)).unwrap_or_else(|| random.weighed(&kinds));
+        *last = Some(kind);
+        self.action += 1;
+        let about = About { focus: Some(focus), victim: Some(victim) };
+        let mut builder = FaultBuilder::new(shape, random, format!("b{}", self.action), about, budget);
+        builder.make(kind);
+        // Half of the faults end only after further actions, so that they overlap with those.
+        let overlaps = random.one_in(2);
+        let is_ending = |(after, step): &Planned| overlaps && *after > Micros::ZERO && undoes_fault(step);
+        let (endings, starts): (Vec<_>, Vec<_>) = builder.planned.into_iter().partition(is_ending);
+        if !self.add(starts) {
+            return None;
+        }
+        let rounds = random.weighed(&[(0, 2), (1, 4), (MOST_ROUNDS, 3)]);
+        self.endings.extend(by_time(endings).into_values().map(|steps| (rounds, steps)));
+        if family == Family::Change {
+            self.epoch += builder.epochs;
+            self.controller_epoch += i32::from(kind == FaultKind::MoveController);
+            self.maybe_await_change(kind);
+        }
+        Some(kind)
+    }
+
+    /// Usually lets the next action wait for the effect of a fault, such as a new leader.
+    fn maybe_await_change(&mut self, kind: FaultKind) {
+        let Burst { inputs, epoch, controller_epoch, .. } = *self;
+        let of = Partition(inputs.shape.partitions[inputs.focus].0);
+        let led = |epoch| Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
+        let moved = |epoch| Condition::Controller(ControllerIs { is: None, epoch: Some(epoch) });
+        let back = |epoch| {
+            let any = ReplicaIs::any(broker_role(inputs.victim), of);
+            Condition::Replica(ReplicaIs { in_isr: Some(true), leader_epoch: Some(epoch), ..any })
+        };
+        let any = match self.random.up_to(9) {
+            0..6 if kind == FaultKind::MoveController => (controller_epoch..).take(3).map(moved).collect(),
+            0..6 => (epoch..).take(3).map(led).collect(),
+            6 => (epoch..).take(3).map(back).collect(),
+            _ => return,
+        };
+        self.wait_for(Condition::Any(any));
+    }
+
+    /// Usually adds a write. The next action may wait for its acknowledgement.
+    fn maybe_write(&mut self) {
+        if !self.random.in_ten(6) {
+            return;
+        }
+        self.wait();
+        self.action += 1;
+        let value = format!("y{}", self.action);
+        let step = one_or_batch(self.random, self.inputs.shape, self.inputs.focus, &value);
+        if self.add(vec![(Micros::ZERO, step)]) && self.random.one_in(4) {
+            self.wait_for(Condition::Acked(Many(vec![value])));
+        }
+    }
+
+    /// Produces records at a steady rate. Their values start with `letter`.
+    fn write_steadily(&mut self, letter: char) {
+        let mut step = produce(self.inputs.shape, self.random.up_to(7) as usize, self.inputs.focus);
+        step.values = Some((1..=60).map(|number| format!("{letter}{number}")).collect());
+        step.every = Some(Span(millis(self.random.of(&[50, 100, 200]))));
+        self.add(vec![(Micros::ZERO, Step::Produce(step))]);
+    }
+
+    /// Adds the steps of an action. Returns false if there are none, or if they could not start in time.
+    fn add(&mut self, steps: Vec<Planned>) -> bool {
+        let count = self.planned.len();
+        match &self.anchor {
+            Anchor::Moment(moment) => {
+                self.planned
+                    .extend(steps.into_iter().map(|(after, step)| (*moment + self.offset + after, step)));
+            }
+            Anchor::Happens(condition) => {
+                // Every fault must start within the plan's window, however late the event occurs. It may end later.
+                let begins = steps.iter().filter(|(_, step)| !ends(step)).map(|(after, _)| *after).max();
+                let last = self.offset + begins.unwrap_or(Micros::ZERO) + PATIENCE;
+                if last >= self.inputs.window {
+                    return false;
+                }
+                let within = Some(Span(Micros(self.inputs.window.0 - last.0)));
+                for (after, steps) in by_time(steps) {
+                    let after = Some(Span(self.offset + after)).filter(|after| after.0 > Micros::ZERO);
+                    let when = When { condition: (**condition).clone(), within, after, steps };
+                    self.planned.push((Micros::ZERO, Step::When(when)));
+                }
+            }
+        }
+        self.planned.len() > count
+    }
+}
+
+fn by_time(planned: Vec<Planned>) -> SortedMap<Micros, Vec<Step>> {
+    let mut groups: SortedMap<Micros, Vec<Step>> = SortedMap::new();
+    for (at, step) in planned {
+        groups.entry(at).or_default().push(step);
+    }
+    groups
 }
 
 /// Returns whether a scenario step does nothing but undo an injected fault, such as restarting a broker or healing a

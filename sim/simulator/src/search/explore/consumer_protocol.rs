@@ -1,38 +1,33 @@
 //! The members of a generated group that use the consumer protocol (KIP-848): all, some or none of them.
 
-use super::draw::{Draw, Draws, Purpose};
-use super::shape::{Shape, millis, set};
+use super::draw::Random;
+use super::shape::{Shape, millis, set, set_if_known};
 use crate::scenarios::cluster::Cluster;
 use crate::scenarios::given::{CLASSIC_ONLY, Given};
 use crate::scenarios::step::{Application, Step, Subscribe};
 use crate::scenarios::words::{Many, Span};
-use kafka::config::{ConfigKind, default_of};
+use kafka::config::ConfigKind;
 use kafka::era::Era;
-
-/// The number of the random values for this module, among those of the group. Members use the numbers from 1.
-const STREAM: u32 = 100;
 
 /// Lets members of the group use the consumer protocol, from Kafka 4.0 on. `session` is their session timeout in
 /// milliseconds.
-pub(super) fn mix_in(draws: &Draws, era: &Era, session: u64, cluster: &mut Cluster, shape: &mut Shape) {
-    let draw = draws.about(Purpose::Group, STREAM);
-    let in_ten = draw.weighed(0, &[(0, 2), (10, 2), (5, 1)]);
+pub(super) fn mix_in(random: &Random, era: &Era, session: u64, cluster: &mut Cluster, shape: &mut Shape) {
+    let in_ten = random.weighed(&[(0, 2), (10, 2), (5, 1)]);
     if !era.rules.group_coordinator.is_new() {
         return;
     }
-    let assignor = draw.weighed(1, &[(None, 3), (Some("range"), 1)]);
-    for (number, (name, _)) in (STREAM + 1..).zip(&shape.members) {
-        let own = draws.about(Purpose::Group, number);
+    let assignor = random.weighed(&[(None, 3), (Some("range"), 1)]);
+    for (name, _) in &shape.members {
         let Some((_, spec)) =
-            cluster.clients.0.iter_mut().find(|(it, _)| it == name).filter(|_| own.in_ten(0, in_ten))
+            cluster.clients.0.iter_mut().find(|(client, _)| client == name).filter(|_| random.in_ten(in_ten))
         else {
             continue;
         };
         spec.settings.0.retain(|(setting, _)| !CLASSIC_ONLY.contains(&setting.as_str()));
         set(&mut spec.settings, "group.protocol", "consumer");
         assignor.into_iter().for_each(|assignor| set(&mut spec.settings, "group.remote.assignor", assignor));
-        let revocation_takes = own.one_in(1, 2).then(|| Span(millis(own.of(2, &[50, 1_500, 4_000]))));
-        let matches_at_broker = own.one_in(3, 2).then_some(true);
+        let revocation_takes = random.one_in(2).then(|| Span(millis(random.of(&[50, 1_500, 4_000]))));
+        let matches_at_broker = random.one_in(2).then_some(true);
         if revocation_takes.is_some() || matches_at_broker.is_some() {
             let application = Application { revocation_takes, matches_at_broker, ..Application::of(name) };
             cluster.application.0.push(application);
@@ -42,17 +37,15 @@ pub(super) fn mix_in(draws: &Draws, era: &Era, session: u64, cluster: &mut Clust
     if shape.with_consumer_protocol.is_empty() {
         return;
     }
-    let interval = draw.of(2, &[500, session / 3]);
+    let interval = random.of(&[500, session / 3]);
     for (name, value) in [
         ("group.consumer.min.session.timeout.ms", session),
         ("group.consumer.session.timeout.ms", session),
         ("group.consumer.min.heartbeat.interval.ms", interval),
         ("group.consumer.heartbeat.interval.ms", interval),
-        ("group.consumer.assignment.interval.ms", draw.of(3, &[0, 1_000])),
+        ("group.consumer.assignment.interval.ms", random.of(&[0, 1_000])),
     ] {
-        if default_of(ConfigKind::Broker, era, name).is_some() {
-            set(&mut cluster.settings, name, value);
-        }
+        set_if_known(&mut cluster.settings, ConfigKind::Broker, era, name, value);
     }
 }
 
@@ -80,9 +73,9 @@ pub(super) fn yield_to_given(given: &[Given], cluster: &mut Cluster, shape: &mut
 
 /// Returns the step with which a member subscribes to one of its topics. With the consumer protocol, it may use a
 /// pattern.
-pub(super) fn subscribe_to_one(draw: Draw, shape: &Shape, name: &str, topic: String) -> Step {
+pub(super) fn subscribe_to_one(random: &Random, shape: &Shape, name: &str, topic: String) -> Step {
     let by = Many(vec![name.to_owned()]);
-    Step::Subscribe(match shape.uses_consumer_protocol(name) && draw.one_in(15, 4) {
+    Step::Subscribe(match shape.uses_consumer_protocol(name) && random.one_in(4) {
         true => Subscribe { by, to: None, pattern: Some(topic) },
         false => Subscribe { by, to: Some(Many(vec![topic])), pattern: None },
     })

@@ -1,17 +1,22 @@
 //! A plan while it is being generated.
 
 use super::budget::Budget;
-use super::draw::Draws;
-use super::edition::Edition;
+use super::draw::Random;
+use super::faults::fault::Fault;
+use super::faults::individual::near;
 use super::faults::table::FaultKind;
 use super::profile::Profile;
 use super::quorum::has_quorum;
-use super::shape::Shape;
-use super::steps::includes;
-use super::workload::Planned;
-use crate::scenarios::cluster::{ClientSpec, Cluster};
-use crate::scenarios::step::Step;
+use super::shape::{Shape, set_if_known};
+use super::steps::{has_leader, includes, longest_wait, once};
+use super::workload::{Planned, produce};
+use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenarios::step::{Produce, Step};
+use crate::scenarios::words::{Destination, Setting, Table};
+use kafka::config::ConfigKind;
 use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
@@ -26,16 +31,10 @@ pub(super) struct Episodes {
 
 /// A plan while it is being generated.
 pub(super) struct Draft<'a> {
-    pub draws: &'a Draws,
     pub era: &'a Era,
     pub profile: Profile,
     /// Whether the user gave neither a cluster nor settings.
     pub is_generated: bool,
-    /// Whether the cluster is that of the user's file.
-    pub has_own_cluster: bool,
-    /// See [`super::trial::Question::mixes_in_retention`].
-    pub mixes_in_retention: bool,
-    pub edition: Edition,
     pub episodes: Option<Episodes>,
     pub cluster: Cluster,
     pub shape: Shape,
@@ -91,6 +90,11 @@ impl Draft<'_> {
         self.planned.iter().any(|(_, step)| includes(step, is))
     }
 
+    /// Returns whether the plan has a consume-transform-produce application.
+    pub fn has_transform(&self) -> bool {
+        self.has_step(|step| matches!(step, Step::Transform(_)))
+    }
+
     /// Returns whether the plan has independent faults of brokers, controllers and clients.
     pub fn has_general_faults(&self) -> bool {
         self.episodes.is_none_or(|episodes| episodes.has_other_faults)
@@ -100,4 +104,63 @@ impl Draft<'_> {
     pub fn has_quorum(&self) -> bool {
         has_quorum(&self.cluster, self.era)
     }
+
+    /// Returns whether the release has a version of an API, or a newer one.
+    pub fn has_api(&self, api: ApiKey, version: i16) -> bool {
+        api.newest_version(self.era.release).is_some_and(|newest| newest >= version)
+    }
+
+    /// Gives all brokers a setting, if the release has it.
+    pub fn set_if_known(&mut self, name: &str, value: impl ToString) {
+        set_if_known(&mut self.cluster.settings, ConfigKind::Broker, self.era, name, value);
+    }
+
+    /// Adds a topic with one partition, which the workload does not write to.
+    pub fn add_topic(&mut self, name: &str, replicas: Vec<i32>, settings: Table<Setting>) -> TopicPartition {
+        let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
+        self.cluster.topics.add(name.to_owned(), spec).expect("the topic is new");
+        TopicPartition::new(name, 0)
+    }
+
+    /// Chooses one of the partitions that the workload writes to. Returns it with its replicas.
+    pub fn partition(&self, random: &Random) -> (TopicPartition, Vec<i32>) {
+        random.of(&self.shape.partitions)
+    }
+
+    /// Chooses a time, usually close to the plan's faults.
+    pub fn moment(&self, random: &Random) -> Micros {
+        near(random, &self.moments, self.window)
+    }
+
+    /// Returns the time by which all steps so far have run, and no further fault starts.
+    pub fn last_moment(&self) -> Micros {
+        self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
+    }
+
+    pub fn at(&mut self, at: Micros, step: Step) {
+        self.ends_at = self.ends_at.max(at + longest_wait(&step));
+        self.planned.push((at, step));
+    }
+
+    pub fn inject(&mut self, fault: Fault, starts: Micros, ends: Micros) {
+        for (at, step) in fault.between(starts, ends) {
+            self.at(at, step);
+        }
+    }
+
+    /// Schedules an operator's commands, which run in the background once the partition has a leader.
+    pub fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
+        self.at(at, once(has_leader(of), steps));
+    }
+
+    /// Returns a step that produces three records, whose values are `prefix` followed by 1, 2 and 3.
+    pub fn records(&self, to: TopicPartition, prefix: &str) -> Produce {
+        let values = Some((1..=3).map(|number| format!("{prefix}{number}")).collect());
+        Produce { to: Destination(to), key: None, values, ..produce(&self.shape, 0, 0) }
+    }
+}
+
+/// Lets `require(condition)?` return from a function that adds a part to a plan, if the plan cannot have that part.
+pub(super) fn require(condition: bool) -> Option<()> {
+    condition.then_some(())
 }

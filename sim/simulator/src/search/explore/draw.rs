@@ -1,15 +1,15 @@
-//! Random values for generating scenarios. Each value is computed from the seed and three keys:
+//! Random values for generating scenarios. Only integer arithmetic is used, so a seed gives the same values on every
+//! machine.
 //!
-//! - The [`Purpose`] says what the value is for, such as faults.
-//! - `ordinal` selects an item, such as the third fault.
-//! - `place` is an index within that item.
-//!
-//! No value depends on an earlier one, so omitting one fault or record does not change any other value. Only integer
-//! arithmetic is used, so a seed gives the same scenario on every machine.
+//! Each part of a plan makes its choices from a [`Random`] stream that depends only on the seed and the part's name. A
+//! change of one part therefore leaves the choices of the others alone. A [`Draw`] serves code that needs the same
+//! values again.
 
-use crate::engine::schedule::entropy::up_to;
+use crate::engine::schedule::entropy::{mix, up_to};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
+use std::cell::Cell;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// The part of a generated scenario that a random value is used for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -55,49 +55,6 @@ pub enum Purpose {
     Transforms = 19,
 }
 
-/// The further purposes, for which the released [`Purpose`] has no variants. A new one goes at the end of its range.
-#[derive(Copy, Clone)]
-#[repr(u16)]
-pub enum Stream {
-    LogPlan = 0x1400,
-    LogBrokers,
-    LogTopic,
-    LogClient,
-    LogRecords,
-    LogKey,
-    LogFault,
-
-    LoadPlan = 0x1500,
-    LoadBrokers,
-    LoadTopic,
-    LoadClient,
-    LoadMachine,
-    LoadPeak,
-    LoadFault,
-
-    /// The variation of a guided run's cluster and workload.
-    GuidedRoot = 0x1600,
-    /// The choice of the state from which a batch continues.
-    GuidedSelection,
-    /// The number of actions in a trial, and how the trial ends.
-    GuidedTrial,
-    /// The kind of an action, and the wait after it.
-    GuidedAction,
-    /// The steps of an action.
-    GuidedSteps,
-
-    ShareBrokers = 0x1700,
-    ShareTopic,
-    ShareGroup,
-    ShareMember,
-    ShareFault,
-
-    FinalChecks = 0x1800,
-
-    /// The profile of a plan of `everything`.
-    Profile = 0x1a00,
-}
-
 /// The source of all random values from which the scenario of one seed is generated.
 #[derive(Clone)]
 pub struct Draws(ChaCha8Rng);
@@ -105,13 +62,6 @@ pub struct Draws(ChaCha8Rng);
 /// Scenario generation and the simulation itself use the same seed. The generator adds this constant to the ids of its
 /// random number streams, so that the two get independent random numbers.
 const DOMAIN: u64 = 0x70 << 56;
-
-/// Each extra (module `extras`) reads from its own numbered stream of random values. These streams start at this
-/// number, above the stream numbers that [`Purpose`] defines.
-const EXTRAS: u16 = 0x1300;
-
-/// The stream of random values for episodes.
-const EPISODES: u16 = 0x1900;
 
 impl Draws {
     /// Creates the source of random values for a seed.
@@ -122,29 +72,18 @@ impl Draws {
     /// Returns the random values for generating one item of a scenario. The [`Purpose`] gives the kind of item (such as
     /// a fault), and `ordinal` says which one (such as the third).
     pub fn about(&self, purpose: Purpose, ordinal: u32) -> Draw {
-        self.stream(purpose as u16, ordinal)
+        self.words(DOMAIN | (purpose as u64) << 32 | u64::from(ordinal))
     }
 
-    /// Like [`Draws::about`], for the further purposes. Internal: not covered by the compatibility promise.
+    /// Returns the stream with this name. Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn of(&self, stream: Stream, ordinal: usize) -> Draw {
-        self.stream(stream as u16, ordinal as u32)
+    pub fn stream(&self, name: &str) -> Random {
+        Random::starting_from(self.words(xxh3_64(name.as_bytes())))
     }
 
-    /// Returns random values for the extra with the number `extra`. Each `ordinal` gives an independent set of values.
-    pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
-        self.stream(EXTRAS + extra, ordinal)
-    }
-
-    /// Returns random values for the episode with this number. An episode may need several sets of them.
-    pub(super) fn of_episode(&self, number: u32, set: u32) -> Draw {
-        assert!(set < 256, "an episode makes fewer choices");
-        self.stream(EPISODES, number << 8 | set)
-    }
-
-    fn stream(&self, purpose: u16, ordinal: u32) -> Draw {
+    fn words(&self, stream: u64) -> Draw {
         let mut rng = self.0.clone();
-        rng.set_stream(DOMAIN | u64::from(purpose) << 32 | u64::from(ordinal));
+        rng.set_stream(stream);
         rng.set_word_pos(0);
         let mut words = [0; WORDS];
         words.iter_mut().for_each(|word| *word = rng.next_u64());
@@ -189,15 +128,7 @@ impl Draw {
 
     /// Chooses one element of `all` with probability proportional to its weight.
     pub fn weighed<T: Copy>(&self, place: usize, all: &[(T, u32)]) -> T {
-        let total: u64 = all.iter().map(|(_, weight)| u64::from(*weight)).sum();
-        let mut left = self.up_to(place, total - 1);
-        for (one, weight) in all {
-            match left.checked_sub(u64::from(*weight)) {
-                Some(less) => left = less,
-                None => return *one,
-            }
-        }
-        unreachable!("the random value is less than the total weight")
+        Random(Cell::new(self.0[place])).weighed(all)
     }
 
     /// Returns the elements of `all` in random order. The shuffle uses `all.len()` consecutive random values, starting
@@ -209,5 +140,71 @@ impl Draw {
             order.push(left.remove(self.up_to(place + step, left.len() as u64 - 1) as usize));
         }
         order
+    }
+}
+
+/// A stream of random choices. A clone repeats the choices of its original.
+#[derive(Clone)]
+pub struct Random(Cell<u64>);
+
+impl Random {
+    pub fn starting_from(draw: Draw) -> Random {
+        Random(Cell::new(draw.0[0]))
+    }
+
+    fn next_word(&self) -> u64 {
+        let word = self.0.get();
+        self.0.set(mix(word.wrapping_add(0x9e37_79b9_7f4a_7c15)));
+        word
+    }
+
+    /// Returns an independent stream. Its clones let several nodes make the same choices.
+    pub fn fork(&self) -> Random {
+        Random(Cell::new(mix(!self.next_word())))
+    }
+
+    /// Returns a number from 0 to `bound`, inclusive.
+    pub fn up_to(&self, bound: u64) -> u64 {
+        up_to(self.next_word(), bound)
+    }
+
+    /// Returns a number from `least` to `most`, inclusive.
+    pub fn between(&self, least: u64, most: u64) -> u64 {
+        least + self.up_to(most - least)
+    }
+
+    pub fn one_in(&self, of: u64) -> bool {
+        self.up_to(of - 1) == 0
+    }
+
+    /// Returns true with probability `cases` / 10.
+    pub fn in_ten(&self, cases: u64) -> bool {
+        self.up_to(9) < cases
+    }
+
+    pub fn index_in<T>(&self, all: &[T]) -> usize {
+        self.up_to(all.len() as u64 - 1) as usize
+    }
+
+    pub fn of<T: Clone>(&self, all: &[T]) -> T {
+        all[self.index_in(all)].clone()
+    }
+
+    /// Chooses an element with a probability that is proportional to its weight.
+    pub fn weighed<T: Copy>(&self, all: &[(T, u32)]) -> T {
+        let total: u64 = all.iter().map(|(_, weight)| u64::from(*weight)).sum();
+        let mut left = self.up_to(total - 1);
+        for (one, weight) in all {
+            match left.checked_sub(u64::from(*weight)) {
+                Some(less) => left = less,
+                None => return *one,
+            }
+        }
+        unreachable!("the random value is less than the total weight")
+    }
+
+    pub fn shuffled<T: Clone>(&self, all: &[T]) -> Vec<T> {
+        let mut left = all.to_vec();
+        all.iter().map(|_| left.remove(self.index_in(&left))).collect()
     }
 }

@@ -2,7 +2,7 @@
 //! members, and that new producers can write.
 
 use super::draft::Draft;
-use super::draw::Stream;
+use super::draw::Random;
 use super::shape::set;
 use super::steps::by;
 use super::workload::produce_as;
@@ -16,7 +16,7 @@ use kafka::ids::TopicPartition;
 /// The timeouts of the new producers in milliseconds. No plan lasts longer.
 const LONGEST: u64 = 900_000;
 
-pub(super) fn add(plan: &mut Draft<'_>) {
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
     plan.liveness.extend(["operations-finish", "members-join"].map(str::to_owned));
     plan.liveness.extend(plan.has_quorum().then(|| "eligible-completeness".to_owned()));
     // The user's settings can make any request fail. Earlier releases answer several races with UNKNOWN_SERVER_ERROR.
@@ -35,22 +35,17 @@ pub(super) fn add(plan: &mut Draft<'_>) {
     if !keeps_topics && plan.cluster.clients.0.iter().any(|(_, spec)| spec.assignor.is_some()) {
         plan.unchecked.extend(["consumers-arrive", "group-converges", "consumer-progress", "members-join"]);
     }
-    let draw = plan.draws.of(Stream::FinalChecks, 0);
     let can_wait = default_of(ConfigKind::Producer, plan.era, "delivery.timeout.ms").is_some();
-    if !draw.one_in(0, 4) || !keeps_topics || !can_wait {
+    if !random.one_in(4) || !keeps_topics || !can_wait {
         return;
     }
     plan.liveness.push("writes-succeed".to_owned());
-    let (partition, _) = draw.of(1, &plan.shape.partitions);
-    if plan.shape.transactional.is_empty() {
-        add_producer(plan, partition, None);
-    } else {
-        add_producer(plan, partition, Some("final"));
-    }
+    let (partition, _) = random.of(&plan.shape.partitions);
+    add_producer(plan, partition);
 }
 
-/// Adds an idempotent producer that writes one record once the faults have ended.
-fn add_producer(plan: &mut Draft<'_>, partition: TopicPartition, transactional_id: Option<&str>) {
+/// Adds an idempotent producer that writes one record once the faults have ended, in a transaction if others do.
+fn add_producer(plan: &mut Draft<'_>, partition: TopicPartition) {
     const NAME: &str = "producer-20";
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "acks", "all");
@@ -64,10 +59,9 @@ fn add_producer(plan: &mut Draft<'_>, partition: TopicPartition, transactional_i
         value: Some(RecordValue::Text("final".to_owned())),
         ..produce_as(NAME, partition)
     });
-    if let Some(id) = transactional_id {
-        set(&mut spec.settings, "transactional.id", id);
+    if !plan.shape.transactional.is_empty() {
+        set(&mut spec.settings, "transactional.id", "final");
         set(&mut spec.settings, "transaction.timeout.ms", LONGEST);
-
         plan.cleanup.extend([Step::Init(by(NAME)), Step::Begin(by(NAME)), write, Step::Commit(by(NAME))]);
     } else {
         plan.cleanup.push(write);

@@ -10,11 +10,11 @@
 //! applications would lose records when they are killed.
 
 use super::consumer_protocol;
-use super::draw::{Draws, Purpose};
-use super::shape::{Shape, millis, node, set};
+use super::draw::Random;
+use super::shape::{Shape, internal_topic, millis, node, set, set_if_known};
 use super::steps::{by, processing, subscription};
 use super::workload::produce;
-use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::groups::CommitsWord;
 use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::words::{Many, Span, Table};
@@ -43,22 +43,13 @@ const ASSIGNORS: [(Release, &str); 4] = [
 ];
 
 /// Adds a consumer group to a cluster.
-pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
-    let draw = draws.about(Purpose::Group, 0);
-
-    let factor = draw.between(0, 1, u64::from(shape.brokers.min(3))) as usize;
-    let replicas = draw.shuffled(1, &shape.broker_ids())[..factor].to_vec();
-    let mut settings = Table::default();
-    set(&mut settings, "cleanup.policy", "compact");
-    let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-    cluster
-        .topics
-        .add(OFFSETS_TOPIC.to_owned(), spec)
-        .expect("no generated scenario already has a topic with this name");
-    if default_of(ConfigKind::Broker, era, "group.initial.rebalance.delay.ms").is_some() {
-        set(&mut cluster.settings, "group.initial.rebalance.delay.ms", draw.of(7, &[0, 500, 3_000]));
-    }
-    if draw.one_in(14, 3) {
+pub fn add(random: &Random, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    let mut spec = internal_topic(random, shape, 1, random.between(1, 3) as usize);
+    set(&mut spec.settings, "cleanup.policy", "compact");
+    cluster.topics.add(OFFSETS_TOPIC.to_owned(), spec).expect("the topic is new");
+    let delay = random.of(&[0, 500, 3_000]);
+    set_if_known(&mut cluster.settings, ConfigKind::Broker, era, "group.initial.rebalance.delay.ms", delay);
+    if random.one_in(3) {
         // Use a small `offsets.load.buffer.size`, so that a new group coordinator needs several reads to load even a
         // short `__consumer_offsets` log. This imitates a real coordinator that loads a long log with the default
         // buffer size.
@@ -70,17 +61,18 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         .filter(|(since, _)| era.release.is_in(&[(*since, Release::NEXT)]))
         .map(|(_, name)| *name)
         .collect();
-    let assignor = draw.one_in(8, 3).then(|| draw.of(9, &known)).or_else(|| known.last().copied());
-    let session = draw.of(10, &[6_000, 10_000]);
-    let is_static =
-        draw.one_in(11, 3) && default_of(ConfigKind::Consumer, era, "group.instance.id").is_some();
-    let commits = draw
-        .weighed(12, &[(None, 3), (Some(CommitsWord::AfterWork), 3), (Some(CommitsWord::AfterWorkAsync), 1)]);
+    let assignor = random.one_in(3).then(|| random.of(&known)).or_else(|| known.last().copied());
+    let session = random.of(&[6_000, 10_000]);
+    let is_static = random.one_in(3) && default_of(ConfigKind::Consumer, era, "group.instance.id").is_some();
+    let commits = random.weighed(&[
+        (None, 3),
+        (Some(CommitsWord::AfterWork), 3),
+        (Some(CommitsWord::AfterWorkAsync), 1),
+    ]);
     let all = shape.topics();
-    let count = draw.between(13, 1, 4) as u32;
-    let shares_all = all.0.len() == 1 || !draw.one_in(15, 2);
+    let count = random.between(1, 4) as u32;
+    let shares_all = all.0.len() == 1 || !random.one_in(2);
     for number in 0..count {
-        let draw = draws.about(Purpose::Group, 1 + number);
         let wants = match shares_all || number + 1 == count {
             true => all.clone(),
             false => Many(all.0[..all.0.len() - 1].to_vec()),
@@ -91,8 +83,8 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         set(&mut settings, "auto.offset.reset", "earliest");
         set(&mut settings, "session.timeout.ms", session);
         set(&mut settings, "heartbeat.interval.ms", session / 3);
-        set(&mut settings, "max.poll.interval.ms", draw.of(0, &[8_000, LONGEST_POLL]));
-        set(&mut settings, "max.poll.records", draw.of(1, &[1, 5, 500]));
+        set(&mut settings, "max.poll.interval.ms", random.of(&[8_000, LONGEST_POLL]));
+        set(&mut settings, "max.poll.records", random.of(&[1, 5, 500]));
         // Before Kafka 2.0, JoinGroup uses the ordinary request timeout, so that timeout must be longer than a
         // rebalance.
         set(&mut settings, "request.timeout.ms", LONGEST_POLL + 5_000);
@@ -104,12 +96,12 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
             set(&mut settings, "group.instance.id", format!("i{number}"));
         }
         match commits {
-            None => set(&mut settings, "auto.commit.interval.ms", draw.of(2, &[1_500, 5_000])),
+            None => set(&mut settings, "auto.commit.interval.ms", random.of(&[1_500, 5_000])),
             Some(_) => set(&mut settings, "enable.auto.commit", false),
         }
         let spec = ClientSpec {
             subscribe: Some(wants.clone()),
-            processing: Some(Span(millis(draw.of(3, &[1, 20, 200])))),
+            processing: Some(Span(millis(random.of(&[1, 20, 200])))),
             commits,
             settings,
             ..ClientSpec::default()
@@ -117,14 +109,15 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         cluster.clients.add(name.clone(), spec).expect("member names are unique");
         shape.members.push((name, wants));
     }
-    consumer_protocol::mix_in(draws, era, session, cluster, shape);
+    consumer_protocol::mix_in(random, era, session, cluster, shape);
 }
 
-/// Returns whether a plan may close a member at any time. With auto-commit, `close` commits the records that are still
-/// being processed, and a crash would then skip them. That is a mistake of the application.
-pub(super) fn may_close_at_any_time(cluster: &Cluster, member: &str) -> bool {
+/// Returns a step with which a member may leave at any time. With auto-commit, `close` commits the records that are
+/// still being processed, and a crash would then skip them. That is a mistake of the application.
+pub(super) fn departure(cluster: &Cluster, member: &str) -> Step {
     let auto_commit = cluster.clients.get(member).and_then(|spec| spec.settings.get("enable.auto.commit"));
-    auto_commit.is_some_and(|setting| setting.0 == "false")
+    let may_close = auto_commit.is_some_and(|setting| setting.0 == "false");
+    if may_close { Step::Close(by(member)) } else { Step::Unsubscribe(by(member)) }
 }
 
 /// How long a generated scenario waits at its end for the group members to rejoin, before it produces the final

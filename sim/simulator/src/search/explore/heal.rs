@@ -8,9 +8,9 @@
 //! 4. The [`LIVENESS`] properties check that the cluster has recovered. A partition is exempt if it has a valid reason
 //!    not to recover: see [`crate::observers::checkers::properties::excuse`].
 
-use super::draw::{Draws, Purpose};
+use super::draw::Draws;
 use super::faults::fault::Fault;
-use super::shape::{METADATA_AGE, READER, Shape, broker, node};
+use super::shape::{METADATA_AGE, READER, Shape, node};
 use super::steps::{disk, heal_links, includes, restore_link_speed};
 use super::{clients, groups, transactions};
 use crate::scenarios::step::{Fault as DiskFault, Step};
@@ -62,10 +62,9 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     last.push(Step::Resume(node(READER)));
     // A restarted broker exits at startup if ZooKeeper still has the ephemeral znode of its previous session. So
     // restart the brokers a second time, after that session has expired.
+    let restarted = core(draws, shape);
     for wait in [Some(shape.session.0 + 1_000_000), None] {
-        for id in core(draws, shape) {
-            last.push(Step::Restart(Role::Node(broker(id))));
-        }
+        last.extend(restarted.iter().cloned().map(Step::Restart));
         last.extend(wait.map(|micros| Step::RunFor(Span(Micros(micros)))));
     }
     last.extend(clients::heal(shape));
@@ -77,11 +76,13 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
 
 /// Returns the brokers to restart at the end of a generated scenario. Normally these are all brokers. If the cluster
 /// has more than two, one random broker is left out in half of the trials.
-fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
-    let draw = draws.about(Purpose::Core, 0);
-    let gone =
-        (shape.brokers > 2 && draw.one_in(0, 2)).then(|| draw.up_to(1, u64::from(shape.brokers) - 1) as u32);
-    (0..shape.brokers).filter(|id| Some(*id) != gone).collect()
+fn core(draws: &Draws, shape: &Shape) -> Vec<Role> {
+    let random = draws.stream("recovery");
+    let mut brokers = shape.broker_roles();
+    if brokers.len() > 2 && random.one_in(2) {
+        brokers.remove(random.index_in(&brokers));
+    }
+    brokers
 }
 
 /// The default of the brokers' `request.timeout.ms`, and the longest value that a generated scenario uses. The

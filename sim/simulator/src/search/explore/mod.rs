@@ -3,7 +3,7 @@
 //!
 //! A generated scenario is called a [`plan`], and has the same form as a hand-written one. Its cluster and settings are
 //! generated, or given by the user ([`base_cluster`]). It has a [`workload`], individual [`faults`], [`bursts`] of
-//! related faults, optional [`extensions`], and a final phase that heals the faults ([`heal`]). All work on a
+//! related faults, optional [`extras`] and [`episodes`], and a final phase that heals the faults ([`heal`]). All work on a
 //! [`draft`]. The [`profile`] selects the kinds of fault, [`budget`] limits how many machines may lose data, and
 //! [`draw`] supplies all random numbers. The [`question`] has the parameters of a search.
 //!
@@ -24,9 +24,7 @@ mod controllers;
 pub mod coverage;
 mod draft;
 pub mod draw;
-mod edition;
 mod episodes;
-mod extensions;
 mod extras;
 pub mod faults;
 pub mod figures;
@@ -56,5 +54,4 @@ mod transforms;
 pub mod trial;
 pub mod workload;
 
-pub use edition::Edition;
 pub use episodes::late_apis;

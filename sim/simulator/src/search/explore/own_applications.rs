@@ -5,7 +5,7 @@
 //! addition to the faults of the profile.
 
 use super::base_cluster::{BaseCluster, Own};
-use super::draw::{Draws, Purpose};
+use super::draw::Random;
 use super::faults::fault::{Fault, Stop};
 use super::shape::{Shape, millis, node};
 use super::workload::Planned;
@@ -19,8 +19,6 @@ use kafka::time::Micros;
 
 /// How long the applications run before the first fault.
 const WARM_UP: Micros = Micros(5_000_000);
-/// The first ordinal of the random values for the faults of `transform` instances.
-const FIRST_DRAW: u32 = 1_000;
 
 impl BaseCluster {
     /// Returns the applications of the user's file, and the base cluster that has all their clients and topics.
@@ -59,13 +57,12 @@ pub(super) fn adapt_shape(own: &OwnApplications, shape: &mut Shape) {
 }
 
 /// Pauses or kills each instance of a `transform` in one scenario of two, for less or more than a session timeout.
-pub(super) fn faults(own: &OwnApplications, draws: &Draws, window: Micros) -> Vec<Planned> {
+pub(super) fn faults(own: &OwnApplications, random: &Random, window: Micros) -> Vec<Planned> {
     let mut planned = Vec::new();
-    for (ordinal, (consumer, producer)) in (FIRST_DRAW..).zip(own.transform_instances()) {
-        let draw = draws.about(Purpose::Transforms, ordinal);
-        let stops = Micros(draw.up_to(1, window.0));
-        let returns = stops + millis(draw.of(2, &[500, 12_000, 50_000]));
-        let stop: Stop = match draw.up_to(0, 3) {
+    for (consumer, producer) in own.transform_instances() {
+        let stops = Micros(random.up_to(window.0));
+        let returns = stops + millis(random.of(&[500, 12_000, 50_000]));
+        let stop: Stop = match random.up_to(3) {
             0 => Fault::kill,
             1 => Fault::pause,
             _ => continue,

@@ -5,7 +5,7 @@
 //! 2. Several seconds of fault injection, with individual faults ([`super::faults`]) and bursts of related faults
 //!    ([`super::bursts`]). Normally no more machines lose data than Kafka guarantees to survive ([`super::budget`]).
 //! 3. The records that applications send during that time ([`super::workload`]).
-//! 4. The [`super::extensions`] that apply to the plan, such as controller faults or retention.
+//! 4. The parts that only some plans have, such as controller faults, [`extras`], retention or [`episodes`].
 //! 5. A final phase in which faults are healed and the cluster must recover ([`super::heal`]).
 //!
 //! Steps are sorted by time and separated by `run_for` steps. A run skips any generated step that is impossible when
@@ -14,17 +14,19 @@
 use super::budget::Budget;
 use super::bursts::Bursts;
 use super::draft::Draft;
-use super::draw::{Draws, Purpose};
-use super::extensions::{AFTER_FAULTS, BEFORE_FAULTS, BEFORE_WORKLOAD, extend};
+use super::draw::{Draws, Random};
 use super::faults::builder::About;
 use super::faults::individual::{self, Faults};
 use super::faults::table::FaultKind;
-use super::profile::Profile;
+use super::profile::{Profile, has_transactions};
 use super::question::Question;
 use super::shape::{Shape, millis};
 use super::steps::PATIENCE;
 use super::workload::{Planned, workload};
-use super::{heal, load, log, own_applications, quorum, transactions};
+use super::{
+    controllers, episodes, extras, final_checks, heal, load, log, own_applications, quorum, share,
+    transactions, transforms,
+};
 use crate::scenarios::cluster::Cluster;
 use crate::scenarios::file::{Scenario, Ties, Verdict};
 use crate::scenarios::run::own_applications::OwnApplications;
@@ -48,21 +50,20 @@ pub struct GeneratedPlan {
 
 /// Generates the plan of a seed. Also returns the summary of its cluster.
 pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
-    let (era, profile, draws) = (&question.era, question.profile_of(seed), Draws::new(seed));
+    let era = &question.era;
+    let profile = question.profile_of(seed);
+    let draws = Draws::new(seed);
+    let random = &draws.stream("plan");
     let (own_base, own) = question.base.with_applications().unzip();
     let base = own_base.as_ref().unwrap_or(&question.base);
     let (cluster, mut shape) = base.build_cluster(&draws, era, profile);
     own.iter().for_each(|own| own_applications::adapt_shape(own, &mut shape));
-    let window = window(&draws, profile, &cluster);
-    let beyond = profile.beyond_the_contract().is_some_and(|of| draws.about(Purpose::Kinds, 1).one_in(1, of));
+    let window = window(random, profile, &cluster);
+    let beyond = profile.beyond_the_contract().is_some_and(|of| random.one_in(of));
     let mut plan = Draft {
-        draws: &draws,
         era,
         profile,
         is_generated: base.is_generated(),
-        has_own_cluster: base.cluster.is_some(),
-        mixes_in_retention: question.mixes_in_retention,
-        edition: question.edition,
         episodes: question.episodes_of(seed),
         budget: Budget::of(&shape, beyond),
         cluster,
@@ -77,13 +78,11 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
         liveness: Vec::new(),
         unchecked: Vec::new(),
     };
-    extend(&mut plan, BEFORE_WORKLOAD);
-    add_workload(&mut plan, own.as_ref());
-    extend(&mut plan, BEFORE_FAULTS);
+    add_workload(&mut plan, &draws, own.as_ref());
     if plan.has_general_faults() {
-        add_faults(&mut plan);
+        add_faults(&mut plan, &draws);
     }
-    extend(&mut plan, AFTER_FAULTS);
+    add_optional_parts(&mut plan, &draws, question);
 
     let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, unchecked, .. } = plan;
     let mut in_force = [heal::liveness(&shape), liveness].concat();
@@ -98,7 +97,7 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     last.splice(last.len() - 1..last.len() - 1, cleanup);
     steps.extend(repairs.into_iter().chain(last).chain(base.rest(&cluster, era)));
     heals_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
-    // The title is part of the hash in replay lines and corpora, so it must not be reworded.
+    // The title is part of the hash in replay lines and corpora.
     let title = format!("Drawn: {era}, {profile}, seed {seed}");
     let mut scenario = Scenario {
         seed: Some(seed),
@@ -118,46 +117,51 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
 }
 
 /// Chooses the length of the period in which faults may start.
-fn window(draws: &Draws, profile: Profile, cluster: &Cluster) -> Micros {
+fn window(random: &Random, profile: Profile, cluster: &Cluster) -> Micros {
     match profile {
-        Profile::Log => log::window(draws, cluster),
-        Profile::Load => load::window(draws),
-        Profile::Share => super::share::window(draws),
-        _ => millis(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000)),
+        Profile::Log => log::window(random, cluster),
+        Profile::Load | Profile::Share => millis(random.between(10_000, 20_000)),
+        _ => millis(random.between(5_000, 16_000)),
     }
 }
 
 /// Adds the transactions and the records of the generated producers, and the faults of the user's applications.
-fn add_workload(plan: &mut Draft<'_>, own: Option<&OwnApplications>) {
-    let draws = plan.draws;
+fn add_workload(plan: &mut Draft<'_>, draws: &Draws, own: Option<&OwnApplications>) {
+    let random = &draws.stream("applications");
+    let may_add = plan.is_generated && has_transactions(plan.era);
+    let is_general = matches!(plan.profile, Profile::Clients | Profile::Everything | Profile::Share);
+    if may_add && is_general && random.one_in(8) {
+        transactions::add_one_producer(random, plan.era, &mut plan.cluster, &mut plan.shape);
+    }
     let Draft { profile, ref shape, window, ref moments, ref mut planned, .. } = *plan;
-    planned.extend(transactions::workload(draws, shape, window));
-    planned.extend(own.iter().flat_map(|own| own_applications::faults(own, draws, window)));
+    planned.extend(transactions::workload(random, shape, window));
+    planned.extend(own.iter().flat_map(|own| own_applications::faults(own, random, window)));
     let has_only_transactions = profile == Profile::Transactions && !shape.transactional.is_empty();
     if !has_only_transactions && !own.is_some_and(OwnApplications::has_traffic) {
         planned.extend(workload(draws, shape, window, moments));
     }
+    if may_add && profile == Profile::Transactions && random.one_in(4) {
+        transforms::add(plan, random);
+    }
 }
 
 /// Adds the bursts and the individual faults of brokers and clients.
-fn add_faults(plan: &mut Draft<'_>) {
-    let draws = plan.draws;
+fn add_faults(plan: &mut Draft<'_>, draws: &Draws) {
+    let random = draws.stream("faults");
     let Draft { profile, ref shape, window, ref moments, .. } = *plan;
     let kinds = &individual::kinds_among(draws, &profile.general_kinds());
-    let about = draws.about(Purpose::Focus, 0);
-    let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
-    let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);
+    let focus = random.index_in(&shape.partitions);
+    let bursts = random.weighed(&[(0, 2), (1, 4), (2, 5)]);
     // Most faults target one replica of one partition. In at least half of the trials, it is the initial leader.
     let (_, replicas) = &shape.partitions[focus];
-    let victim = if about.one_in(3, 2) { replicas[0] } else { about.of(4, replicas) };
+    let victim = if random.one_in(2) { replicas[0] } else { random.of(replicas) };
     for number in 0..bursts {
         let bursts = Bursts { draws, shape, kinds, focus, victim, window };
         plan.planned.extend(bursts.generate(number, &mut plan.budget, &mut plan.kinds));
     }
-    let amount = draws.about(Purpose::Kinds, 1);
-    let count = if bursts == 0 { amount.between(0, 2, 9) } else { amount.between(0, 0, 4) };
-    let close = about.one_in(2, 2);
-    let about = About { focus: close.then_some(focus), victim: close.then_some(victim) };
+    let count = if bursts == 0 { random.between(2, 9) } else { random.up_to(4) };
+    let about =
+        if random.one_in(2) { About { focus: Some(focus), victim: Some(victim) } } else { About::ANY };
     let faults = Faults { draws, shape, kinds, moments, window, about };
     for ordinal in 0..count as u32 {
         let (kind, steps) = faults.generate(ordinal, &mut plan.budget);
@@ -165,6 +169,36 @@ fn add_faults(plan: &mut Draft<'_>) {
             plan.kinds.insert(kind);
             plan.planned.extend(steps);
         }
+    }
+}
+
+/// Adds the parts that only some plans have. Each sees the changes of those before it.
+fn add_optional_parts(plan: &mut Draft<'_>, draws: &Draws, question: &Question) {
+    if plan.has_quorum() {
+        controllers::add(plan, &draws.stream("controllers"), question.base.cluster.is_some());
+    }
+    let random = &draws.stream(plan.profile.name());
+    match plan.profile {
+        Profile::Log => log::add(plan, random),
+        Profile::Load => load::add(plan, random),
+        Profile::Share => share::add(plan, random),
+        _ => {}
+    }
+    if plan.profile == Profile::Load || !plan.cluster.machines.0.is_empty() {
+        plan.repairs.extend(load::restore_machines());
+    }
+    if plan.is_generated && plan.profile != Profile::Load {
+        extras::mix_in(plan, draws);
+    }
+    if plan.is_generated && !question.is_simplified {
+        log::mix_in(plan, &draws.stream("retention"));
+    }
+    episodes::add(plan, &draws.stream("episodes"));
+    final_checks::add(plan, &draws.stream("final checks"));
+    // This comes last, because the other parts may change the set of controllers.
+    if plan.has_quorum() {
+        plan.repairs.extend(controllers::heal(&plan.cluster, &plan.shape));
+        plan.liveness.push("metadata-arrives".to_owned());
     }
 }
 
@@ -190,7 +224,7 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
 
 /// Returns the hash of a generated scenario's text. The `may_miss` flag (which allows steps to have no effect) is left
 /// out of the hash. Every generated scenario sets that flag. So is the setting that disables topic creation, which the
-/// plans of stored corpora lack.
+/// plans of earlier versions lack.
 pub fn hash(plan: &Scenario) -> u64 {
     let mut plan = Scenario { may_miss: false, ..plan.clone() };
     if may_lack_topics(&plan) {

@@ -2,8 +2,7 @@
 
 use super::base_cluster::BaseCluster;
 use super::draft::Episodes;
-use super::draw::{Draws, Stream};
-use super::edition::Edition;
+use super::draw::Draws;
 use super::faults::table::FaultKind;
 use super::profile::Profile;
 use super::quorum;
@@ -29,9 +28,8 @@ pub struct Question {
     pub base: BaseCluster,
     /// Whether the periodic timers of nodes start at times that depend on the seed, or at fixed times.
     pub phases: Phases,
-    /// Whether some plans of the profile `everything` have retention and compaction.
-    pub mixes_in_retention: bool,
-    pub edition: Edition,
+    /// Whether plans keep to their profile: they have no episodes, and only those of `log` have retention.
+    pub is_simplified: bool,
 }
 
 impl Question {
@@ -44,18 +42,13 @@ impl Question {
             properties: Vec::new(),
             base: BaseCluster::default(),
             phases: Phases::Drawn,
-            mixes_in_retention: true,
-            edition: Edition::Third,
+            is_simplified: false,
         }
     }
 
-    /// Returns the parameters with fixed timers and without added retention. The bug catalogue measures with these.
+    /// Returns the parameters of simplified plans with fixed timers. The bug catalogue measures with these.
     pub fn simplified(self) -> Question {
-        Question { phases: Phases::Fixed, mixes_in_retention: false, ..self.of_edition(Edition::First) }
-    }
-
-    pub fn of_edition(self, edition: Edition) -> Question {
-        Question { edition, ..self }
+        Question { phases: Phases::Fixed, is_simplified: true, ..self }
     }
 
     /// Returns warnings about the user's cluster and settings, if they make failures unlikely.
@@ -93,11 +86,11 @@ impl Question {
     /// Returns the profile of a seed's plan.
     pub fn profile_of(&self, seed: u64) -> Profile {
         let others = self.borrowed_profiles();
-        let draw = Draws::new(seed).of(Stream::Profile, 0);
-        if others.is_empty() || draw.in_ten(0, OWN_PLANS_IN_TEN) {
+        let random = Draws::new(seed).stream("profile");
+        if others.is_empty() || random.in_ten(OWN_PLANS_IN_TEN) {
             self.profile
         } else {
-            draw.weighed(1, &others)
+            random.weighed(&others)
         }
     }
 
@@ -122,7 +115,7 @@ impl Question {
 
     /// Returns whether some plans have episodes. Their steps rely on KRaft and on the new coordinators.
     pub(super) fn has_episodes(&self) -> bool {
-        self.edition >= Edition::Third
+        !self.is_simplified
             && self.base.is_generated()
             && self.profile != Profile::Load
             && self.era.rules.group_coordinator.is_new()
@@ -131,8 +124,8 @@ impl Question {
 
     /// Chooses the episodes of a seed's plan. Three plans in ten have none.
     pub(super) fn episodes_of(&self, seed: u64) -> Option<Episodes> {
-        let draw = Draws::new(seed).of_episode(0, 0);
-        let episodes = Episodes { has_other_faults: draw.one_in(1, 4), time_passes: draw.one_in(2, 5) };
-        (self.has_episodes() && draw.in_ten(0, 7)).then_some(episodes)
+        let random = Draws::new(seed).stream("kind of episodes");
+        let episodes = Episodes { has_other_faults: random.one_in(4), time_passes: random.one_in(5) };
+        (self.has_episodes() && random.in_ten(7)).then_some(episodes)
     }
 }

@@ -3,36 +3,34 @@
 //! Most settings keep their defaults in most runs. Timeouts are short, so that a run of a few seconds covers what a
 //! real cluster goes through in a day. Some runs have small segments, so that logs roll.
 
-use super::draw::{Draw, Draws, Purpose};
+use super::draw::{Draws, Random};
 use super::profile::Profile;
-use super::shape::{CONSUMER, METADATA_AGE, READER, Shape, broker, millis, set};
+use super::shape::{CONSUMER, METADATA_AGE, READER, Shape, broker, millis, set, set_if_known};
 use super::{clients, groups, load, log, quorum, transactions};
 use crate::scenarios::cluster::{Brokers, ClientSpec, Cluster, Disks, JournalWord, Network, TopicSpec};
+use crate::scenarios::step::StartWord;
 use crate::scenarios::words::{Many, Partition, Setting, Span, Table};
-use kafka::config::{ConfigKind, default_of};
+use kafka::command::StartAt;
+use kafka::config::ConfigKind;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
 /// Generates a random cluster, and a summary of it ([`Shape`]) from which the workload and the faults are generated.
 pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
-    let (mut cluster, mut shape) = common_cluster(draws, era, profile);
+    let (mut cluster, mut shape) = common_cluster(&draws.stream("cluster"), era, profile);
+    let random = &draws.stream("cluster of profile");
     match profile {
-        Profile::Groups => groups::add(draws, era, &mut cluster, &mut shape),
-        Profile::Clients => clients::vary(draws, era, &mut cluster.clients, &mut shape),
-        Profile::Transactions => transactions::add(draws, era, &mut cluster, &mut shape),
-        Profile::Log => log::vary_cluster(draws, era, &mut cluster, &mut shape),
-        Profile::Load => load::vary_cluster(draws, era, &mut cluster, &mut shape),
+        Profile::Groups => groups::add(random, era, &mut cluster, &mut shape),
+        Profile::Clients => clients::vary(random, era, &mut cluster.clients, &mut shape),
+        Profile::Transactions => transactions::add(random, era, &mut cluster, &mut shape),
+        Profile::Log => log::vary_cluster(random, era, &mut cluster, &mut shape),
+        Profile::Load => load::vary_cluster(random, era, &mut cluster, &mut shape),
         _ => {}
     }
-    if matches!(
+    if !matches!(
         profile,
-        Profile::Groups
-            | Profile::Clients
-            | Profile::Transactions
-            | Profile::Log
-            | Profile::Load
-            | Profile::Share
+        Profile::Elections | Profile::Durability | Profile::Network | Profile::Everything | Profile::Quorum
     ) {
         wait_longer(&mut cluster);
     }
@@ -41,32 +39,31 @@ pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
 }
 
 /// Generates the brokers, topics and clients that the clusters of all profiles have.
-fn common_cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
-    let draw = draws.about(Purpose::Shape, 0);
-    let brokers = draw.weighed(0, &[(2u32, 2), (3, 6), (4, 2), (5, 1)]);
-    let (mut settings, mut shape) = broker_settings(draws.about(Purpose::BrokerSettings, 0), brokers);
+fn common_cluster(random: &Random, era: &Era, profile: Profile) -> (Cluster, Shape) {
+    let brokers = random.weighed(&[(2u32, 2), (3, 6), (4, 2), (5, 1)]);
+    let (mut settings, mut shape) = broker_settings(random, brokers);
     let mut topics = Table::default();
     // The profile `groups` gets a second topic more often than other profiles do. A second topic lets the members of a
     // consumer group have different subscriptions.
     let second = if profile == Profile::Groups { 4 } else { 1 };
-    for (index, name) in ["t", "u"].into_iter().take(draw.weighed(1, &[(1, 4), (2, second)])).enumerate() {
-        let (spec, min_isr) = topic(draws, profile, index as u32, brokers);
+    for name in ["t", "u"].into_iter().take(random.weighed(&[(1, 4), (2, second)])) {
+        let (spec, min_isr) = topic(random, profile, brokers);
         for (number, replicas) in spec.assignment.iter().flatten().enumerate() {
             shape.partitions.push((TopicPartition::new(name, number as i32), replicas.clone()));
         }
         shape.min_isr = shape.min_isr.min(min_isr);
         topics.add(name.to_owned(), spec).expect("topic names are unique");
     }
-    let unclean = draw.one_in(2, 5);
+    let unclean = random.one_in(5);
     set(&mut settings, "unclean.leader.election.enable", unclean);
     let network = Network {
-        latency: draw.weighed(3, &[(None, 3), (Some(200), 1), (Some(5_000), 1)]).map(|us| Span(Micros(us))),
-        jitter: draw
-            .weighed(4, &[(None, 3), (Some(5_000), 2), (Some(20_000), 2), (Some(100_000), 1)])
+        latency: random.weighed(&[(None, 3), (Some(200), 1), (Some(5_000), 1)]).map(|us| Span(Micros(us))),
+        jitter: random
+            .weighed(&[(None, 3), (Some(5_000), 2), (Some(20_000), 2), (Some(100_000), 1)])
             .map(|us| Span(Micros(us))),
         bandwidth: None,
     };
-    let controller_at = draw.up_to(5, u64::from(brokers) - 1) as u32;
+    let controller_at = random.up_to(u64::from(brokers) - 1) as u32;
     let cluster = Cluster {
         controllers: None,
         features: Table::default(),
@@ -80,9 +77,9 @@ fn common_cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape
         topics,
         clients_create_topics: None,
         network,
-        disks: disks(draws, profile),
+        disks: disks(random, profile),
         consumers: ClientSpec::default(),
-        clients: clients_of(draws, era, &mut shape),
+        clients: clients_of(random, era, &mut shape),
         eras: Table::default(),
         machines: Default::default(),
         application: Default::default(),
@@ -100,115 +97,100 @@ fn wait_longer(cluster: &mut Cluster) {
     consumers.for_each(|(_, spec)| set(&mut spec.settings, "fetch.max.wait.ms", 4_000));
 }
 
-fn broker_settings(draw: Draw, brokers: u32) -> (Table<Setting>, Shape) {
+fn broker_settings(random: &Random, brokers: u32) -> (Table<Setting>, Shape) {
     let mut settings = Table::default();
-    if draw.one_in(0, 4) {
-        set(&mut settings, "leader.imbalance.check.interval.seconds", draw.between(1, 3, 12));
+    if random.one_in(4) {
+        set(&mut settings, "leader.imbalance.check.interval.seconds", random.between(3, 12));
     } else {
         set(&mut settings, "auto.leader.rebalance.enable", false);
     }
-    let session = draw.of(2, &[2_000, 3_000, 4_000, 6_000]);
+    let session = random.of(&[2_000, 3_000, 4_000, 6_000]);
     set(&mut settings, "zookeeper.session.timeout.ms", session);
-    let lag = draw.of(3, &[1_500, 2_000, 3_000, 5_000, 10_000, 20_000]);
+    let lag = random.of(&[1_500, 2_000, 3_000, 5_000, 10_000, 20_000]);
     set(&mut settings, "replica.lag.time.max.ms", lag);
-    let socket = draw.of(4, &[1_500, 2_000, 5_000, 10_000]);
+    let socket = random.of(&[1_500, 2_000, 5_000, 10_000]);
     set(&mut settings, "replica.socket.timeout.ms", socket);
     set(&mut settings, "controller.socket.timeout.ms", socket);
     // Vary the brokers' `request.timeout.ms`. It decides how long the controller waits for a response before it resends
     // the request on a new connection.
-    let request = draw.weighed(10, &[(None, 2), (Some(1_500), 2), (Some(4_000), 1)]);
+    let request = random.weighed(&[(None, 2), (Some(1_500), 2), (Some(4_000), 1)]);
     if let Some(request) = request {
         set(&mut settings, "request.timeout.ms", request);
     }
-    if draw.one_in(9, 2) {
+    if random.one_in(2) {
         set(&mut settings, "controlled.shutdown.retry.backoff.ms", 500);
     }
-    if draw.one_in(5, 4) {
+    if random.one_in(4) {
         set(&mut settings, "num.replica.fetchers", 2);
     }
-    if let Some(interval) = draw.weighed(6, &[(None, 3), (Some(500u32), 1), (Some(60_000), 1)]) {
+    if let Some(interval) = random.weighed(&[(None, 3), (Some(500u32), 1), (Some(60_000), 1)]) {
         set(&mut settings, "replica.high.watermark.checkpoint.interval.ms", interval);
     }
-    if draw.one_in(7, 4) {
-        set(&mut settings, "replica.fetch.max.bytes", draw.of(8, &[100, 300, 1_000]));
+    if random.one_in(4) {
+        set(&mut settings, "replica.fetch.max.bytes", random.of(&[100, 300, 1_000]));
     }
-    let (session, lag, socket) = (millis(session), millis(lag), millis(socket));
-    let request = request.map(millis);
-    let (partitions, producers) = (Vec::new(), Vec::new());
-    let second_consumer = false;
-    (
-        settings,
-        Shape {
-            brokers,
-            partitions,
-            min_isr: u32::MAX,
-            producers,
-            second_consumer,
-            members: Vec::new(),
-            with_consumer_protocol: Vec::new(),
-            transactional: Vec::new(),
-            has_keys: false,
-            session,
-            lag,
-            socket,
-            request,
-        },
-    )
+    let shape = Shape {
+        brokers,
+        min_isr: u32::MAX,
+        session: millis(session),
+        lag: millis(lag),
+        socket: millis(socket),
+        request: request.map(millis),
+        ..Shape::default()
+    };
+    (settings, shape)
 }
 
-fn disks(draws: &Draws, profile: Profile) -> Disks {
-    let strict = profile.has_power_failures() && draws.about(Purpose::Shape, 1).one_in(0, 3);
+fn disks(random: &Random, profile: Profile) -> Disks {
+    let strict = profile.has_power_failures() && random.one_in(3);
     let journal = if strict { JournalWord::Strict } else { JournalWord::InOrder };
     Disks { journal, ..Disks::default() }
 }
 
-fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpec, u32) {
-    let draw = draws.about(Purpose::TopicSettings, index);
+fn topic(random: &Random, profile: Profile, brokers: u32) -> (TopicSpec, u32) {
     let most = u64::from(brokers.min(4));
-    let factor = draw.weighed(0, &[(2, 4), (3, 6), (4, 1)]).min(most);
-    let partitions = draw.weighed(1, &[(1, 4), (2, 2), (3, 1)]);
+    let factor = random.weighed(&[(2, 4), (3, 6), (4, 1)]).min(most);
+    let partitions = random.weighed(&[(1, 4), (2, 2), (3, 1)]);
     let all: Vec<i32> = (0..brokers as i32).collect();
-    let mut assignment = Vec::new();
-    for number in 0..partitions {
-        let order = draws.about(Purpose::Assignment, index * 16 + number).shuffled(0, &all);
-        assignment.push(order[..factor as usize].to_vec());
-    }
+    let assignment = (0..partitions).map(|_| random.shuffled(&all)[..factor as usize].to_vec()).collect();
     let mut settings = Table::default();
     // Choose `min.insync.replicas=1` less often if the profile tests power loss. With that value, Kafka does not
     // guarantee that records survive a power loss. The scenario would then normally contain no power loss.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
-    let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
+    let min_isr = random.weighed(&[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
     if min_isr > 1 {
         set(&mut settings, "min.insync.replicas", min_isr);
     }
-    if let Some(bytes) = draw.weighed(3, &[(None, 3), (Some(400u32), 1), (Some(1_000), 1)]) {
+    if let Some(bytes) = random.weighed(&[(None, 3), (Some(400u32), 1), (Some(1_000), 1)]) {
         set(&mut settings, "segment.bytes", bytes);
     }
-    if profile.has_power_failures() && draw.one_in(4, 6) {
-        set(&mut settings, "flush.messages", draw.of(5, &[1, 3]));
+    if profile.has_power_failures() && random.one_in(6) {
+        set(&mut settings, "flush.messages", random.of(&[1, 3]));
     }
     let spec = TopicSpec { assignment: Some(assignment), settings, ..TopicSpec::default() };
     (spec, min_isr)
 }
 
-fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> {
+fn clients_of(random: &Random, era: &Era, shape: &mut Shape) -> Table<ClientSpec> {
     let mut clients = Table::default();
-    let draw = draws.about(Purpose::Clients, 0);
     let acks =
-        [("all", true), ("1", draw.up_to(0, 3) > 0), ("0", draw.one_in(1, 8)), ("all", draw.one_in(2, 4))];
+        [("all", true), ("1", random.up_to(3) > 0), ("0", random.one_in(8)), ("all", random.one_in(4))];
     for (index, (acks, _)) in acks.into_iter().filter(|(_, is_there)| *is_there).enumerate() {
-        let draw = draws.about(Purpose::Clients, 1 + index as u32);
         let mut settings = Table::default();
         set(&mut settings, "acks", acks);
-        set(&mut settings, "request.timeout.ms", draw.of(0, &[1_000, 2_000, 3_000]));
+        set(&mut settings, "request.timeout.ms", random.of(&[1_000, 2_000, 3_000]));
         // Since Kafka 2.1 a producer retries for two minutes by default (`delivery.timeout.ms`). That is longer than
         // the trial, so set a shorter timeout.
-        if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
-            set(&mut settings, "delivery.timeout.ms", draw.of(3, &[4_000, 8_000, 12_000]));
-        }
-        let retries = draw.weighed(1, &[(0u32, 1), (1, 1), (5, 3)]);
+        set_if_known(
+            &mut settings,
+            ConfigKind::Producer,
+            era,
+            "delivery.timeout.ms",
+            random.of(&[4_000, 8_000, 12_000]),
+        );
+        let retries = random.weighed(&[(0u32, 1), (1, 1), (5, 3)]);
         set(&mut settings, "retries", retries);
-        if retries > 0 && draw.one_in(2, 3) {
+        if retries > 0 && random.one_in(3) {
             set(&mut settings, "max.in.flight.requests.per.connection", 1);
         }
         let name = format!("producer-{}", index + 1);
@@ -224,13 +206,13 @@ fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> 
     // the new leader only through their periodic metadata refresh.
     set(&mut settings, "metadata.max.age.ms", METADATA_AGE.0 / 1000);
     let all = shape.partitions.iter().map(|(partition, _)| Partition(*partition)).collect();
-    let start = crate::scenarios::step::StartWord(kafka::command::StartAt::Earliest);
+    let start = StartWord(StartAt::Earliest);
     let spec = ClientSpec { assign: Some(Many(all)), from: Some(start), settings, ..ClientSpec::default() };
     clients.add(READER.to_owned(), spec.clone()).expect("consumer-1 is added only once");
-    shape.second_consumer = draw.one_in(5, 2);
+    shape.second_consumer = random.one_in(2);
     if shape.second_consumer {
         // Start the scenario's second consumer at the end of the log, so that it has to look up the latest offset.
-        let start = crate::scenarios::step::StartWord(kafka::command::StartAt::Latest);
+        let start = StartWord(StartAt::Latest);
         let spec = ClientSpec { from: Some(start), ..spec };
         clients.add(CONSUMER.to_owned(), spec).expect("the second consumer is added only once");
     }

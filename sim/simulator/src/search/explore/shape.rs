@@ -1,13 +1,16 @@
 //! The summary of a plan's cluster, and the names and settings that all parts of a plan share.
 
+use super::draw::Random;
 use crate::scenarios::cluster::{Cluster, TopicSpec};
 use crate::scenarios::words::{Many, Partition, Role, Setting, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
 /// A summary of a cluster (brokers, partitions, clients, timeouts), from which the workload and the faults are
 /// generated.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Shape {
     /// The number of brokers. They are named `broker-0`, `broker-1` and so on.
     pub brokers: u32,
@@ -66,6 +69,14 @@ impl Shape {
         (0..self.brokers as i32).filter(|id| !ids.contains(id)).collect()
     }
 
+    /// Chooses how long a process is down or paused: shorter or longer than the broker session timeout.
+    pub(super) fn outage(&self, random: &Random) -> Micros {
+        let session = self.session.millis();
+        let longer = (session, session + 6_000);
+        let (least, most) = random.of(&[(20, session / 2), (session / 2, session + 500), longer, longer]);
+        millis(random.between(least, most))
+    }
+
     /// Returns the partitions that applications use.
     pub(super) fn all_partitions(&self) -> Many<Partition> {
         Many(self.partitions.iter().map(|(of, _)| Partition(*of)).collect())
@@ -113,6 +124,12 @@ pub(super) fn broker_role(id: i32) -> Role {
     Role::Node(broker(id as u32))
 }
 
+/// Returns an internal topic whose partitions have `factor` replicas on random brokers, or one on each broker.
+pub(super) fn internal_topic(random: &Random, shape: &Shape, partitions: usize, factor: usize) -> TopicSpec {
+    let replicas = |_| random.shuffled(&shape.broker_ids()).into_iter().take(factor).collect();
+    TopicSpec { assignment: Some((0..partitions).map(replicas).collect()), ..TopicSpec::default() }
+}
+
 /// Gives an internal topic three replicas if there are enough brokers, so that its coordinators can move, and survive
 /// a power failure.
 pub(super) fn replicate_fully(spec: &mut TopicSpec, brokers: u32) {
@@ -133,6 +150,19 @@ pub(super) fn millis(number: u64) -> Micros {
 
 pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) {
     table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is generated only once");
+}
+
+/// Gives a node a setting, if the release has it.
+pub(super) fn set_if_known(
+    settings: &mut Table<Setting>,
+    kind: ConfigKind,
+    era: &Era,
+    name: &str,
+    value: impl ToString,
+) {
+    if default_of(kind, era, name).is_some() {
+        settings.replace(name, value);
+    }
 }
 
 /// Returns whether a topic is one of Kafka's own, such as `__consumer_offsets`.

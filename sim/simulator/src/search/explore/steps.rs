@@ -1,11 +1,12 @@
 //! Constructors for the steps and conditions that several parts of a plan use.
 
 use super::shape::millis;
+use crate::scenarios::cluster::TopicSpec;
 use crate::scenarios::condition::{Condition, ControllerIs, IsrIs, LeaderIs};
 use crate::scenarios::step::{
-    Consume, DeleteRecords, DiskStep, Fault as DiskFault, Link, LogDirFault, LogDirStep, Messages,
-    MoveReplica, Process, Rot, SetBroker, SetFeature, SetTopic, SlowLink, StartWord, Step, Subscribe, Victim,
-    WayWord, When,
+    AddPartitions, Consume, CreateTopic, DeleteRecords, DeleteTopic, DiskStep, Fault as DiskFault, Link,
+    LogDirFault, LogDirStep, Messages, MoveReplica, Process, Rot, SetBroker, SetFeature, SetTopic, SlowLink,
+    StartWord, Step, Subscribe, Victim, WayWord, When,
 };
 use crate::scenarios::words::{Many, Partition, Role, Setting, Span, Table};
 use kafka::command::StartAt;
@@ -15,6 +16,9 @@ use kafka::time::Micros;
 
 /// How long an operator command waits for the partition to have a leader before the command is dropped.
 pub const PATIENCE: Micros = Micros(500_000);
+
+/// How long the steps of [`once`] wait for their condition.
+pub(super) const WAIT: Micros = Micros::from_millis(3_000);
 
 pub(super) fn by(name: &str) -> Many<String> {
     Many(vec![name.to_owned()])
@@ -54,6 +58,24 @@ pub(super) fn when_after(condition: Condition, within: Micros, delay: Micros, st
     Step::When(When { condition, within: Some(Span(within)), after: Some(Span(delay)), steps })
 }
 
+/// Returns a step that runs `steps` if the condition holds soon.
+pub(super) fn once(condition: Condition, steps: Vec<Step>) -> Step {
+    when(condition, WAIT, steps)
+}
+
+/// Like [`once`], with a delay of some milliseconds between the condition and the steps.
+pub(super) fn once_after(condition: Condition, delay: u64, steps: Vec<Step>) -> Step {
+    if delay == 0 { once(condition, steps) } else { when_after(condition, WAIT, millis(delay), steps) }
+}
+
+/// Returns the longest time that a step, and the `when` steps in it, can wait in the background.
+pub(super) fn longest_wait(step: &Step) -> Micros {
+    let Step::When(when) = step else { return Micros::ZERO };
+    let own =
+        [when.within, when.after].into_iter().flatten().fold(Micros::ZERO, |sum, Span(span)| sum + span);
+    own + when.steps.iter().map(longest_wait).max().unwrap_or(Micros::ZERO)
+}
+
 /// Returns a step that runs an operator's commands in the background, once the partition has a leader.
 pub(super) fn once_led(of: TopicPartition, commands: Vec<Step>) -> Step {
     when(has_leader(of), PATIENCE, commands)
@@ -62,6 +84,10 @@ pub(super) fn once_led(of: TopicPartition, commands: Vec<Step>) -> Step {
 /// Returns whether a step satisfies `is`, or is a `when` step that has such a step.
 pub(super) fn includes(step: &Step, is: fn(&Step) -> bool) -> bool {
     is(step) || matches!(step, Step::When(when) if when.steps.iter().any(|inner| includes(inner, is)))
+}
+
+pub(super) fn wipes_disk(step: &Step) -> bool {
+    matches!(step, Step::Disk(disk) if disk.fault == DiskFault::Wipe)
 }
 
 /// Returns the filter for all requests of an API from one node, or from any.
@@ -96,6 +122,19 @@ pub(super) fn slow_link(from: Vec<Role>, to: Vec<Role>, latency: u64, jitter: Op
 
 pub(super) fn heal_links(from: Vec<Role>, to: Vec<Role>) -> Step {
     Step::Heal(Link { from: Many(from), to: Many(to) })
+}
+
+pub(super) fn topic_creation(topic: &str, spec: TopicSpec) -> Step {
+    Step::CreateTopic(CreateTopic { topic: topic.to_owned(), spec, refused: None })
+}
+
+pub(super) fn topic_deletion(topic: &str) -> Step {
+    Step::DeleteTopic(DeleteTopic { topic: topic.to_owned(), refused: None })
+}
+
+/// Returns the step that raises a topic's number of partitions. Without an assignment, Kafka places the replicas.
+pub(super) fn partition_increase(topic: &str, partitions: i32, assignment: Option<Vec<Vec<i32>>>) -> Step {
+    Step::AddPartitions(AddPartitions { topic: topic.to_owned(), partitions, assignment, refused: None })
 }
 
 pub(super) fn reassignment(of: TopicPartition, replicas: Vec<i32>) -> Step {

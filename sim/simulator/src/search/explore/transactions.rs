@@ -10,20 +10,17 @@
 //!
 //! With the profiles `clients` and `everything`, one generated scenario in eight has a transactional application in
 //! addition to its other producers. Group members that commit offsets in transactions are generated in `transforms.rs`.
-//!
-//! Changes of `transaction.version` are not generated here.
 
-use super::draft::Draft;
-use super::draw::{Draws, Purpose};
+use super::draw::Random;
 use super::faults::fault::Fault;
 use super::profile::has_transactions;
-use super::shape::{READER, Shape, millis, node, set};
+use super::shape::{READER, Shape, internal_topic, millis, node, set, set_if_known};
 use super::steps::by;
 use super::workload::{Planned, produce_as};
-use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::step::{Produce, SendOffsets, Step};
 use crate::scenarios::words::{Many, Role, Table};
-use kafka::config::{ConfigKind, default_of};
+use kafka::config::ConfigKind;
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::time::Micros;
@@ -47,85 +44,73 @@ const GROUP: &str = "w";
 const MOST: u32 = 14;
 
 /// Replaces the producers of a cluster with transactional ones, and adds the topics that their coordinators need.
-pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+pub fn add(random: &Random, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     if !has_transactions(era) {
         return;
     }
     cluster.clients.0.retain(|(name, _)| !name.starts_with("producer-"));
     shape.producers.clear();
-    let draw = draws.about(Purpose::Transactions, 0);
-    let second = if draw.one_in(9, 2) { "a" } else { "b" };
+    let second = if random.one_in(2) { "a" } else { "b" };
     // Choose a transactional id for each producer. The last producer gets none, so that it can send records at any
     // time, outside of transactions.
     let ids =
-        [Some("a"), Some(second)].into_iter().chain(draw.one_in(10, 3).then_some(Some("c"))).chain([None]);
-    add_coordinators(draws, 1, cluster, shape);
-    add_clients(draws, era, ids, cluster, shape);
-}
-
-/// Adds a transactional producer to one plan in eight.
-pub(super) fn mix_in(plan: &mut Draft<'_>) {
-    if has_transactions(plan.era) && plan.draws.about(Purpose::Transactions, 0).one_in(11, 8) {
-        add_one_producer(plan.draws, plan.era, &mut plan.cluster, &mut plan.shape);
-    }
+        [Some("a"), Some(second)].into_iter().chain(random.one_in(3).then_some(Some("c"))).chain([None]);
+    add_coordinators(random, 1, cluster, shape);
+    add_clients(random, era, ids, cluster, shape);
 }
 
 /// Adds one transactional producer to a cluster, and keeps the existing producers. `__transaction_state` and
 /// `__consumer_offsets` get three replicas if there are enough brokers, because injected faults may make a broker lose
 /// data.
-pub(super) fn add_one_producer(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
-    add_coordinators(draws, 3, cluster, shape);
-    add_clients(draws, era, [Some("a")].into_iter(), cluster, shape);
+pub(super) fn add_one_producer(random: &Random, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    add_coordinators(random, 3, cluster, shape);
+    add_clients(random, era, [Some("a")].into_iter(), cluster, shape);
 }
 
 /// Adds the topics `__transaction_state` and `__consumer_offsets` to a generated cluster. The replication factor of
 /// each is random, at least `least`, and capped at the number of brokers.
-fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &Shape) {
-    let draw = draws.about(Purpose::Transactions, 0);
-    let brokers = shape.broker_ids();
-    for (index, topic) in [TRANSACTION_STATE_TOPIC, OFFSETS_TOPIC].into_iter().enumerate() {
-        let factor = draw.weighed(4 * index, &[(1usize, 1), (2, 3), (3, 5)]).max(least).min(brokers.len());
-        let replicas = draw.shuffled(4 * index + 1, &brokers)[..factor].to_vec();
-        let mut settings = Table::default();
-        set(&mut settings, "cleanup.policy", "compact");
-        set(&mut settings, "unclean.leader.election.enable", false);
-        if factor == 3 && draw.one_in(4 * index + 2, 2) {
-            set(&mut settings, "min.insync.replicas", 2);
+fn add_coordinators(random: &Random, least: usize, cluster: &mut Cluster, shape: &Shape) {
+    for topic in [TRANSACTION_STATE_TOPIC, OFFSETS_TOPIC] {
+        let factor = random.weighed(&[(1, 1), (2, 3), (3, 5)]).max(least);
+        let mut spec = internal_topic(random, shape, 1, factor);
+        set(&mut spec.settings, "cleanup.policy", "compact");
+        set(&mut spec.settings, "unclean.leader.election.enable", false);
+        if factor == 3 && shape.brokers >= 3 && random.one_in(2) {
+            set(&mut spec.settings, "min.insync.replicas", 2);
         }
-        let spec = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
-        cluster
-            .topics
-            .add(topic.to_owned(), spec)
-            .expect("no generated scenario already has a topic with this name");
+        cluster.topics.add(topic.to_owned(), spec).expect("the topic is new");
     }
     let interval = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
-    set(&mut cluster.settings, interval, draw.of(8, &[1_000, 3_000]));
+    set(&mut cluster.settings, interval, random.of(&[1_000, 3_000]));
 }
 
 /// Adds one producer to a generated cluster for each transactional id in `ids` (`None` adds a non-transactional
 /// producer). Also switches the first consumer to `read_committed`, and adds a `read_uncommitted` consumer.
 fn add_clients(
-    draws: &Draws,
+    random: &Random,
     era: &Era,
     ids: impl Iterator<Item = Option<&'static str>>,
     cluster: &mut Cluster,
     shape: &mut Shape,
 ) {
-    for (index, id) in ids.enumerate() {
-        let draw = draws.about(Purpose::Transactions, 1 + index as u32);
+    for id in ids {
         let mut settings = Table::default();
         match id {
             Some(id) => {
                 set(&mut settings, "transactional.id", id);
-                set(&mut settings, "transaction.timeout.ms", draw.of(0, &[5_000, 10_000, LONGEST]));
+                set(&mut settings, "transaction.timeout.ms", random.of(&[5_000, 10_000, LONGEST]));
             }
             None => set(&mut settings, "acks", "all"),
         }
-        set(&mut settings, "request.timeout.ms", draw.of(1, &[1_000, 2_000, 5_000]));
-        if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
-            set(&mut settings, "delivery.timeout.ms", draw.of(2, &[6_000, 8_000, 12_000]));
-        }
-        if let Some(retries) = draw.weighed(3, &[(None, 2), (Some(1), 2), (Some(5), 1)]) {
+        set(&mut settings, "request.timeout.ms", random.of(&[1_000, 2_000, 5_000]));
+        set_if_known(
+            &mut settings,
+            ConfigKind::Producer,
+            era,
+            "delivery.timeout.ms",
+            random.of(&[6_000, 8_000, 12_000]),
+        );
+        if let Some(retries) = random.weighed(&[(None, 2), (Some(1), 2), (Some(5), 1)]) {
             set(&mut settings, "retries", retries);
         }
         let name = format!("producer-{}", shape.producers.len() + 1);
@@ -142,33 +127,31 @@ fn add_clients(
 }
 
 /// Generates the transactions that applications run during the period of fault injection.
-pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
+pub fn workload(random: &Random, shape: &Shape, window: Micros) -> Vec<Planned> {
     let mut planned = Vec::new();
     for (index, name) in shape.transactional.iter().enumerate() {
-        let draw = draws.about(Purpose::Transactions, 10 + index as u32);
         // The first transactional producer calls `initTransactions()` within 200 ms, and the others may call it later.
         // A later producer with the same transactional id fences the first.
         let latest = if index == 0 { 200 } else { window.0 / 1000 * 2 / 3 };
-        let mut now = millis(draw.up_to(0, latest));
+        let mut now = millis(random.up_to(latest));
         planned.push((now, Step::Init(by(name))));
-        if index == 0 && draw.one_in(1, 2) {
+        if index == 0 && random.one_in(2) {
             // Restart the first transactional producer. It initializes transactions again, and so takes its
             // transactional id back if another producer has taken it over.
-            let at = millis(draw.between(2, window.0 / 3000, window.0 / 1000));
+            let at = millis(random.between(window.0 / 3000, window.0 / 1000));
             planned.extend(Fault::kill(&node(name)).between(at, at));
             planned.push((at + millis(1), Step::Init(by(name))));
         }
         for number in 0..MOST {
-            let draw = draws.about(Purpose::Transactions, 100 * (1 + index as u32) + number);
-            now = now + millis(draw.of(0, &[2, 30, 300, 1_500]));
+            now = now + millis(random.of(&[2, 30, 300, 1_500]));
             if now >= window {
                 break;
             }
             planned.push((now, Step::Begin(by(name))));
-            let count = draw.between(1, 1, 3).min(shape.partitions.len() as u64) as usize;
-            for (place, (partition, _)) in draw.shuffled(2, &shape.partitions)[..count].iter().enumerate() {
-                now = now + millis(draw.of(3 + place, &[1, 1, 20, 400]));
-                let values = 0..=draw.up_to(6 + place, 1);
+            let count = random.between(1, 3).min(shape.partitions.len() as u64) as usize;
+            for (place, (partition, _)) in random.shuffled(&shape.partitions)[..count].iter().enumerate() {
+                now = now + millis(random.of(&[1, 1, 20, 400]));
+                let values = 0..=random.up_to(1);
                 let letter = char::from(b'a' + index as u8);
                 let values = values.map(|record| format!("{letter}{}-{place}{record}", number + 1)).collect();
                 planned.push((
@@ -176,7 +159,7 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
                     Step::Produce(Produce { values: Some(values), ..produce_as(name, *partition) }),
                 ));
             }
-            if draw.one_in(9, 3) {
+            if random.one_in(3) {
                 let (partition, _) = &shape.partitions[0];
                 let offset = 100 * (index as i64 + 1) + i64::from(number);
                 let offsets = Some(Table(vec![(partition.to_string(), offset)]));
@@ -184,8 +167,8 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
                 planned.push((now, Step::SendOffsets(sent)));
             }
             // Wait a random time before ending the transaction. The longest wait can exceed `transaction.timeout.ms`.
-            now = now + millis(draw.weighed(10, &[(2, 6), (100, 4), (1_500, 3), (12_000, 1)]));
-            if !draw.one_in(11, 3) {
+            now = now + millis(random.weighed(&[(2, 6), (100, 4), (1_500, 3), (12_000, 1)]));
+            if !random.one_in(3) {
                 planned.push((now, Step::Commit(by(name))));
             }
             planned.push((now, Step::Abort(by(name))));

@@ -8,16 +8,14 @@
 //! With the profile `transactions`, one generated scenario in four has this application.
 
 use super::draft::Draft;
-use super::draw::{Draws, Purpose};
+use super::draw::Random;
 use super::faults::fault::{Fault, Stop};
-use super::profile::has_transactions;
-use super::shape::{Shape, millis, node, set};
-use super::workload::{Planned, produce};
-use crate::scenarios::cluster::{ClientSpec, Cluster, TopicSpec};
+use super::shape::{millis, node, set, set_if_known};
+use super::workload::produce;
+use crate::scenarios::cluster::{ClientSpec, TopicSpec};
 use crate::scenarios::step::{Produce, RecordValue, Step, Transform};
 use crate::scenarios::words::{Destination, Table};
-use kafka::config::{ConfigKind, default_of};
-use kafka::era::Era;
+use kafka::config::ConfigKind;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
@@ -34,61 +32,41 @@ const SESSION: u64 = 6_000;
 /// The number of records that are sent to the input topic of the consume-transform-produce application.
 const RECORDS: u32 = 8;
 
-/// Adds the consume-transform-produce application to one plan in four.
-pub(super) fn mix_in(plan: &mut Draft<'_>) {
-    if has_transactions(plan.era) && plan.draws.about(Purpose::Transforms, 0).one_in(0, 4) {
-        plan.planned.extend(add(plan.draws, plan.era, &mut plan.cluster, &plan.shape, plan.window));
-    }
-}
-
-/// Adds the consume-transform-produce application to a generated scenario. Returns the application's steps and faults.
-pub(super) fn add(
-    draws: &Draws,
-    era: &Era,
-    cluster: &mut Cluster,
-    shape: &Shape,
-    window: Micros,
-) -> Vec<Planned> {
-    let draw = draws.about(Purpose::Transforms, 0);
-    let (results, replicas) = &shape.partitions[0];
-    let mut settings = Table::default();
-    set(&mut settings, "unclean.leader.election.enable", false);
-    let input = TopicSpec { assignment: Some(vec![replicas.clone(); 2]), settings, ..TopicSpec::default() };
-    cluster
-        .topics
-        .add(INPUT.to_owned(), input)
-        .expect("no generated scenario already has a topic with this name");
-    set(&mut cluster.settings, "group.initial.rebalance.delay.ms", 0);
+/// Adds the consume-transform-produce application to a plan, with its records and its faults.
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
+    let (results, replicas) = plan.shape.partitions[0].clone();
+    let mut input = TopicSpec { assignment: Some(vec![replicas; 2]), ..TopicSpec::default() };
+    set(&mut input.settings, "unclean.leader.election.enable", false);
+    plan.cluster.topics.add(INPUT.to_owned(), input).expect("the topic is new");
+    set(&mut plan.cluster.settings, "group.initial.rebalance.delay.ms", 0);
+    let timeout = random.of(&[10_000, 20_000]);
     for instance in INSTANCES {
-        add_clients(instance, draw.of(1, &[10_000, 20_000]), era, cluster);
+        add_clients(plan, instance, timeout);
     }
 
     let by = Table(INSTANCES.map(|(consumer, producer)| (consumer.to_owned(), producer.to_owned())).to_vec());
-    let transform = Transform { by, from: INPUT.to_owned(), to: Destination(*results) };
-    let mut planned = vec![(Micros::ZERO, Step::Transform(transform))];
+    let transform = Transform { by, from: INPUT.to_owned(), to: Destination(results) };
+    plan.at(Micros::ZERO, Step::Transform(transform));
     for number in 1..=RECORDS {
-        let draw = draws.about(Purpose::Transforms, number);
-        let at = Micros(window.0 / u64::from(RECORDS) * u64::from(number));
-        let to = Destination(TopicPartition::new(INPUT, draw.up_to(0, 1) as i32));
+        let at = Micros(plan.window.0 / u64::from(RECORDS) * u64::from(number));
+        let to = Destination(TopicPartition::new(INPUT, random.up_to(1) as i32));
         let record = Produce {
             to,
             key: None,
             value: Some(RecordValue::Text(format!("i{number}"))),
-            ..produce(shape, 0, 0)
+            ..produce(&plan.shape, 0, 0)
         };
-        planned.push((at, Step::Produce(record)));
-        if draw.one_in(1, 4) {
-            let (consumer, producer) = draw.of(2, &INSTANCES);
-
-            let stops = at + millis(draw.between(3, 3, 30));
-            let goes_on = stops + millis(draw.of(4, &[500, SESSION + 3_000, SESSION + 6_000]));
-            let stop: Stop = if draw.one_in(5, 4) { Fault::kill } else { Fault::pause };
+        plan.at(at, Step::Produce(record));
+        if random.one_in(4) {
+            let (consumer, producer) = random.of(&INSTANCES);
+            let stops = at + millis(random.between(3, 30));
+            let goes_on = stops + millis(random.of(&[500, SESSION + 3_000, SESSION + 6_000]));
+            let stop: Stop = if random.one_in(4) { Fault::kill } else { Fault::pause };
             for client in [consumer, producer] {
-                planned.extend(stop(&node(client)).between(stops, goes_on));
+                plan.inject(stop(&node(client)), stops, goes_on);
             }
         }
     }
-    planned
 }
 
 /// Sends batches of several records to the application, if the plan has it.
@@ -105,7 +83,7 @@ pub(super) fn add_batches(plan: &mut Draft<'_>) {
     }
 }
 
-fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, cluster: &mut Cluster) {
+fn add_clients(plan: &mut Draft<'_>, (consumer, producer): (&str, &str), timeout: u64) {
     let mut reads = Table::default();
     set(&mut reads, "group.id", "x");
     set(&mut reads, "auto.offset.reset", "earliest");
@@ -120,14 +98,7 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
     set(&mut writes, "transaction.timeout.ms", timeout);
     set(&mut writes, "request.timeout.ms", 5_000);
     // Shorten the producer's `delivery.timeout.ms`, because the default of two minutes is longer than the trial.
-    if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
-        set(&mut writes, "delivery.timeout.ms", 12_000);
-    }
-    for (name, settings) in [(consumer, reads), (producer, writes)] {
-        let spec = ClientSpec { settings, ..ClientSpec::default() };
-        cluster
-            .clients
-            .add(name.to_owned(), spec)
-            .expect("no generated scenario already has a client with this name");
-    }
+    set_if_known(&mut writes, ConfigKind::Producer, plan.era, "delivery.timeout.ms", 12_000);
+    plan.add_client(consumer, ClientSpec { settings: reads, ..ClientSpec::default() });
+    plan.add_client(producer, ClientSpec { settings: writes, ..ClientSpec::default() });
 }

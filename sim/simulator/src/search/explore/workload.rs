@@ -1,8 +1,8 @@
 //! Generates the workload of a trial. Every partition gets a stream of records with distinct values. Single records are
 //! also sent close to the times of the faults.
 
-use super::draw::{Draws, Purpose};
-use super::shape::{CONSUMER, Shape};
+use super::draw::{Draws, Random};
+use super::shape::{CONSUMER, Shape, millis};
 use super::steps::consumption;
 use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::words::{Destination, Many, Partition, Span};
@@ -51,22 +51,33 @@ fn writer(shape: &Shape, which: usize) -> String {
     writers[which % writers.len()].clone()
 }
 
+/// Returns a step in which any producer sends one record to the partition with the index `to`, or sometimes a batch.
+pub(super) fn one_or_batch(random: &Random, shape: &Shape, to: usize, value: &str) -> Step {
+    let mut step = produce(shape, random.up_to(7) as usize, to);
+    if random.one_in(4) {
+        step.values = Some(batch(value));
+    } else {
+        step.value = Some(RecordValue::Text(value.to_owned()));
+    }
+    Step::Produce(step)
+}
+
 /// Generates the records that producers send while faults are being injected. This includes single records that are
 /// sent close to the times of the faults (`moments`).
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
+    let random = &draws.stream("workload");
     let mut planned = Vec::new();
     // In half of the trials, the stream has at most five records for each partition. Many leader election bugs appear
     // only when few records are written.
-    let most = draws.about(Purpose::Workload, 900).weighed(0, &[(MOST_RECORDS, 3), (5, 1), (2, 1), (1, 1)]);
+    let most = random.weighed(&[(MOST_RECORDS, 3), (5, 1), (2, 1), (1, 1)]);
     for to in 0..shape.partitions.len() {
-        let draw = draws.about(Purpose::Workload, to as u32);
-        let every = draw.of(0, &[100_000, 250_000, 400_000, 700_000, 1_500_000]);
+        let every = random.of(&[100_000, 250_000, 400_000, 700_000, 1_500_000]);
         let count = (window.0 / every).clamp(most.min(3), most);
         let letter = char::from(b'a' + to as u8);
         let values = (1..=count).map(|number| format!("{letter}{number}")).collect();
-        let by = draw.up_to(1, 7) as usize;
-        let begins = draw.up_to(2, 300) * 1000;
-        if draw.one_in(3, 4) {
+        let by = random.up_to(7) as usize;
+        let begins = random.up_to(300) * 1000;
+        if random.one_in(4) {
             // For one partition in four, start the workload with a batch of three records.
             let values = Some(batch(&format!("{letter}0")));
             planned.push((Micros(begins), Step::Produce(Produce { values, ..produce(shape, by, to) })));
@@ -76,22 +87,13 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]
         planned.push((Micros(begins + 1000), Step::Produce(step)));
     }
     for (index, moment) in moments.iter().enumerate() {
-        let draw = draws.about(Purpose::Workload, 1000 + index as u32);
-        for number in 0..draw.up_to(0, 3) as usize {
-            let place = 1 + 4 * number;
-            let to = draw.up_to(place, shape.partitions.len() as u64 - 1) as usize;
-            let value = format!("x{}", 1 + index * 4 + number);
-            let by = draw.up_to(place + 1, 7) as usize;
-            let at = (moment.0 + draw.up_to(place + 2, 1_500) * 1000).saturating_sub(500_000);
-            let step = if draw.one_in(place + 3, 4) {
-                Produce { values: Some(batch(&value)), ..produce(shape, by, to) }
-            } else {
-                Produce { value: Some(RecordValue::Text(value)), ..produce(shape, by, to) }
-            };
-            planned.push((Micros(at), Step::Produce(step)));
+        for number in 1..=random.up_to(3) as usize {
+            let at = millis((moment.millis() + random.up_to(1_500)).saturating_sub(500));
+            let value = format!("x{}", index * 4 + number);
+            planned.push((at, one_or_batch(random, shape, random.index_in(&shape.partitions), &value)));
         }
     }
-    planned.extend(ends(draws, shape, window));
+    planned.extend(ends(random, shape, window));
     planned
 }
 
@@ -102,15 +104,14 @@ pub fn batch(value: &str) -> Vec<String> {
 
 /// Generates scenario steps in which a consumer repeatedly seeks to the end of a partition. Returns no steps unless the
 /// generated scenario has a second consumer for this purpose.
-fn ends(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
+fn ends(random: &Random, shape: &Shape, window: Micros) -> Vec<Planned> {
     if !shape.second_consumer {
         return Vec::new();
     }
-    let draw = draws.about(Purpose::Workload, 901);
-    let every = draw.of(0, &[150_000, 400_000, 1_000_000]);
-    let (of, _) = shape.partitions[draw.up_to(1, shape.partitions.len() as u64 - 1) as usize];
+    let every = random.of(&[150_000, 400_000, 1_000_000]);
+    let (of, _) = random.of(&shape.partitions);
     let seek = consumption(CONSUMER, Many(vec![Partition(of)]), StartAt::Latest);
-    let from = draw.up_to(2, window.0 / 2);
+    let from = random.up_to(window.0 / 2);
     let count = ((window.0 - from) / every).min(MOST_RECORDS);
     (0..count).map(|number| (Micros(from + number * every), seek.clone())).collect()
 }

@@ -141,10 +141,10 @@ impl Script<'_> {
         let specific: Vec<Change> = past.request.outdated_by.iter().copied().filter(|it| fits(*it)).collect();
         let general: Vec<(Change, u32)> =
             changes(past.subject).iter().copied().filter(|(it, _)| fits(*it)).collect();
-        if specific.is_empty() || self.one_in(if is_first { 4 } else { 2 }) {
-            self.choose_weighted(&general)
+        if specific.is_empty() || self.random.one_in(if is_first { 4 } else { 2 }) {
+            self.random.weighed(&general)
         } else {
-            self.choose(&specific)
+            self.random.of(&specific)
         }
     }
 
@@ -233,11 +233,11 @@ impl Script<'_> {
     /// Changes the leader of a partition, often while it has writes that it cannot commit. Some of those have timed
     /// out by then.
     fn replace_leader(&mut self, of: TopicPartition, past: &Past) {
-        if self.one_in(2) {
+        if self.random.one_in(2) {
             return self.change_leader(of);
         }
         let releases = self.stall_replication(of);
-        for _ in 0..self.choose(&[1, 1, 3]) {
+        for _ in 0..self.random.of(&[1, 1, 3]) {
             self.work(past.subject);
         }
         self.wait_one_of(&[20, 100, 100, 1_000, 6_000]);

@@ -29,14 +29,14 @@ impl Script<'_> {
         if !self.may_damage(id) {
             return self.restart_broker(&broker);
         }
-        let factor = self.choose(&[1, 20]);
+        let factor = self.random.of(&[1, 20]);
         let normal_speed = self.start(Fault::slow_disk(&broker, factor));
-        for _ in 0..self.choose(&[1, 4]) {
+        for _ in 0..self.random.of(&[1, 4]) {
             self.write();
         }
         self.wait_one_of(&[1, 5, 20, 100]);
         let survives =
-            self.choose(&[SurvivesWord::AnySubset, SurvivesWord::TornTail, SurvivesWord::SomePrefix]);
+            self.random.of(&[SurvivesWord::AnySubset, SurvivesWord::TornTail, SurvivesWord::SomePrefix]);
         let failure = Fault::power_off(id, survives, self.budget).expect("the budget has counted the broker");
         self.start(failure);
         self.add_all(normal_speed);
@@ -91,9 +91,9 @@ impl Script<'_> {
 
     /// Starts to move a replica to the other log directory. A throttled move takes some seconds.
     pub(super) fn move_replica(&mut self, broker: &Role) {
-        let throttle = self.choose(&[None, Some(500)]);
+        let throttle = self.random.of(&[None, Some(500)]);
         // The script does not know where the replica is, so it first asks for the other directory.
-        let first = self.choose(&[0, 1]);
+        let first = self.random.of(&[0, 1]);
         self.operate(replica_move(self.focus, broker, LOG_DIRS[first], None));
         self.wait_one_of(&[5, 1_200]);
         self.operate(replica_move(self.focus, broker, LOG_DIRS[1 - first], throttle));
@@ -106,14 +106,14 @@ impl Script<'_> {
 
         self.operate(replica_move(self.focus, broker, directory, None));
         self.wait_one_of(&[5, REGISTRATION, REGISTRATION]);
-        if self.one_in(3) {
+        if self.random.one_in(3) {
             self.fence_followers(self.focus);
         }
-        let how = self.choose(&[LogDirFault::Broken, LogDirFault::Full]);
+        let how = self.random.of(&[LogDirFault::Broken, LogDirFault::Full]);
         let repair = self.start(Fault::fail_directory(broker, directory, how));
         self.write();
         self.wait_one_of(&[100, 2_500]);
-        if self.one_in(2) {
+        if self.random.one_in(2) {
             self.add(Step::Fence(broker.clone()));
         }
         self.repairs.extend(repair);

@@ -6,7 +6,7 @@ use crate::scenarios::condition::{Condition, ShareIs};
 use crate::scenarios::step::{Seek, ShareSubscribe, StartWord, Step};
 use crate::scenarios::words::{Many, Partition, Span};
 use crate::search::explore::faults::fault::Fault;
-use crate::search::explore::groups::may_close_at_any_time;
+use crate::search::explore::groups::departure;
 use crate::search::explore::shape::{millis, node};
 use crate::search::explore::steps::{by, subscription, when};
 use kafka::command::StartAt;
@@ -29,7 +29,7 @@ impl Script<'_> {
 
     /// Subscribes the guest to the share group. It takes `processing` milliseconds for each record.
     fn share_as_guest(&mut self, processing: u64) {
-        let commits = self.one_in(2).then_some(true);
+        let commits = self.random.one_in(2).then_some(true);
         self.add(Step::ShareSubscribe(ShareSubscribe {
             by: by(GUEST),
             to: self.cast.shape.topics(),
@@ -47,7 +47,7 @@ impl Script<'_> {
         if !self.guests.contains(&GUEST) {
             self.guests.push(GUEST);
         }
-        let processing = self.choose(&[lock / 2, lock + 20]);
+        let processing = self.random.of(&[lock / 2, lock + 20]);
         self.share_as_guest(processing);
         self.wait(1_200);
         self.write_everywhere();
@@ -78,14 +78,14 @@ impl Script<'_> {
 
     /// Subscribes a member to only one topic until the episode ends.
     pub(super) fn narrow_subscription(&mut self, member: &str) {
-        let topic = self.choose(&self.cast.shape.topics().0);
+        let topic = self.random.of(&self.cast.shape.topics().0);
         self.add(subscription(member, Many(vec![topic])));
         self.repairs.push(subscription(member, topics_of(self.cast.shape, member)));
     }
 
     /// Makes a member seek to the start of each partition that it owns.
     pub(super) fn rewind_member(&mut self, member: &str) {
-        let to = StartWord(self.choose(&[StartAt::Earliest, StartAt::Offset(Offset::ZERO)]));
+        let to = StartWord(self.random.of(&[StartAt::Earliest, StartAt::Offset(Offset::ZERO)]));
         for (of, _) in &self.cast.shape.partitions {
             self.add(Step::Seek(Seek { by: member.to_owned(), of: Partition(*of), to }));
         }
@@ -98,9 +98,7 @@ impl Script<'_> {
     /// Makes a member of the consumer group leave and join again, which changes the generation twice.
     pub(super) fn leave_and_join(&mut self, member: &str) {
         let topics = topics_of(self.cast.shape, member);
-        let may_close = may_close_at_any_time(self.cast.cluster, member);
-        let leave = if may_close && self.one_in(2) { Step::Close } else { Step::Unsubscribe };
-        self.add(leave(by(member)));
+        self.add(self.random.of(&[departure(self.cast.cluster, member), Step::Unsubscribe(by(member))]));
         self.wait_one_of(&[50, 1_000, 4_000]);
         self.add(subscription(member, topics));
     }

@@ -47,7 +47,7 @@ impl Script<'_> {
         let may_refuse = self.cast.permissions.refuses_writes
             && past.log != self.focus
             && (self.cast.share_members.is_empty() || past.log.topic.name() != OFFSETS_TOPIC);
-        match self.choose_weighted(&[
+        match self.random.weighed(&[
             (StalledReplication, 3),
             (TooFewReplicas, 2),
             (AbsentFollower, if past.log == self.focus { 3 } else { 1 }),
@@ -69,8 +69,11 @@ impl Script<'_> {
             RefusedWrites => self.refuse_writes(past),
             LaggingMetadata => self.delay_metadata(),
             StalledQuorum => {
-                let voters =
-                    if self.one_in(3) { vec![past.controller.clone()] } else { self.cast.controllers() };
+                let voters = if self.random.one_in(3) {
+                    vec![past.controller.clone()]
+                } else {
+                    self.cast.controllers()
+                };
                 voters
                     .into_iter()
                     .flat_map(|voter| self.hold(requests_of(ApiKey::Fetch, Some(voter))))
@@ -82,8 +85,8 @@ impl Script<'_> {
                 vec![heal_links(vec![control_plane()], vec![control_plane()])]
             }
             HeldApi => {
-                let api = self.choose(&past.subject.requests()).api;
-                let response = self.one_in(2);
+                let api = self.random.of(&past.subject.requests()).api;
+                let response = self.random.one_in(2);
                 self.hold(Messages { response, ..requests_of(api, None) })
             }
             SlowMember => {
@@ -100,7 +103,7 @@ impl Script<'_> {
     fn delay_metadata(&mut self) -> Vec<Step> {
         let fetches = requests_of(ApiKey::Fetch, Some(Role::Leader(self.focus)));
         let responses = Messages { to: Some(Role::Controller), response: true, ..fetches };
-        if self.one_in(2) {
+        if self.random.one_in(2) {
             return self.hold(responses);
         }
         // The delay is below `controller.quorum.request.timeout.ms`, so the broker still makes progress.

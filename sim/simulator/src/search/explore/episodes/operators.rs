@@ -2,12 +2,13 @@
 
 use super::script::{Script, eventually};
 use crate::scenarios::cluster::TopicSpec;
-use crate::scenarios::step::{AddPartitions, CreateTopic, DeleteTopic, SetQuota, Step, WayWord};
+use crate::scenarios::step::{SetQuota, Step, WayWord};
 use crate::scenarios::words::Role;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::shape::set;
 use crate::search::explore::steps::{
-    broker_setting, feature_change, one_setting, record_deletion, topic_setting,
+    broker_setting, feature_change, one_setting, partition_increase, record_deletion, topic_creation,
+    topic_deletion, topic_setting,
 };
 use kafka::command::StartAt;
 use kafka::metadata::version::MetadataVersion;
@@ -22,19 +23,15 @@ impl Script<'_> {
     /// Deletes the topic of the episode, and creates another with its name. A transaction may continue in between.
     pub(super) fn recreate_topic(&mut self) {
         let topic = self.focus.topic.to_string();
-        self.operate(Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None }));
+        self.operate(topic_deletion(&topic));
         self.wait_one_of(&[100, 600]);
-        if self.transactor.is_some() && self.one_in(2) {
+        if self.transactor.is_some() && self.random.one_in(2) {
             self.next_transaction();
         }
-        self.add(eventually(vec![Step::CreateTopic(CreateTopic {
-            topic,
-            spec: self.focus_spec(),
-            refused: None,
-        })]));
+        self.add(eventually(vec![topic_creation(&topic, self.focus_spec())]));
         self.wait(300);
         // A reader that keeps its position often ends the trial with the known flaw `kept-position`.
-        if !self.one_in(4) {
+        if !self.random.one_in(4) {
             self.add(self.read_from(StartAt::Earliest));
         }
     }
@@ -45,33 +42,27 @@ impl Script<'_> {
         let replicas = self.replicas(self.focus).clone();
         let mut spec = TopicSpec { assignment: Some(vec![replicas]), ..TopicSpec::default() };
         set(&mut spec.settings, MIN_ISR, self.cast.shape.min_isr);
-        self.operate(Step::CreateTopic(CreateTopic { topic: topic.clone(), spec, refused: None }));
+        self.operate(topic_creation(&topic, spec));
         topic
     }
 
     pub(super) fn add_partition(&mut self) {
         self.added_partitions += 1;
-        let topic = self.focus.topic.to_string();
         let partitions = self.focus_spec().partition_count() + self.added_partitions;
-        self.operate(Step::AddPartitions(AddPartitions {
-            topic,
-            partitions,
-            assignment: None,
-            refused: None,
-        }));
+        self.operate(partition_increase(self.focus.topic.name(), partitions, None));
     }
 
     pub(super) fn delete_records(&mut self) {
         // The last offset is usually above the high watermark.
-        let before = self.choose(&[-1, 1, 3, 8, 1_000]);
+        let before = self.random.of(&[-1, 1, 3, 8, 1_000]);
         self.operate(record_deletion(self.focus, before));
     }
 
     /// Sets or removes a setting of the topic that weakens no guarantee.
     pub(super) fn change_topic_setting(&mut self) {
         let (name, value) =
-            self.choose(&[("segment.ms", 500), ("flush.messages", 1), ("index.interval.bytes", 1)]);
-        let value = (!self.one_in(3)).then_some(value);
+            self.random.of(&[("segment.ms", 500), ("flush.messages", 1), ("index.interval.bytes", 1)]);
+        let value = (!self.random.one_in(3)).then_some(value);
         self.operate(topic_setting(self.focus, name, value));
     }
 
@@ -84,7 +75,7 @@ impl Script<'_> {
     /// Changes the brokers' `min.insync.replicas` in a way that the controller refuses with eligible leader replicas.
     /// Without them, the value stays at its default.
     pub(super) fn change_broker_setting(&mut self, broker: &Role) {
-        let broker = self.one_in(2).then(|| broker.clone());
+        let broker = self.random.one_in(2).then(|| broker.clone());
         let value = broker.as_ref().map(|_| 1);
         self.operate(broker_setting(broker, MIN_ISR, value));
     }

@@ -79,7 +79,7 @@ impl Script<'_> {
     /// Adds an episode in which the past returns.
     pub fn let_the_past_return(&mut self) {
         let past = self.choose_past();
-        let onset = self.choose_weighted(&[
+        let onset = self.random.weighed(&[
             (Onset::Never, 5),
             (Onset::BeforeRequest, 1),
             (Onset::BeforeChanges, 3),
@@ -94,7 +94,7 @@ impl Script<'_> {
         if onset == Onset::BeforeChanges {
             end_of_obstacle = self.obstruct(&past);
         }
-        for number in 0..self.choose_weighted(&[(0, 1), (1, 3), (2, 3), (3, 1)]) {
+        for number in 0..self.random.weighed(&[(0, 1), (1, 3), (2, 3), (3, 1)]) {
             if number > 0 {
                 self.work(past.subject);
             }
@@ -106,11 +106,11 @@ impl Script<'_> {
             end_of_obstacle = self.obstruct(&past);
         }
         self.work(past.subject);
-        if self.one_in(4) {
+        if self.random.one_in(4) {
             self.end_transaction();
         }
         self.wait_one_of(&[1, 5, 30, 300, 300, 1_500]);
-        if self.one_in(5) {
+        if self.random.one_in(5) {
             self.return_to_new_leader(&past, &ending);
         }
         self.add_all(ending);
@@ -143,23 +143,23 @@ impl Script<'_> {
 
     fn choose_past(&mut self) -> Past {
         let cast = self.cast;
-        let subject = self.choose_weighted(&Subject::ALL.map(|subject| (subject, self.weight(subject))));
+        let subject = self.random.weighed(&Subject::ALL.map(|subject| (subject, self.weight(subject))));
         let mut requests = subject.requests();
         requests.retain(|request| self.allows(request.cause));
-        let request = self.choose(&requests);
+        let request = self.random.of(&requests);
         let member = match subject {
             // Only the first member has a successor.
-            Subject::Group if self.one_in(3) => cast.shape.members[0].0.clone(),
-            Subject::Group => self.choose(&cast.shape.members).0,
-            Subject::Share => self.choose(&cast.share_members),
-            Subject::Transform => self.choose(&INSTANCES).0.to_owned(),
+            Subject::Group if self.random.one_in(3) => cast.shape.members[0].0.clone(),
+            Subject::Group => self.random.of(&cast.shape.members).0,
+            Subject::Share => self.random.of(&cast.share_members),
+            Subject::Transform => self.random.of(&INSTANCES).0.to_owned(),
             Subject::Offsets => PAIR[0].to_owned(),
             _ => READER.to_owned(),
         };
         let api = in_protocol(request.api, cast.shape.uses_consumer_protocol(&member));
         let log = subject.internal_topic(api).map_or(self.focus, |topic| self.partition_of(topic));
         let replicas = self.replicas(self.focus).clone();
-        let follower = self.choose(&replicas[usize::from(replicas.len() > 1)..]);
+        let follower = self.random.of(&replicas[usize::from(replicas.len() > 1)..]);
         let broker = match request.sender {
             Sender::Leader => replicas[0],
             Sender::Follower => follower,
@@ -167,9 +167,9 @@ impl Script<'_> {
                 let partition = self.partition_of(topic);
                 self.replicas(partition)[0]
             }
-            _ => self.choose(&replicas),
+            _ => self.random.of(&replicas),
         };
-        let controller = self.choose(&cast.controllers());
+        let controller = self.random.of(&cast.controllers());
         let first_leader = self.replicas(log)[0];
         Past { subject, request, api, log, first_leader, broker, follower, controller, member }
     }
@@ -190,7 +190,7 @@ impl Script<'_> {
 
     /// Keeps the actor or its request from the present. Returns the steps that end this.
     fn detain(&mut self, past: &Past) -> Vec<Step> {
-        let delay = self.choose_weighted(&[
+        let delay = self.random.weighed(&[
             (Delay::Request, 10),
             (Delay::Response, 4),
             (Delay::LostResponse, 2),
@@ -216,7 +216,7 @@ impl Script<'_> {
             _ => None,
         };
         // Without a count, the retries are late too, so that none of them takes effect before the changes.
-        let count = self.choose(&[Some(1), Some(1), Some(1), Some(2), None]);
+        let count = self.random.of(&[Some(1), Some(1), Some(1), Some(2), None]);
         let messages =
             Messages { to, response: delay != Delay::Request, count, ..requests_of(past.api, past.actor()) };
         let release =
@@ -224,7 +224,7 @@ impl Script<'_> {
         self.apply(past.request.cause, past);
         self.wait_for_change(past);
         // A response is lost with its connection, and a request that has been sent is not.
-        if delay == Delay::Request && !self.one_in(3) {
+        if delay == Delay::Request && !self.random.one_in(3) {
             if let Some(actor) = past.actor() {
                 self.reset_connections(&actor);
             } else if past.request.sender == Sender::Forwarder {
@@ -250,7 +250,7 @@ impl Script<'_> {
             Sender::Leader | Sender::Follower | Sender::Coordinator(_) | Sender::Controller
         );
         let mut others = if is_server { self.cast.controllers() } else { self.cast.shape.broker_roles() };
-        if is_server && self.one_in(3) {
+        if is_server && self.random.one_in(3) {
             others.extend(self.cast.shape.broker_roles());
         }
         others.retain(|other| other != actor);
@@ -281,14 +281,14 @@ impl Script<'_> {
     fn continue_work(&mut self, past: &Past) {
         self.work(past.subject);
         self.wait_one_of(&[10, 300]);
-        if self.one_in(2) {
-            let log = self.choose(&[past.log, self.focus]);
+        if self.random.one_in(2) {
+            let log = self.random.of(&[past.log, self.focus]);
             self.elect_next_replica(log);
             self.wait(300);
             self.work(past.subject);
         }
         self.end_transaction();
-        if self.one_in(4) {
+        if self.random.one_in(4) {
             self.add(self.read_from(StartAt::Earliest));
         }
     }
@@ -343,7 +343,7 @@ impl Script<'_> {
         if past.subject != Subject::Transaction || !is_replaced {
             return;
         }
-        if self.one_in(2) {
+        if self.random.one_in(2) {
             self.add(Step::Begin(by(RIVALS[0])));
             self.write_as(RIVALS[0], self.focus);
         }

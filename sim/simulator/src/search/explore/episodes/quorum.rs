@@ -12,7 +12,7 @@ impl Script<'_> {
     /// Stops the active controller until another one is elected.
     pub(super) fn change_controller(&mut self) {
         let stops: [Stop; 2] = [Fault::kill, Fault::shut_down];
-        let stop = self.choose(&stops);
+        let stop = self.random.of(&stops);
         self.inject(stop(&Role::Controller).ended_on(&self.cast.controllers()), &[200, 3_500]);
         self.wait_one_of(&[100, 2_500]);
     }
@@ -22,8 +22,8 @@ impl Script<'_> {
         let mut voters = self.cast.controllers();
         if let Some(replaced) = &self.cast.permissions.replaced_controller {
             voters = vec![replaced.clone()];
-        } else if !self.one_in(3) {
-            voters = vec![self.choose(&voters)];
+        } else if !self.random.one_in(3) {
+            voters = vec![self.random.of(&voters)];
         }
         let changes = voters.into_iter().map(|controller| ChangeVoter { controller, refused: None });
         for change in changes.clone() {

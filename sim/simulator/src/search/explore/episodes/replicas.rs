@@ -38,7 +38,7 @@ impl Script<'_> {
     pub(super) fn change_leader(&mut self, of: TopicPartition) {
         use NewEpoch::*;
         let leader = Role::Leader(of);
-        match self.choose_weighted(&[
+        match self.random.weighed(&[
             (Election, 3),
             (Fencing, 2),
             (Crash, 2),
@@ -109,7 +109,7 @@ impl Script<'_> {
         self.reassign(of, target);
         self.wait(1_200);
         self.write();
-        if self.one_in(2) {
+        if self.random.one_in(2) {
             for id in former.iter().rev() {
                 self.add(Step::Fence(broker_role(*id)));
             }
@@ -158,7 +158,7 @@ impl Script<'_> {
     }
 
     pub(super) fn stop_and_start(&mut self, id: i32) {
-        match self.choose_weighted(&[(Stop::Crash, 2), (Stop::Shutdown, 2), (Stop::PowerFailure, 1)]) {
+        match self.random.weighed(&[(Stop::Crash, 2), (Stop::Shutdown, 2), (Stop::PowerFailure, 1)]) {
             Stop::Crash => self.restart_broker(&broker_role(id)),
             Stop::Shutdown => self.shut_down(&broker_role(id)),
             Stop::PowerFailure => self.tear_writes(id),

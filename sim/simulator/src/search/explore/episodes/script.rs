@@ -1,10 +1,10 @@
-//! Collects the steps of episodes in the order of their times, and makes their random choices.
+//! Collects the steps of episodes in the order of their times.
 
 use super::cast::{Cast, Replicas};
 use crate::scenarios::step::{Messages, Step};
 use crate::scenarios::words::Role;
 use crate::search::explore::budget::Budget;
-use crate::search::explore::draw::{Draw, Draws, WORDS};
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::millis;
@@ -17,7 +17,7 @@ use kafka::time::Micros;
 const LONGEST_OUTAGE: Micros = Micros::from_millis(60_000);
 
 /// The episode that is being generated, and what the earlier episodes of its plan have changed.
-pub(in crate::search::explore) struct Script<'a> {
+pub(crate) struct Script<'a> {
     pub(super) cast: &'a Cast<'a>,
     pub(super) profile: Profile,
     pub(super) budget: &'a mut Budget,
@@ -35,12 +35,9 @@ pub(in crate::search::explore) struct Script<'a> {
     pub(super) added_partitions: i32,
     /// The steps that end the episode's lasting changes, after the late request has arrived.
     pub(super) repairs: Vec<Step>,
-    draws: &'a Draws,
+    pub(super) random: &'a Random,
     /// The number of the episode, which no other in its run has.
     number: u32,
-    /// The random values from which the next choice is made, and the number of choices so far.
-    draw: Draw,
-    choices: usize,
     names: u32,
     now: Micros,
     steps: Vec<Planned>,
@@ -50,26 +47,23 @@ impl<'a> Script<'a> {
     pub fn new(
         cast: &'a Cast<'a>,
         profile: Profile,
-        draws: &'a Draws,
+        random: &'a Random,
         number: u32,
         budget: &'a mut Budget,
     ) -> Script<'a> {
-        let draw = draws.of_episode(number, 0);
         Script {
             cast,
             profile,
             budget,
             partitions: cast.partitions.clone(),
-            focus: draw.of(0, &cast.shape.partitions).0,
+            focus: random.of(&cast.shape.partitions).0,
             transactor: None,
             has_successor: false,
             guests: Vec::new(),
             added_partitions: 0,
             repairs: Vec::new(),
-            draws,
+            random,
             number,
-            draw,
-            choices: 1,
             names: 0,
             now: Micros::ZERO,
             steps: Vec::new(),
@@ -82,36 +76,10 @@ impl<'a> Script<'a> {
         let end = start + self.now + PATIENCE;
         self.now = Micros::ZERO;
         self.number += 1;
-        self.choices = 0;
         self.names = 0;
         self.transactor = None;
-        self.focus = self.choose(&self.cast.shape.partitions).0;
+        self.focus = self.random.of(&self.cast.shape.partitions).0;
         end
-    }
-
-    /// Returns the place of an unused random value in `self.draw`.
-    fn next_place(&mut self) -> usize {
-        let place = self.choices % WORDS;
-        if place == 0 {
-            self.draw = self.draws.of_episode(self.number, (self.choices / WORDS) as u32);
-        }
-        self.choices += 1;
-        place
-    }
-
-    pub(super) fn choose<T: Clone>(&mut self, all: &[T]) -> T {
-        let place = self.next_place();
-        self.draw.of(place, all)
-    }
-
-    pub(super) fn choose_weighted<T: Copy>(&mut self, all: &[(T, u32)]) -> T {
-        let place = self.next_place();
-        self.draw.weighed(place, all)
-    }
-
-    pub(super) fn one_in(&mut self, of: u64) -> bool {
-        let place = self.next_place();
-        self.draw.one_in(place, of)
     }
 
     /// Returns a number that no other call in the run returns.
@@ -141,8 +109,7 @@ impl<'a> Script<'a> {
     }
 
     pub(super) fn wait_one_of(&mut self, milliseconds: &[u64]) {
-        let chosen = self.choose(milliseconds);
-        self.wait(chosen);
+        self.wait(self.random.of(milliseconds));
     }
 
     /// Adds a request of an operator, for whose response the later steps do not wait.
@@ -200,7 +167,7 @@ impl<'a> Script<'a> {
     pub(super) fn partition_of(&mut self, topic: &str) -> TopicPartition {
         let all = self.partitions.iter().map(|(partition, _)| *partition);
         let all: Vec<TopicPartition> = all.filter(|partition| partition.topic.name() == topic).collect();
-        if all.is_empty() { self.focus } else { self.choose(&all) }
+        if all.is_empty() { self.focus } else { self.random.of(&all) }
     }
 }
 

@@ -5,17 +5,16 @@ use super::time;
 use super::work::{LARGEST_REQUEST, SHORT_DELIVERY};
 use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::given::CLASSIC_ONLY;
-use crate::scenarios::step::{Fault as DiskFault, Step};
+use crate::scenarios::step::Step;
 use crate::search::explore::clients;
 use crate::search::explore::draft::{Draft, Episodes};
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{
     LOG_DIRS, METADATA_AGE, SEGMENT_BYTES, is_internal, node, replicate_fully, set,
 };
-use crate::search::explore::steps::by;
+use crate::search::explore::steps::{by, wipes_disk};
 use crate::search::explore::transforms::INSTANCES;
-use kafka::config::{ConfigKind, default_of};
 use kafka::metadata::features::KRAFT_FEATURE;
 
 const INSTANCE_ID: &str = "group.instance.id";
@@ -36,50 +35,48 @@ const BROKER_SETTINGS: [(&str, u32); 5] = [
     ("controller.quorum.fetch.snapshot.max.bytes", 500),
 ];
 
-pub(super) fn add_clients(draw: Draw, plan: &mut Draft<'_>) {
-    add_producer(draw, plan, WRITER, None);
+pub(super) fn add_clients(random: &Random, plan: &mut Draft<'_>) {
+    // A script assumes that all its producers have the same timeouts.
+    let shared = random.fork();
+    add_producer(&shared.clone(), plan, WRITER, None);
     plan.cleanup.push(Step::Resume(node(WRITER)));
     if !clients::are_healed(&plan.shape) {
         plan.cleanup.push(Step::Restart(node(WRITER)));
     }
     if !plan.shape.transactional.is_empty() {
         for name in RIVALS {
-            add_producer(draw, plan, name, Some(TRANSACTIONAL_ID));
+            add_producer(&shared.clone(), plan, name, Some(TRANSACTIONAL_ID));
         }
-        if draw.in_ten(4, 4) {
+        if random.in_ten(4) {
             plan.cluster.features.replace("transaction.version", 1);
         }
-        add_pair(draw, plan);
+        add_pair(random, plan);
     }
-    vary_members(draw, plan);
-    if draw.one_in(5, 2) {
+    vary_members(random, plan);
+    if random.one_in(2) {
         add_successor(plan);
     }
-    add_guests(draw, plan);
-    add_share_guests(draw, plan);
-    if has_transform(plan) && draw.one_in(6, 2) {
+    add_guests(random, plan);
+    add_share_guests(random, plan);
+    if plan.has_transform() && random.one_in(2) {
         for (consumer, _) in INSTANCES {
             use_consumer_protocol(plan, consumer);
         }
     }
 }
 
-fn has_transform(plan: &Draft<'_>) -> bool {
-    plan.cluster.clients.get(INSTANCES[0].0).is_some()
-}
-
-fn add_producer(draw: Draw, plan: &mut Draft<'_>, name: &str, transactional_id: Option<&str>) {
+fn add_producer(random: &Random, plan: &mut Draft<'_>, name: &str, transactional_id: Option<&str>) {
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "acks", "all");
     set(&mut spec.settings, "enable.idempotence", true);
     set(&mut spec.settings, "linger.ms", 0);
-    set(&mut spec.settings, "request.timeout.ms", draw.of(0, &[500, 2_000]));
-    set(&mut spec.settings, "delivery.timeout.ms", draw.of(1, &[SHORT_DELIVERY, SHORT_DELIVERY, 12_000]));
-    set(&mut spec.settings, "max.block.ms", draw.of(2, &[3_000, 15_000]));
-    set(&mut spec.settings, "metadata.max.age.ms", draw.of(8, &[1_000, METADATA_AGE.millis()]));
+    set(&mut spec.settings, "request.timeout.ms", random.of(&[500, 2_000]));
+    set(&mut spec.settings, "delivery.timeout.ms", random.of(&[SHORT_DELIVERY, SHORT_DELIVERY, 12_000]));
+    set(&mut spec.settings, "max.block.ms", random.of(&[3_000, 15_000]));
+    set(&mut spec.settings, "metadata.max.age.ms", random.of(&[1_000, METADATA_AGE.millis()]));
     if let Some(id) = transactional_id {
         set(&mut spec.settings, "transactional.id", id);
-        set(&mut spec.settings, "transaction.timeout.ms", draw.of(3, &[5_000, 20_000]));
+        set(&mut spec.settings, "transaction.timeout.ms", random.of(&[5_000, 20_000]));
         set(&mut spec.settings, "max.request.size", LARGEST_REQUEST);
         plan.shape.transactional.push(name.to_owned());
     }
@@ -105,10 +102,11 @@ fn temporary_member(model: &ClientSpec) -> ClientSpec {
 }
 
 /// Makes the group rebalance and commit often enough for several generations to fit into an episode.
-fn vary_members(draw: Draw, plan: &mut Draft<'_>) {
+fn vary_members(random: &Random, plan: &mut Draft<'_>) {
     // An extra may have added a consumer to the group, which needs the same assignor.
+    let is_sticky = random.one_in(3);
     for (_, spec) in &mut plan.cluster.clients.0 {
-        if spec.settings.get(ASSIGNOR).is_some() && draw.one_in(9, 3) {
+        if spec.settings.get(ASSIGNOR).is_some() && is_sticky {
             spec.settings.replace(ASSIGNOR, STICKY);
         }
     }
@@ -120,12 +118,12 @@ fn vary_members(draw: Draw, plan: &mut Draft<'_>) {
         }
         let settings = &mut plan.client(&name).settings;
         if settings.get("auto.commit.interval.ms").is_some() {
-            settings.replace("auto.commit.interval.ms", draw.of(10, &[400, 1_500]));
+            settings.replace("auto.commit.interval.ms", random.of(&[400, 1_500]));
         }
     }
 }
 
-fn add_guests(draw: Draw, plan: &mut Draft<'_>) {
+fn add_guests(random: &Random, plan: &mut Draft<'_>) {
     let Some((model, _)) = plan.shape.members.last().cloned() else { return };
     let mut guest = temporary_member(plan.client(&model));
     guest.settings.0.retain(|(name, _)| name != INSTANCE_ID && name != "client.id");
@@ -136,12 +134,12 @@ fn add_guests(draw: Draw, plan: &mut Draft<'_>) {
     }
     plan.add_client(GUEST, guest);
     // Such a guest upgrades a classic group when it joins, and downgrades it when it leaves.
-    if draw.one_in(11, 3) {
+    if random.one_in(3) {
         use_consumer_protocol(plan, GUEST);
     }
 }
 
-fn add_share_guests(draw: Draw, plan: &mut Draft<'_>) {
+fn add_share_guests(random: &Random, plan: &mut Draft<'_>) {
     let mut specs = plan.cluster.clients.0.iter().map(|(_, spec)| spec);
     let Some(mut guest) = specs.find(|spec| spec.settings.get(ACKNOWLEDGEMENT_MODE).is_some()).cloned()
     else {
@@ -149,25 +147,26 @@ fn add_share_guests(draw: Draw, plan: &mut Draft<'_>) {
     };
     guest.settings.0.retain(|(name, _)| name != "client.id");
     guest.settings.replace(ACKNOWLEDGEMENT_MODE, "explicit");
-    guest.settings.replace("max.poll.records", draw.of(12, &[1, 3]));
+    guest.settings.replace("max.poll.records", random.of(&[1, 3]));
     let mut stranger = ClientSpec::default();
     set(&mut stranger.settings, "group.id", &guest.settings.get("group.id").expect("a member has a group").0);
     plan.add_client(GUEST, guest);
     plan.add_client(STRANGER, stranger);
 }
 
-fn add_pair(draw: Draw, plan: &mut Draft<'_>) {
+fn add_pair(random: &Random, plan: &mut Draft<'_>) {
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "group.id", "y");
     set(&mut spec.settings, "auto.offset.reset", "earliest");
     set(&mut spec.settings, "isolation.level", "read_committed");
     set(&mut spec.settings, "session.timeout.ms", 6_000);
     set(&mut spec.settings, "heartbeat.interval.ms", HEARTBEAT);
-    set(&mut spec.settings, "auto.commit.interval.ms", draw.of(13, &[200, 1_000]));
+    set(&mut spec.settings, "auto.commit.interval.ms", random.of(&[200, 1_000]));
     plan.cluster.settings.replace("group.initial.rebalance.delay.ms", 0);
+    let has_consumer_protocol = random.one_in(2);
     for name in PAIR {
         plan.add_client(name, spec.clone());
-        if draw.one_in(14, 2) {
+        if has_consumer_protocol {
             use_consumer_protocol(plan, name);
         }
     }
@@ -190,43 +189,43 @@ fn shorten_heartbeats(cluster: &mut Cluster) {
 }
 
 /// Varies the topics, and the settings of brokers and controllers.
-pub(super) fn vary_servers(draw: Draw, plan: &mut Draft<'_>) {
-    vary_topics(draw, plan);
-    if draw.one_in(2, 5) {
+pub(super) fn vary_servers(random: &Random, plan: &mut Draft<'_>) {
+    vary_topics(random, plan);
+    if random.one_in(5) {
         plan.cluster
             .settings
-            .replace("trial.first.producer.epoch", draw.of(3, &[32_762, 32_765, 32_766, 32_766]));
+            .replace("trial.first.producer.epoch", random.of(&[32_762, 32_765, 32_766, 32_766]));
         // Kafka throws exceptions for some requests in the last epoch.
         plan.unchecked.push("expected-errors");
     }
     // The other disk faults of a plan name their files relative to a single log directory.
     if plan.profile.has_power_failures()
-        && draw.one_in(4, 3)
+        && random.one_in(3)
         && !plan.has_step(|step| matches!(step, Step::Disk(_)))
     {
         for (_, settings) in &mut plan.cluster.brokers.0.0 {
             settings.replace("log.dirs", LOG_DIRS.join(","));
         }
-        plan.cluster.settings.replace("log.dir.failure.timeout.ms", draw.of(1, &[2_000, 30_000]));
+        plan.cluster.settings.replace("log.dir.failure.timeout.ms", random.of(&[2_000, 30_000]));
     }
     // Nobody restarts the producer of a `transform` whose id has expired.
-    if !plan.shape.transactional.is_empty() && !has_transform(plan) {
+    if !plan.shape.transactional.is_empty() && !plan.has_transform() {
         time::let_coordinators_expire(&mut plan.cluster);
     }
-    if plan.profile == Profile::Quorum && draw.one_in(5, 3) {
+    if plan.profile == Profile::Quorum && random.one_in(3) {
         plan.cluster.settings.replace("metadata.log.max.record.bytes.between.snapshots", 1_000);
         plan.cluster.settings.replace("metadata.max.retention.bytes", 2_000);
     }
-    for (place, (name, value)) in (6..).zip(BROKER_SETTINGS) {
+    for (name, value) in BROKER_SETTINGS {
         let applies = plan.profile == Profile::Share || !name.contains("share.");
-        if applies && draw.one_in(place, 3) && default_of(ConfigKind::Broker, plan.era, name).is_some() {
-            plan.cluster.settings.replace(name, value);
+        if applies && random.one_in(3) {
+            plan.set_if_known(name, value);
         }
     }
 }
 
-fn vary_topics(draw: Draw, plan: &mut Draft<'_>) {
-    let has_small_segments = draw.one_in(0, 2);
+fn vary_topics(random: &Random, plan: &mut Draft<'_>) {
+    let has_small_segments = random.one_in(2);
     for (name, spec) in &mut plan.cluster.topics.0 {
         if is_internal(name) {
             replicate_fully(spec, plan.shape.brokers);
@@ -243,20 +242,18 @@ fn vary_topics(draw: Draw, plan: &mut Draft<'_>) {
 }
 
 /// Chooses the changes that the rest of the plan allows, and makes the quorum dynamic if its voters will change.
-pub(super) fn permissions(draw: Draw, plan: &mut Draft<'_>, episodes: Episodes) -> Permissions {
+pub(super) fn permissions(random: &Random, plan: &mut Draft<'_>, episodes: Episodes) -> Permissions {
     let has_own_assignor = plan.cluster.clients.0.iter().any(|(_, spec)| spec.assignor.is_some());
     let controllers = plan.cluster.controller_names();
-    let affects_voters = |step: &Step| match step {
-        Step::Disk(disk) => disk.fault == DiskFault::Wipe,
-        other => matches!(other, Step::RemoveVoter(_) | Step::SetFeature(_)),
-    };
-    let changes_voters = controllers.len() >= 3 && !plan.has_step(affects_voters) && draw.in_ten(0, 7);
+    let affects_voters =
+        |step: &Step| wipes_disk(step) || matches!(step, Step::RemoveVoter(_) | Step::SetFeature(_));
+    let changes_voters = controllers.len() >= 3 && !plan.has_step(affects_voters) && random.in_ten(7);
     if changes_voters {
         plan.cluster.features.replace(KRAFT_FEATURE, 1);
     }
     Permissions {
         // Those applications cannot go on without their topics.
-        deletes_topics: !has_transform(plan)
+        deletes_topics: !plan.has_transform()
             && !has_own_assignor
             && !episodes.time_passes
             && !plan.has_step(|step| matches!(step, Step::DeleteTopic(_))),
@@ -264,9 +261,9 @@ pub(super) fn permissions(draw: Draw, plan: &mut Draft<'_>, episodes: Episodes) 
         creates_topics: true,
         sends_strangers: true,
         unregisters_brokers: true,
-        refuses_writes: !has_transform(plan) && !episodes.has_other_faults && !episodes.time_passes,
+        refuses_writes: !plan.has_transform() && !episodes.has_other_faults && !episodes.time_passes,
         changes_voters,
-        replaced_controller: (changes_voters && draw.one_in(1, 3)).then(|| node(&draw.of(2, &controllers))),
+        replaced_controller: (changes_voters && random.one_in(3)).then(|| node(&random.of(&controllers))),
     }
 }
 
@@ -287,7 +284,7 @@ pub(super) fn allow_recovery(plan: &mut Draft<'_>, first_step: usize) {
         }
     }
     // The group answers the stranger with INCONSISTENT_GROUP_PROTOCOL.
-    if plan.has_step(|step| matches!(step, Step::Subscribe(it) if it.by == by(STRANGER))) {
+    if plan.has_step(|step| matches!(step, Step::Subscribe(call) if call.by == by(STRANGER))) {
         plan.unchecked.push("expected-errors");
     }
     if plan.has_step(|step| matches!(step, Step::DeleteTopic(_))) {

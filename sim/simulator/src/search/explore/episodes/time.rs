@@ -10,11 +10,10 @@ use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::step::{KeyDistribution, Keys, Records, Step};
 use crate::scenarios::words::Jump;
 use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use crate::search::explore::shape::{METADATA_AGE, is_internal, node, set};
 use crate::search::explore::steps::{by, consumption};
 use kafka::command::StartAt;
-use kafka::config::{ConfigKind, default_of};
 use kafka::time::Micros;
 
 /// How long Kafka keeps anything, in milliseconds. It is longer than a run, so that only a jump reaches it.
@@ -65,18 +64,16 @@ pub(super) fn let_coordinators_expire(cluster: &mut Cluster) {
 }
 
 /// Gives a plan the settings with which everything expires in a jump, and the consumers that read afterwards.
-pub(super) fn prepare(draw: Draw, plan: &mut Draft<'_>) {
+pub(super) fn prepare(random: &Random, plan: &mut Draft<'_>) {
     let_coordinators_expire(&mut plan.cluster);
     for (name, value) in BROKER_SETTINGS {
-        if default_of(ConfigKind::Broker, plan.era, name).is_some() {
-            plan.cluster.settings.replace(name, value);
-        }
+        plan.set_if_known(name, value);
     }
     plan.cluster.settings.replace("log.cleaner.min.cleanable.ratio", "0.01");
     // The cleaner cannot merge segments whose small indexes are full. It would rewrite hundreds of them every second.
     plan.cluster.settings.0.retain(|(name, _)| name != "log.index.size.max.bytes");
-    let policy = draw.weighed(0, &[("compact", 5), ("delete", 3), ("compact,delete", 2)]);
-    let retention = draw.of(1, &[RETENTION, 2 * RETENTION]);
+    let policy = random.weighed(&[("compact", 5), ("delete", 3), ("compact,delete", 2)]);
+    let retention = random.of(&[RETENTION, 2 * RETENTION]);
     for (name, spec) in &mut plan.cluster.topics.0 {
         let is_used = plan.shape.partitions.iter().any(|(of, _)| of.topic.name() == name);
         if is_used && spec.settings.get("cleanup.policy").is_none() {
@@ -92,7 +89,7 @@ pub(super) fn prepare(draw: Draw, plan: &mut Draft<'_>) {
         let keys = Some(Keys::new(6, KeyDistribution::Uniform));
         plan.planned.insert(0, (Micros::ZERO, Step::Records(Records { keys, ..Records::default() })));
     }
-    if plan.cluster.clients.get(RIVALS[0]).is_some() && draw.in_ten(2, 7) {
+    if plan.cluster.clients.get(RIVALS[0]).is_some() && random.in_ten(7) {
         plan.client(RIVALS[0]).settings.replace("transaction.timeout.ms", LONGEST_TRANSACTION);
         // Another producer ends a transaction that this one has left open.
         let last = node(RIVALS[1]);
@@ -106,7 +103,7 @@ pub(super) fn prepare(draw: Draw, plan: &mut Draft<'_>) {
         set(&mut spec.settings, "fetch.max.wait.ms", 4_000);
         set(&mut spec.settings, "metadata.max.age.ms", METADATA_AGE.millis());
         // Small fetches begin in the middle of transactions.
-        set(&mut spec.settings, "max.partition.fetch.bytes", draw.of(3, &[200, 1_000_000]));
+        set(&mut spec.settings, "max.partition.fetch.bytes", random.of(&[200, 1_000_000]));
         plan.add_client(name, spec);
     }
 }
@@ -116,9 +113,10 @@ impl Script<'_> {
     pub(super) fn let_time_pass(&mut self) {
         self.work_everywhere();
         self.work_everywhere();
-        let keeps_transaction_open = self.one_in(2);
-        for _ in 0..self.choose(&[2, 2, 3]) {
-            let releases = if self.one_in(4) { self.stall_replication(self.focus) } else { Vec::new() };
+        let keeps_transaction_open = self.random.one_in(2);
+        for _ in 0..self.random.of(&[2, 2, 3]) {
+            let releases =
+                if self.random.one_in(4) { self.stall_replication(self.focus) } else { Vec::new() };
             self.write();
             if !keeps_transaction_open {
                 self.end_transaction();
@@ -127,7 +125,7 @@ impl Script<'_> {
             self.age();
             // A segment rolls when a later record arrives, and only a closed segment is cleaned.
             self.write_everywhere();
-            if self.cast.has_transactions() && (!keeps_transaction_open || self.one_in(3)) {
+            if self.cast.has_transactions() && (!keeps_transaction_open || self.random.one_in(3)) {
                 self.next_transaction();
             }
             self.wait(2 * ROUND);

@@ -28,9 +28,9 @@ const KEYS: [&str; 4] = ["p", "q", "r", "s"];
 impl Script<'_> {
     /// Sends some records. Unless they form one batch, each has a request of its own.
     pub(super) fn write_as(&mut self, producer: &str, to: TopicPartition) {
-        let count = self.choose(&[1, 1, 3, 7]);
+        let count = self.random.of(&[1, 1, 3, 7]);
         let values = (0..count).map(|_| self.new_name()).collect();
-        let every = (count > 1 && !self.one_in(3)).then_some(Span(millis(1)));
+        let every = (count > 1 && !self.random.one_in(3)).then_some(Span(millis(1)));
         let record = self.record(producer, to);
         self.add(Step::Produce(Produce { values: Some(values), every, ..record }));
         self.wait(count + 1);
@@ -61,7 +61,7 @@ impl Script<'_> {
     }
 
     pub(super) fn record(&mut self, producer: &str, to: TopicPartition) -> Produce {
-        let key = Some(self.choose(&KEYS).to_owned());
+        let key = Some(self.random.of(&KEYS).to_owned());
         Produce { key, ..produce_as(producer, to) }
     }
 
@@ -84,8 +84,8 @@ impl Script<'_> {
         }
         self.transactor = Some((name, true));
         self.write_as(name, self.focus);
-        if self.one_in(3) {
-            let (other, _) = self.choose(&self.cast.shape.partitions);
+        if self.random.one_in(3) {
+            let (other, _) = self.random.of(&self.cast.shape.partitions);
             self.write_as(name, other);
         }
     }
@@ -111,7 +111,7 @@ impl Script<'_> {
     }
 
     pub(super) fn end_transaction_of(&mut self, name: &str) {
-        if !self.one_in(3) {
+        if !self.random.one_in(3) {
             self.add(Step::Commit(by(name)));
         }
         // An application aborts after a commit that has thrown. After a successful commit, the abort has no effect.
@@ -123,7 +123,7 @@ impl Script<'_> {
         self.end_transaction();
         self.wait_one_of(&[1, 1, 50, 300]);
         self.write_in_transaction();
-        if self.one_in(3) {
+        if self.random.one_in(3) {
             self.send_offsets();
         }
     }
@@ -139,7 +139,7 @@ impl Script<'_> {
     pub(super) fn replace_transactor(&mut self) {
         let current = self.transactor.map_or(RIVALS[0], |(name, _)| name);
         let other = if current == RIVALS[0] { RIVALS[1] } else { RIVALS[0] };
-        let next = if self.one_in(4) { current } else { other };
+        let next = if self.random.one_in(4) { current } else { other };
         self.start_transactor(next);
     }
 
@@ -150,7 +150,7 @@ impl Script<'_> {
     /// Keeps a batch from being acknowledged until it expires, after which its producer needs a new epoch.
     pub(super) fn let_batch_expire(&mut self) {
         let producer = self.transactor.map_or(WRITER, |(name, _)| name);
-        let response = self.one_in(2);
+        let response = self.random.one_in(2);
         let release = self.hold(Messages { response, ..requests_of(ApiKey::Produce, Some(node(producer))) });
         if producer == WRITER {
             self.write();
@@ -172,7 +172,7 @@ impl Script<'_> {
     }
 
     pub(super) fn seek_reader(&mut self) {
-        let start = self.choose(&[StartAt::Earliest, StartAt::Latest, StartAt::Ago(millis(60_000))]);
+        let start = self.random.of(&[StartAt::Earliest, StartAt::Latest, StartAt::Ago(millis(60_000))]);
         self.add(self.read_from(start));
     }
 

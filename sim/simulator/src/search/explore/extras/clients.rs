@@ -1,12 +1,12 @@
 //! Optional features of generated scenarios that exercise producers and consumers: less common settings, fetching from
 //! followers, and closing a producer and resending its records.
 
-use super::schedule::require;
 use crate::scenarios::names::ClientKind;
 use crate::scenarios::step::{Step, Workload};
 use crate::scenarios::words::{Destination, Many, Partition, Role, Span};
-use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draft::{Draft, require};
+use crate::search::explore::draw::Random;
+use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{CONSUMER, millis, set};
 use crate::search::explore::steps::consumption;
 use kafka::command::StartAt;
@@ -37,21 +37,19 @@ const SETTINGS: [(&str, &[&str]); 18] = [
 
 /// Gives every client random values for about a third of the [`SETTINGS`] that exist for its client type and release.
 /// Consumer group members may also get a `client.id`.
-pub(super) fn vary_settings(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn vary_settings(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    require(plan.profile != Profile::Share)?;
     for (index, (client, spec)) in plan.cluster.clients.0.iter_mut().enumerate() {
         let kind = match ClientKind::of(client) {
             Some(ClientKind::Producer) => ConfigKind::Producer,
             _ => ConfigKind::Consumer,
         };
-        for (place, (name, values)) in SETTINGS.into_iter().enumerate() {
-            // All clients share one array of random values, with one value for each setting. Shift the array index by
-            // the client's number, so that different clients get different settings.
-            let choice = draw.up_to((place + index) % SETTINGS.len(), 3 * values.len() as u64 - 1) as usize;
+        for (name, values) in SETTINGS {
             let is_free = has_an_effect(kind, name)
                 && default_of(kind, plan.era, name).is_some()
                 && spec.settings.get(name).is_none();
-            if let Some(value) = values.get(choice).filter(|_| is_free) {
-                set(&mut spec.settings, name, value);
+            if is_free && random.one_in(3) {
+                set(&mut spec.settings, name, random.of(values));
             }
         }
         // If `fetch.min.bytes` exceeds the fetch size limit, the consumer gets only one batch per `fetch.max.wait.ms`
@@ -61,7 +59,7 @@ pub(super) fn vary_settings(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
                 !["fetch.max.bytes", "max.partition.fetch.bytes"].contains(&name.as_str())
             });
         }
-        if spec.settings.get("group.id").is_some() && spec.assignor.is_none() && draw.one_in(20, 2) {
+        if spec.settings.get("group.id").is_some() && spec.assignor.is_none() && random.one_in(2) {
             set(&mut spec.settings, "client.id", format!("application-{index}"));
         }
     }
@@ -69,43 +67,45 @@ pub(super) fn vary_settings(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
 }
 
 /// Puts the brokers in two racks, and makes consumers fetch from a replica in their own rack (KIP-392).
-pub(super) fn fetch_from_followers(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn fetch_from_followers(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     const RACKS: [&str; 2] = ["east", "west"];
     const SELECTOR: &str = "replica.selector.class";
     default_of(ConfigKind::Broker, plan.era, SELECTOR)?;
+    require(plan.profile != Profile::Share)?;
     set(&mut plan.cluster.settings, SELECTOR, "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     for (index, (_, settings)) in plan.cluster.brokers.0.0.iter_mut().enumerate() {
         set(settings, "broker.rack", RACKS[index % 2]);
     }
     let clients = plan.cluster.clients.0.iter_mut();
     let consumers = clients.filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Consumer));
-    for (index, (_, spec)) in consumers.enumerate() {
-        spec.settings.replace("client.rack", draw.of(index, &RACKS));
+    for (_, spec) in consumers {
+        spec.settings.replace("client.rack", random.of(&RACKS));
     }
     Some(())
 }
 
 /// Closes or kills a producer that is sending records at a steady rate, and restarts it. The application then resends
 /// the records that were not acknowledged.
-pub(super) fn close_and_resend(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn close_and_resend(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     let mut names: Vec<String> = plan.shape.producers.iter().map(|(name, _)| name.clone()).collect();
     names.retain(|name| !plan.shape.transactional.contains(name));
     require(!names.is_empty())?;
-    let name = draw.of(4, &names);
+    let name = random.of(&names);
     let workload = Workload {
         by: Some(name.clone()),
-        to: Many(vec![Destination(plan.partition(draw, 3).0)]),
-        every: Span(millis(draw.of(5, &[20, 100]))),
-        records: Some(draw.of(6, &[1, 2])),
+        to: Many(vec![Destination(plan.partition(random).0)]),
+        every: Span(millis(random.of(&[20, 100]))),
+        records: Some(random.of(&[1, 2])),
         size: Some(20),
         count: None,
         during: Some(Span(millis(1_000))),
     };
-    let (begins, node) = (plan.moment(draw), Role::Node(name.clone()));
-    let stops = begins + millis(draw.between(7, 10, 1_500));
-    let restarts = stops + millis(draw.between(8, 100, 3_000));
+    let begins = plan.moment(random);
+    let node = Role::Node(name.clone());
+    let stops = begins + millis(random.between(10, 1_500));
+    let restarts = stops + millis(random.between(100, 3_000));
     plan.at(begins, Step::Workload(workload));
-    plan.at(stops, if draw.one_in(9, 3) { Step::Kill(node.clone()) } else { Step::Close(Many(vec![name])) });
+    plan.at(stops, if random.one_in(3) { Step::Kill(node.clone()) } else { Step::Close(Many(vec![name])) });
     plan.at(restarts, Step::Restart(node.clone()));
     plan.at(restarts + millis(1), Step::Resend(node));
     Some(())
@@ -113,26 +113,26 @@ pub(super) fn close_and_resend(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
 
 /// Makes the non-transactional producers with `acks=all` idempotent, and starts their sequence numbers near the
 /// maximum. The sequence numbers then wrap around after a few records.
-pub(super) fn start_near_last_sequence(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn start_near_last_sequence(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     const FIRST_SEQUENCE: &str = "trial.first.sequence";
     default_of(ConfigKind::Producer, plan.era, FIRST_SEQUENCE)?;
     let mut producers = plan.shape.producers.clone();
     producers.retain(|(name, acks_all)| *acks_all && !plan.shape.transactional.contains(name));
     require(!producers.is_empty())?;
-    for (index, (name, _)) in producers.iter().enumerate() {
+    for (name, _) in &producers {
         let settings = &mut plan.client(name).settings;
         settings.0.retain(|(name, _)| name != "retries");
         settings.replace("enable.idempotence", true);
-        set(settings, FIRST_SEQUENCE, u64::from(i32::MAX.unsigned_abs()) - draw.up_to(index, 12));
+        set(settings, FIRST_SEQUENCE, u64::from(i32::MAX.unsigned_abs()) - random.up_to(12));
     }
     Some(())
 }
 
 /// Makes a consumer seek to the first record of the last seconds.
-pub(super) fn seek_by_time(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn seek_by_time(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.shape.second_consumer)?;
-    let start = StartAt::Ago(millis(draw.of(4, &[0, 500, 3_000, 60_000])));
-    let from = Many(vec![Partition(plan.partition(draw, 3).0)]);
-    plan.at(plan.moment(draw), consumption(CONSUMER, from, start));
+    let start = StartAt::Ago(millis(random.of(&[0, 500, 3_000, 60_000])));
+    let from = Many(vec![Partition(plan.partition(random).0)]);
+    plan.at(plan.moment(random), consumption(CONSUMER, from, start));
     Some(())
 }

@@ -1,76 +1,79 @@
-//! Optional features of generated scenarios that exercise brokers and controllers: dynamic settings, feature upgrades,
-//! voter changes, controlled shutdown of controllers, and clock skew.
+//! Optional features of generated scenarios that exercise brokers and controllers: uncommon and dynamic settings,
+//! feature upgrades, voter changes, registrations, and coordinators that cannot commit.
 
-use super::schedule::{WAIT, once, require};
+use super::disks::CORRUPTED_TOPIC;
 use crate::scenarios::condition::Condition;
-use crate::scenarios::step::{ChangeVoter, Fault as DiskFault, Step, WayWord};
+use crate::scenarios::step::{ChangeVoter, Step, WayWord};
 use crate::scenarios::words::Role;
-use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::Draw;
-use crate::search::explore::faults::fault::{Fault, SKEWS};
-use crate::search::explore::faults::table::FaultKind;
-use crate::search::explore::shape::{broker_role, millis, node};
-use crate::search::explore::steps::{broker_setting, feature_change, has_leader, is_down};
+use crate::search::explore::draft::{Draft, require};
+use crate::search::explore::draw::Random;
+use crate::search::explore::faults::fault::Fault;
+use crate::search::explore::profile::Profile;
+use crate::search::explore::shape::{broker_role, is_internal, millis, node};
+use crate::search::explore::steps::{
+    WAIT, broker_setting, feature_change, has_leader, is_down, once, wipes_disk,
+};
+use kafka::config::{ConfigKind, has_an_effect};
 use kafka::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
 use kafka::metadata::version::MetadataVersion;
 
 /// Adds operator commands that set a dynamic config on one broker or on all brokers, and later remove it.
-pub(super) fn set_broker(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn set_broker(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.has_quorum())?;
-    let (of, replicas) = plan.partition(draw, 3);
-    let broker = draw.one_in(4, 2).then(|| broker_role(draw.of(5, &replicas)));
-    let (name, value) = draw.of(
-        6,
-        &[("log.flush.interval.messages", 2), ("log.roll.ms", 1_000), ("log.index.interval.bytes", 100)],
-    );
-    let at = plan.moment(draw);
+    let (of, replicas) = plan.partition(random);
+    let broker = random.one_in(2).then(|| broker_role(random.of(&replicas)));
+    let (name, value) = random.of(&[
+        ("log.flush.interval.messages", 2),
+        ("log.roll.ms", 1_000),
+        ("log.index.interval.bytes", 100),
+    ]);
+    let at = plan.moment(random);
     plan.operate(at, of, vec![broker_setting(broker.clone(), name, Some(value))]);
-    plan.operate(at + millis(draw.between(7, 10, 4_000)), of, vec![broker_setting(broker, name, None)]);
+    plan.operate(at + millis(random.between(10, 4_000)), of, vec![broker_setting(broker, name, None)]);
     Some(())
 }
 
 /// Starts the cluster with one feature (such as `metadata.version`) one level below the default of the Kafka release.
 /// An operator later upgrades that feature.
-pub(super) fn upgrade_feature(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
-    require(plan.has_quorum())?;
+pub(super) fn upgrade_feature(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    require(plan.has_quorum() && plan.profile != Profile::Share)?;
     let modelled = [MetadataVersion::FEATURE_NAME, ELR_FEATURE, "transaction.version"];
     let supported = features::supported_by(plan.era.release);
     let mut defaults = Vec::from_iter(features::of_new_cluster(plan.era.release, &Levels::new()));
     defaults
         .retain(|(name, level)| modelled.contains(&&**name) && features::allows(&supported, name, level - 1));
     require(!defaults.is_empty())?;
-    let (feature, level) = draw.of(4, &defaults);
+    let (feature, level) = random.of(&defaults);
     plan.cluster.features.replace(&feature, level - 1);
     let upgrade = feature_change(&feature, &level.to_string(), WayWord::Upgrade);
-    plan.operate(plan.moment(draw), plan.partition(draw, 3).0, vec![upgrade]);
+    plan.operate(plan.moment(random), plan.partition(random).0, vec![upgrade]);
     Some(())
 }
 
 /// Adds operator commands that remove a voter from a dynamic KRaft quorum (KIP-853) and then add it back.
-pub(super) fn replace_voter(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn replace_voter(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     let names = plan.cluster.controller_names();
     let is_dynamic = features::allows(&features::supported_by(plan.era.release), KRAFT_FEATURE, 1);
     // Do not remove a voter from the dynamic KRaft quorum if the scenario also wipes a disk. A controller with a wiped
     // disk cannot vote, so the two faults together could leave the quorum without a majority.
-    let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == DiskFault::Wipe);
-    require(plan.has_quorum() && is_dynamic && names.len() >= 3)?;
-    require(!plan.has_step(wipes))?;
+    require(plan.has_quorum() && is_dynamic && names.len() >= 3 && !plan.has_step(wipes_disk))?;
     plan.cluster.features.replace(KRAFT_FEATURE, 1);
-    let voter = ChangeVoter { controller: Role::Node(draw.of(4, &names)), refused: None };
-    let (at, (of, _)) = (plan.moment(draw), plan.partition(draw, 3));
+    let voter = ChangeVoter { controller: Role::Node(random.of(&names)), refused: None };
+    let at = plan.moment(random);
+    let (of, _) = plan.partition(random);
     plan.operate(at, of, vec![Step::RemoveVoter(voter.clone())]);
-    plan.operate(at + millis(draw.of(5, &[10, 500, 4_000])), of, vec![Step::AddVoter(voter)]);
+    plan.operate(at + millis(random.of(&[10, 500, 4_000])), of, vec![Step::AddVoter(voter)]);
     Some(())
 }
 
 /// Shuts down a KRaft controller, often the active one, and restarts it.
-pub(super) fn shut_down_controller(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn shut_down_controller(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.has_quorum())?;
     let controllers: Vec<Role> = plan.cluster.controller_names().iter().map(|name| node(name)).collect();
-    let controller = if draw.one_in(3, 2) { Role::Controller } else { draw.of(4, &controllers) };
+    let controller = if random.one_in(2) { Role::Controller } else { random.of(&controllers) };
     let shutdown = Fault::shut_down(&controller).ended_on(&controllers);
-    let at = plan.moment(draw);
-    plan.inject(shutdown.clone(), at, at + millis(draw.between(5, 100, 3_000)));
+    let at = plan.moment(random);
+    plan.inject(shutdown.clone(), at, at + millis(random.between(100, 3_000)));
     // The shutdown may still be in progress at the first restart.
     for restart in shutdown.end {
         plan.at(at + millis(8_000), restart);
@@ -78,44 +81,95 @@ pub(super) fn shut_down_controller(plan: &mut Draft<'_>, draw: Draw) -> Option<(
     Some(())
 }
 
-/// Makes the wall clock of a broker run too fast or too slow, until a simulated NTP sync corrects it.
-pub(super) fn skew_clock(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
-    require(plan.profile.allows(FaultKind::StepClock))?;
-    let node = broker_role(draw.of(4, &plan.partition(draw, 3).1));
-    let skew = Fault::skew_clock(&node, draw.of(5, &SKEWS));
-    let at = plan.moment(draw);
-    plan.inject(
-        Fault { end: vec![Step::SyncClock(node)], ..skew },
-        at,
-        at + millis(draw.between(6, 500, 8_000)),
-    );
-    Some(())
-}
-
 /// Kills a broker, removes its registration, and lets it register again.
-pub(super) fn unregister_broker(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn unregister_broker(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.has_quorum())?;
-    let (of, replicas) = plan.partition(draw, 3);
-    let broker = broker_role(draw.of(4, &replicas));
-    let killed = plan.moment(draw);
-    let unregistered = killed + millis(draw.of(5, &[10, 1_000, 7_000]));
-    plan.inject(Fault::kill(&broker), killed, unregistered + WAIT + millis(draw.up_to(6, 2_000)));
+    let (of, replicas) = plan.partition(random);
+    let broker = broker_role(random.of(&replicas));
+    let killed = plan.moment(random);
+    let unregistered = killed + millis(random.of(&[10, 1_000, 7_000]));
+    plan.inject(Fault::kill(&broker), killed, unregistered + WAIT + millis(random.up_to(2_000)));
     // A running broker whose registration is removed never registers again.
     let is_ready = Condition::All(vec![is_down(&broker), has_leader(of)]);
     plan.at(unregistered, once(is_ready, vec![Step::UnregisterBroker(broker.clone())]));
-
     // Another fault may restart the broker before the request arrives.
     plan.cleanup.extend([Step::Kill(broker.clone()), Step::Restart(broker)]);
     Some(())
 }
 
 /// Upgrades a static quorum to a dynamic one (KIP-853).
-pub(super) fn make_quorum_dynamic(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn make_quorum_dynamic(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.has_quorum() && plan.era.rules.fixed_voters.can_change())?;
     // A voter of a dynamic quorum that loses its disk is a different voter, so wipes could cost the majority.
-    let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == DiskFault::Wipe);
-    require(plan.cluster.features.get(KRAFT_FEATURE).is_none() && !plan.has_step(wipes))?;
+    require(plan.cluster.features.get(KRAFT_FEATURE).is_none() && !plan.has_step(wipes_disk))?;
     let upgrade = feature_change(KRAFT_FEATURE, "1", WayWord::Upgrade);
-    plan.operate(plan.moment(draw), plan.partition(draw, 3).0, vec![upgrade]);
+    plan.operate(plan.moment(random), plan.partition(random).0, vec![upgrade]);
+    Some(())
+}
+
+/// Broker settings, each with a value that takes effect within the few seconds and records of a trial.
+const SETTINGS: [(&str, u32); 20] = [
+    ("controller.quorum.append.linger.ms", 0),
+    ("controller.quorum.fetch.snapshot.max.bytes", 500),
+    ("group.consumer.regex.refresh.interval.ms", 10_000),
+    ("group.coordinator.append.linger.ms", 50),
+    ("log.cleaner.io.max.bytes.per.second", 5_000),
+    ("log.cleaner.threads", 2),
+    ("log.flush.interval.ms", 500),
+    ("log.flush.scheduler.interval.ms", 1_000),
+    ("log.flush.start.offset.checkpoint.interval.ms", 2_000),
+    ("log.index.interval.bytes", 1),
+    ("log.index.size.max.bytes", 48),
+    ("log.roll.jitter.ms", 500),
+    ("log.segment.delete.delay.ms", 1_000),
+    ("max.incremental.fetch.session.cache.slots", 1),
+    ("metadata.log.max.snapshot.interval.ms", 3_000),
+    ("metadata.max.retention.ms", 1_000),
+    ("replica.fetch.backoff.ms", 100),
+    ("replica.fetch.response.max.bytes", 500),
+    ("share.coordinator.append.linger.ms", 50),
+    ("unclean.leader.election.interval.ms", 2_000),
+];
+
+/// Gives the brokers about half of the [`SETTINGS`].
+pub(super) fn vary_settings(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    // Kafka notices the damage to that topic only in the active segment, and some of these settings roll it.
+    require(plan.cluster.topics.get(CORRUPTED_TOPIC).is_none() && !plan.era.has_zookeeper())?;
+    for (name, value) in SETTINGS {
+        if has_an_effect(ConfigKind::Broker, name)
+            && plan.cluster.settings.get(name).is_none()
+            && random.one_in(2)
+        {
+            plan.set_if_known(name, value);
+        }
+    }
+    Some(())
+}
+
+/// Stops two of the three replicas of a coordinator's log. For lack of in-sync replicas, the coordinator's writes then
+/// time out or are refused.
+pub(super) fn fail_coordinator_writes(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    require(!plan.era.has_zookeeper())?;
+    let mut candidates = Vec::new();
+    for (index, (name, spec)) in plan.cluster.topics.0.iter().enumerate() {
+        // One broker may stay down at the end of a plan, and the log must then be writable.
+        if let Some(replicas) = spec.assignment.iter().flatten().next()
+            && replicas.len() == 3
+            && is_internal(name)
+        {
+            candidates.push((index, replicas.clone()));
+        }
+    }
+    require(!candidates.is_empty())?;
+    let (index, replicas) = random.of(&candidates);
+    plan.cluster.topics.0[index].1.settings.replace("min.insync.replicas", 2);
+    let stops = plan.moment(random);
+    let restarts = stops + millis(random.between(3_000, 8_000));
+    for follower in &replicas[1..] {
+        plan.at(stops, Step::Shutdown(broker_role(*follower).into()));
+        // A broker that is still shutting down cannot be restarted.
+        plan.at(restarts, Step::Kill(broker_role(*follower)));
+        plan.at(restarts, Step::Restart(broker_role(*follower)));
+    }
     Some(())
 }

@@ -1,15 +1,14 @@
 //! Optional features of generated scenarios in which a broker starts with a damaged disk, or moves a replica between
 //! its log directories.
 
-use super::schedule::{once, require};
 use crate::scenarios::step::{Fault as DiskFault, LogDirFault, Step};
 use crate::scenarios::words::{Role, Table};
-use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draft::{Draft, require};
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{LOG_DIRS, broker, broker_role, millis, set};
-use crate::search::explore::steps::{disk, flipped_bit, has_isr, log_dir, replica_move};
+use crate::search::explore::steps::{disk, flipped_bit, has_isr, log_dir, once, replica_move};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::messages::alter_replica_log_dirs::moves_replicas;
@@ -20,15 +19,15 @@ const RESTART: Micros = Micros::from_millis(3_000);
 
 impl Draft<'_> {
     /// Chooses a replica, and gives its broker two log directories if the release supports that.
-    fn replica_with_two_directories(&mut self, draw: Draw) -> Option<(TopicPartition, Role)> {
+    fn replica_with_two_directories(&mut self, random: &Random) -> Option<(TopicPartition, Role)> {
         let is_supported = match self.has_quorum() {
             true => self.has_api(ApiKey::AssignReplicasToDirs, 0),
             false => moves_replicas(self.era.release),
         };
         // The other disk faults of a plan name their files relative to a single log directory.
         require(is_supported && !self.has_step(|step| matches!(step, Step::Disk(_))))?;
-        let (of, replicas) = self.partition(draw, 3);
-        let name = broker(draw.of(4, &replicas) as u32);
+        let (of, replicas) = self.partition(random);
+        let name = broker(random.of(&replicas) as u32);
         let (_, settings) = self.cluster.brokers.0.0.iter_mut().find(|(known, _)| *known == name)?;
         settings.replace("log.dirs", LOG_DIRS.join(","));
         Some((of, Role::Node(name)))
@@ -36,52 +35,52 @@ impl Draft<'_> {
 }
 
 /// Restarts a broker while its second log directory is broken, and again after the directory was repaired.
-pub(super) fn start_with_failed_directory(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
-    let (_, node) = plan.replica_with_two_directories(draw)?;
-    let mut at = plan.moment(draw);
+pub(super) fn start_with_failed_directory(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    let (_, node) = plan.replica_with_two_directories(random)?;
+    let mut at = plan.moment(random);
     for fault in [LogDirFault::Broken, LogDirFault::Repaired] {
         plan.at(at, Step::Shutdown(node.clone().into()));
         at = at + RESTART;
         plan.at(at, Step::Kill(node.clone()));
         plan.at(at, log_dir(&node, LOG_DIRS[1], fault));
         plan.at(at, Step::Restart(node.clone()));
-        at = at + RESTART + millis(draw.up_to(5, 4_000));
+        at = at + RESTART + millis(random.up_to(4_000));
     }
     Some(())
 }
 
 /// Moves a replica to each log directory in turn. The second request often cancels the first move.
-pub(super) fn move_there_and_back(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
-    let (of, node) = plan.replica_with_two_directories(draw)?;
-    let mut at = plan.moment(draw);
-    for to in draw.shuffled(5, &LOG_DIRS) {
-        let throttle = draw.of(7, &[None, Some(500)]);
+pub(super) fn move_there_and_back(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    let (of, node) = plan.replica_with_two_directories(random)?;
+    let mut at = plan.moment(random);
+    for to in random.shuffled(&LOG_DIRS) {
+        let throttle = random.of(&[None, Some(500)]);
         plan.operate(at, of, vec![replica_move(of, &node, to, throttle)]);
-        at = at + millis(draw.of(8, &[5, 300, 3_000]));
+        at = at + millis(random.of(&[5, 300, 3_000]));
     }
     Some(())
 }
 
 /// The topic of [`corrupt_after_failed_start`].
-pub(in crate::search::explore) const CORRUPTED_TOPIC: &str = "corrupted";
+pub(crate) const CORRUPTED_TOPIC: &str = "corrupted";
 
 /// Shuts a follower down cleanly, lets its next start fail on an unreadable segment, and corrupts that segment before
 /// the start after that. Once the follower is in the ISR again, the leader loses its disk.
-pub(super) fn corrupt_after_failed_start(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn corrupt_after_failed_start(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.profile == Profile::Durability && !plan.has_step(|step| matches!(step, Step::LogDir(_))))?;
     require(plan.cluster.brokers.0.0.iter().all(|(_, settings)| settings.get("log.dirs").is_none()))?;
-    let replicas = draw.shuffled(4, &plan.shape.broker_ids())[..2].to_vec();
+    let replicas = random.shuffled(&plan.shape.broker_ids())[..2].to_vec();
     let mut budget = plan.budget.clone();
     require(replicas.iter().all(|id| budget.may_damage(*id as u32)))?;
     plan.budget = budget;
-    let (leader, follower) = (broker_role(replicas[0]), broker_role(replicas[1]));
+    let leader = broker_role(replicas[0]);
+    let follower = broker_role(replicas[1]);
     let mut settings = Table::default();
     set(&mut settings, "min.insync.replicas", 2);
     let of = plan.add_topic(CORRUPTED_TOPIC, replicas, settings);
     plan.at(Micros::ZERO, Step::Produce(plan.records(of, CORRUPTED_TOPIC)));
 
     let file = format!("{of}/{:020}.log", 0);
-
     let stops = plan.last_moment();
     let (fails, starts) = (stops + RESTART, stops + RESTART + RESTART);
     plan.at(stops, Step::Shutdown(follower.clone().into()));

@@ -1,23 +1,22 @@
 //! Optional features of generated scenarios whose fault lasts for minutes, or never ends. Each has a topic and clients
 //! of its own, so that the other clients of the plan can recover.
 
-use super::schedule::{once, require};
+use super::transactions::add_lone_producer;
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::condition::Condition;
-use crate::scenarios::step::{Messages, Produce, StartWord, Step};
+use crate::scenarios::step::{Messages, StartWord, Step};
 use crate::scenarios::words::{Many, Partition, Role, Span, Table};
-use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draft::{Draft, require};
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{METADATA_AGE, broker_role, millis, node, set};
-use crate::search::explore::steps::{by, has_isr, is_led_by, requests_of, subscription};
+use crate::search::explore::steps::{by, has_isr, is_led_by, once, requests_of, subscription};
 use kafka::command::StartAt;
 use kafka::config::{ConfigKind, default_of};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
-use kafka::time::Micros;
 
 /// Holds the requests of an API from one node. The fault has the name of the extra's topic.
 fn hold(topic: &str, api: ApiKey, from: Role, to: Option<Role>) -> Fault {
@@ -26,16 +25,14 @@ fn hold(topic: &str, api: ApiKey, from: Role, to: Option<Role>) -> Fault {
 
 /// Lets a consumer read from a follower in its rack. After the recovery, that follower stops replicating, and the
 /// consumer can no longer reach it. The consumer must return to the leader.
-pub(super) fn unreachable_read_replica(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn unreachable_read_replica(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     const CONSUMER: &str = "consumer-20";
     const SELECTOR: &str = "replica.selector.class";
     const TOPIC: &str = "nearby";
     default_of(ConfigKind::Broker, plan.era, SELECTOR)?;
-    require(
-        plan.profile == Profile::Everything && plan.shape.transactional.is_empty() && draw.one_in(20, 3),
-    )?;
+    require(plan.profile == Profile::Everything && plan.shape.transactional.is_empty())?;
     require(plan.cluster.brokers.0.0.iter().all(|(_, settings)| settings.get("broker.rack").is_none()))?;
-    let replicas = draw.shuffled(4, &plan.shape.broker_ids())[..2].to_vec();
+    let replicas = random.shuffled(&plan.shape.broker_ids())[..2].to_vec();
     let (leader, follower) = (broker_role(replicas[0]), broker_role(replicas[1]));
     set(&mut plan.cluster.settings, SELECTOR, "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     for (id, (_, settings)) in (0..).zip(&mut plan.cluster.brokers.0.0) {
@@ -67,12 +64,12 @@ pub(super) fn unreachable_read_replica(plan: &mut Draft<'_>, draw: Draw) -> Opti
 
 /// Lets the static leader of a group stop polling for good, just after its SyncGroup request was lost. The coordinator
 /// must go on without it.
-pub(super) fn hanging_group_leader(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn hanging_group_leader(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     const NAMES: [&str; 2] = ["consumer-21", "consumer-22"];
     const TOPIC: &str = "idle";
     default_of(ConfigKind::Consumer, plan.era, "group.instance.id")?;
-    require(plan.profile == Profile::Groups && draw.one_in(20, 3))?;
-    plan.add_topic(TOPIC, plan.partition(draw, 3).1, Table::default());
+    require(plan.profile == Profile::Groups)?;
+    plan.add_topic(TOPIC, plan.partition(random).1, Table::default());
     for name in NAMES {
         let mut spec = ClientSpec::default();
         set(&mut spec.settings, "group.id", TOPIC);
@@ -98,7 +95,7 @@ pub(super) fn hanging_group_leader(plan: &mut Draft<'_>, draw: Draw) -> Option<(
 
 /// Holds the first batch of a transaction until the transaction has timed out, and the leader has looked for expired
 /// producers. The batch must not start a transaction that nobody ends.
-pub(super) fn very_late_batch(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
+pub(super) fn very_late_batch(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     const PRODUCER: &str = "producer-21";
     const TOPIC: &str = "late";
     const INTERVAL: &str = "producer.id.expiration.check.interval.ms";
@@ -108,24 +105,16 @@ pub(super) fn very_late_batch(plan: &mut Draft<'_>, draw: Draw) -> Option<()> {
         millis(10_000)
     } else {
         // The interval is ten minutes, and such a run costs as much as twenty others.
-        require(draw.one_in(20, 16))?;
+        require(random.one_in(16))?;
         millis(610_000)
     };
-    let of = plan.add_topic(TOPIC, plan.partition(draw, 3).1, Table::default());
-    let mut spec = ClientSpec::default();
-    set(&mut spec.settings, "transactional.id", TOPIC);
-    set(&mut spec.settings, "transaction.timeout.ms", 2_000);
-    plan.add_client(PRODUCER, spec);
-    let (by, node) = (Many(vec![PRODUCER.to_owned()]), Role::Node(PRODUCER.to_owned()));
-    let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };
+    let of = plan.add_topic(TOPIC, plan.partition(random).1, Table::default());
     let begins = plan.last_moment();
-    plan.at(Micros::ZERO, Step::Init(by.clone()));
+    let node = node(PRODUCER);
     plan.inject(hold(TOPIC, ApiKey::Produce, node.clone(), None), begins, begins + delay);
-    plan.at(begins, Step::Begin(by));
-    plan.at(begins + millis(1), Step::Produce(write));
+    add_lone_producer(plan, PRODUCER, of, 2_000, begins);
     // A running producer would close its connection when the request times out, and the batch would be lost.
     plan.at(begins + millis(1_000), Step::Pause(node.clone()));
-
     plan.at(begins + delay + millis(1_000), Step::Kill(node));
     Some(())
 }

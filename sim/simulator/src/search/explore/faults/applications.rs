@@ -25,42 +25,42 @@ const TRANSACTION_APIS: [(&str, u32); 7] = [
 
 pub(super) fn kill_member(fault: &mut FaultBuilder<'_>) {
     let member = disturbed_member(fault);
-    fault.inject(Fault::kill(&node(&member)), fault.lasts(5));
+    fault.inject(Fault::kill(&node(&member)), fault.lasts());
 }
 
 pub(super) fn slow_down_member(fault: &mut FaultBuilder<'_>) {
     let member = disturbed_member(fault);
-    fault.inject(Fault::slow_member(&member, fault.draw.of(7, &[300, 2_000, 9_000])), fault.lasts(5));
+    fault.inject(Fault::slow_member(&member, fault.random.of(&[300, 2_000, 9_000])), fault.lasts());
 }
 
 pub(super) fn stop_polling(fault: &mut FaultBuilder<'_>) {
     let member = disturbed_member(fault);
-    fault.inject(Fault::stop_polling(&member), fault.away(5));
+    fault.inject(Fault::stop_polling(&member), fault.away());
 }
 
 /// Makes a member unsubscribe, or read only one of its topics, for a while.
 pub(super) fn leave(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let (member, topics) = draw.of(4, &fault.shape.members);
-    let start = if topics.0.len() > 1 && draw.one_in(7, 2) {
-        consumer_protocol::subscribe_to_one(draw, fault.shape, &member, draw.of(8, &topics.0))
+    let random = fault.random;
+    let (member, topics) = random.of(&fault.shape.members);
+    let start = if topics.0.len() > 1 && random.one_in(2) {
+        consumer_protocol::subscribe_to_one(random, fault.shape, &member, random.of(&topics.0))
     } else {
         Step::Unsubscribe(by(&member))
     };
-    let mut end = if draw.one_in(9, 3) { late_group_request(fault, &member).start } else { Vec::new() };
+    let mut end = if random.one_in(3) { late_group_request(fault, &member).start } else { Vec::new() };
     end.push(subscription(&member, topics));
-    fault.inject(Fault { start: vec![start], end }, fault.lasts(5));
+    fault.inject(Fault { start: vec![start], end }, fault.lasts());
 }
 
 /// Chooses the member that a fault hits, and sometimes disturbs the rebalance that follows.
 fn disturbed_member(fault: &mut FaultBuilder<'_>) -> String {
     disturb_rebalance(fault);
-    fault.draw.of(4, &fault.shape.members).0
+    fault.random.of(&fault.shape.members).0
 }
 
 fn disturb_rebalance(fault: &mut FaultBuilder<'_>) {
-    if fault.draw.one_in(9, 3) {
-        let (member, _) = fault.draw.of(11, &fault.shape.members);
+    if fault.random.one_in(3) {
+        let (member, _) = fault.random.of(&fault.shape.members);
         fault.start(late_group_request(fault, &member));
     }
 }
@@ -68,18 +68,18 @@ fn disturb_rebalance(fault: &mut FaultBuilder<'_>) {
 /// Delays or drops the member's next JoinGroup, SyncGroup or ConsumerGroupHeartbeat request, or its response. The delay
 /// may exceed the session timeout.
 fn late_group_request(fault: &FaultBuilder<'_>, member: &str) -> Fault {
-    let draw = fault.draw;
+    let random = fault.random;
     let messages = if fault.shape.uses_consumer_protocol(member) {
-        fault.messages(Some("ConsumerGroupHeartbeat"), Some(node(member)), None, !draw.one_in(12, 3))
+        fault.messages(Some("ConsumerGroupHeartbeat"), Some(node(member)), None, !random.one_in(3))
     } else {
-        let api = draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]);
-        fault.messages(Some(api), Some(node(member)), None, draw.one_in(12, 3))
+        let api = random.weighed(&[("JoinGroup", 2), ("SyncGroup", 1)]);
+        fault.messages(Some(api), Some(node(member)), None, random.one_in(3))
     };
     let next = Messages { count: Some(1), ..messages };
-    if draw.one_in(13, 2) {
+    if random.one_in(2) {
         Fault::lose(next)
     } else {
-        Fault::delay(next, draw.of(14, &[300, 3_000, 8_000, 12_000]))
+        Fault::delay(next, random.of(&[300, 3_000, 8_000, 12_000]))
     }
 }
 
@@ -101,19 +101,19 @@ fn stop_coordinator(fault: &mut FaultBuilder<'_>, topic: &str, weight_of_crash: 
         (Fault::shut_down, 1),
         (Fault::kill, weight_of_crash),
     ];
-    let start = fault.draw.weighed(7, &stops)(&Role::Leader(log)).start;
+    let start = fault.random.weighed(&stops)(&Role::Leader(log)).start;
     let resumptions = fault.pausable().into_iter().map(Step::Resume);
     let end = resumptions.chain(fault.shape.broker_roles().into_iter().map(Step::Restart)).collect();
-    let back = fault.away(5);
+    let back = fault.away();
     fault.inject(Fault { start, end }, back);
-    if fault.draw.one_in(8, 2) {
+    if fault.random.one_in(2) {
         fault.operate(back + millis(2_000), log, preferred_election(log));
     }
 }
 
 pub(super) fn kill_producer(fault: &mut FaultBuilder<'_>) {
-    let (producer, _) = fault.draw.of(4, &fault.shape.producers);
-    let back = fault.lasts(5);
+    let (producer, _) = fault.random.of(&fault.shape.producers);
+    let back = fault.lasts();
     fault.inject(Fault::kill(&node(&producer)), back);
     if fault.shape.transactional.contains(&producer) {
         fault.later(back + millis(1), Step::Init(by(&producer)));
@@ -121,32 +121,31 @@ pub(super) fn kill_producer(fault: &mut FaultBuilder<'_>) {
 }
 
 pub(super) fn pause_producer(fault: &mut FaultBuilder<'_>) {
-    let (producer, _) = fault.draw.of(4, &fault.shape.producers);
-    fault.inject(Fault::pause(&node(&producer)), fault.away(5));
+    let (producer, _) = fault.random.of(&fault.shape.producers);
+    fault.inject(Fault::pause(&node(&producer)), fault.away());
 }
 
 /// Resets, cuts or slows down the link between a client and a broker. A cut may block only the responses.
 pub(super) fn fail_link(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let client = node(&draw.of(4, &fault.shape.clients()));
-    let broker = fault.any_broker(5);
-    let failure = match draw.up_to(6, 4) {
+    let random = fault.random;
+    let client = node(&random.of(&fault.shape.clients()));
+    let broker = fault.any_broker();
+    let failure = match random.up_to(4) {
         0 | 1 => Fault::reset(&client, &broker),
-        2 | 3 => Fault::cut(vec![broker], vec![client], draw.one_in(7, 2)),
-        _ => Fault::slow_down(slow_link(vec![broker], vec![client], draw.of(7, &[50, 400, 1_500]), None)),
+        2 | 3 => Fault::cut(vec![broker], vec![client], random.one_in(2)),
+        _ => Fault::slow_down(slow_link(vec![broker], vec![client], random.of(&[50, 400, 1_500]), None)),
     };
-    fault.inject(failure, fault.lasts(8));
+    fault.inject(failure, fault.lasts());
 }
 
 pub(super) fn intercept_transaction(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let mut messages =
-        fault.messages(Some(draw.weighed(4, &TRANSACTION_APIS)), None, None, draw.one_in(5, 3));
-    messages.count = draw.weighed(6, &[(Some(1), 4), (Some(2), 3), (None, 1)]);
-    let interception = match draw.up_to(7, 4) {
+    let random = fault.random;
+    let mut messages = fault.messages(Some(random.weighed(&TRANSACTION_APIS)), None, None, random.one_in(3));
+    messages.count = random.weighed(&[(Some(1), 4), (Some(2), 3), (None, 1)]);
+    let interception = match random.up_to(4) {
         0 => Fault::lose(messages),
-        1 | 2 => Fault::delay(messages, draw.of(8, &[50, 1_200, 3_000, 8_000])),
+        1 | 2 => Fault::delay(messages, random.of(&[50, 1_200, 3_000, 8_000])),
         _ => Fault::hold(messages),
     };
-    fault.inject(interception, fault.lasts(9) + millis(1_000));
+    fault.inject(interception, fault.lasts() + millis(1_000));
 }

@@ -1,7 +1,7 @@
 //! The random faults of brokers and their disks, and the commands of operators.
 
 use super::builder::FaultBuilder;
-use super::fault::Fault;
+use super::fault::{Fault, SKEWS};
 use crate::scenarios::condition::{Condition, ReplicaIs};
 use crate::scenarios::step::{Fault as DiskFault, Messages, Step, StepClock, SurvivesWord};
 use crate::scenarios::words::{Jump, Partition, Role};
@@ -16,31 +16,31 @@ use kafka::time::Micros;
 const LONG_PATIENCE: Micros = Micros(20_000_000);
 
 pub(super) fn kill(fault: &mut FaultBuilder<'_>) {
-    fault.inject(Fault::kill(&fault.target_role(4)).ended_on(&fault.shape.broker_roles()), fault.away(8));
+    fault.inject(Fault::kill(&fault.target_role()).ended_on(&fault.shape.broker_roles()), fault.away());
 }
 
 pub(super) fn pause(fault: &mut FaultBuilder<'_>) {
-    let target = if fault.draw.one_in(12, 8) { node(READER) } else { fault.target_role(4) };
-    fault.inject(Fault::pause(&target).ended_on(&fault.pausable()), fault.away(8));
+    let target = if fault.random.one_in(8) { node(READER) } else { fault.target_role() };
+    fault.inject(Fault::pause(&target).ended_on(&fault.pausable()), fault.away());
 }
 
 /// Shuts a broker down. In half of the cases it restarts so soon that the rest of the cluster may not notice.
 pub(super) fn shut_down(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let away = if draw.one_in(16, 2) { millis(draw.between(15, 1, 300)) } else { fault.away(8) };
-    if !draw.one_in(12, 2) {
+    let random = fault.random;
+    let away = if random.one_in(2) { millis(random.between(1, 300)) } else { fault.away() };
+    if !random.one_in(2) {
         let brokers = fault.shape.broker_roles();
-        return shut_down_for(fault, &fault.target_role(4), &brokers, away);
+        return shut_down_for(fault, &fault.target_role(), &brokers, away);
     }
     // The controller may receive the ControlledShutdown request after the broker has restarted.
-    let broker = broker_role(fault.replica(4));
+    let broker = fault.replica_role();
     let request = fault.messages(Some("ControlledShutdown"), Some(broker.clone()), None, false);
     fault.start(Fault::hold(Messages { count: Some(1), ..request }));
     shut_down_for(fault, &broker, std::slice::from_ref(&broker), away);
-    if draw.one_in(13, 3) {
-        fault.later(fault.lasts(17), Step::Release(fault.name.clone()));
+    if random.one_in(3) {
+        fault.later(fault.lasts(), Step::Release(fault.name.clone()));
     } else {
-        let release = release_once_back(fault, &broker, fault.moment(19));
+        let release = release_once_back(fault, &broker, fault.moment());
         fault.later(millis(1), when(is_down(&broker), LONG_PATIENCE, vec![release]));
     }
 }
@@ -55,81 +55,80 @@ fn shut_down_for(fault: &mut FaultBuilder<'_>, target: &Role, candidates: &[Role
 
 /// Returns a step that releases the messages of the fault, some time after a broker has rejoined the ISR.
 fn release_once_back(fault: &FaultBuilder<'_>, broker: &Role, delay: Micros) -> Step {
-    let replica = ReplicaIs::any(broker.clone(), Partition(fault.partition(4).0));
+    let replica = ReplicaIs::any(broker.clone(), Partition(fault.partition));
     let is_in_isr = Condition::Replica(ReplicaIs { in_isr: Some(true), ..replica });
     let is_back = Condition::All(vec![Condition::Alive(broker.clone()), is_in_isr]);
     when_after(is_back, LONG_PATIENCE, delay, vec![Step::Release(fault.name.clone())])
 }
 
 pub(super) fn expire_session(fault: &mut FaultBuilder<'_>) {
-    fault.start(Fault::expire_session(&fault.target_role(4)));
+    fault.start(Fault::expire_session(&fault.target_role()));
 }
 
 /// Forces a controller election by deleting the `/controller` znode. Sometimes the znode is deleted twice, and
 /// sometimes the controller is paused first.
 pub(super) fn move_controller(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
+    let random = fault.random;
     let within = Micros(PATIENCE.0 / 4);
     let mut delete = vec![Step::DeleteZnode("/controller".to_owned())];
-    if draw.one_in(4, 3) {
-        let delay = millis(draw.of(5, &[0, 0, 0, 1, 3, 10, 50, 400]));
+    if random.one_in(3) {
+        let delay = millis(random.of(&[0, 0, 0, 1, 3, 10, 50, 400]));
         let again = when_after(has_controller(), within, delay, delete.clone());
         delete.push(when(not(has_controller()), within, vec![again]));
     }
     let mut at = Micros::ZERO;
-    if draw.one_in(8, 2) {
-        at = millis(draw.between(9, 5, 1_500));
+    if random.one_in(2) {
+        at = millis(random.between(5, 1_500));
         let pause = Fault::pause(&Role::Controller).ended_on(&fault.pausable());
-        fault.inject(pause, at + millis(draw.between(10, 5, 1_500)));
+        fault.inject(pause, at + millis(random.between(5, 1_500)));
     }
     fault.later(at, when(has_controller(), within, delete));
 }
 
 /// Elects the preferred leaders, usually after a reassignment that may give one partition another.
 pub(super) fn elect_preferred(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let (of, mut replicas) = fault.partition(4).clone();
+    let random = fault.random;
+    let of = fault.partition;
     let mut after = Micros::ZERO;
-    if !draw.one_in(5, 3) {
-        let preferred = draw.up_to(6, replicas.len() as u64 - 1);
-        replicas.rotate_left(preferred as usize);
-        fault.operate(after, of, reassignment(of, replicas));
+    if !random.one_in(3) {
+        fault.operate(after, of, reassignment(of, random.shuffled(fault.replicas)));
         fault.epochs = 2;
-        after = millis(draw.between(12, 30, 600));
+        after = millis(random.between(30, 600));
     }
     fault.operate(after, of, Step::ElectPreferred(fault.shape.all_partitions()));
 }
 
 /// Reassigns a partition, and sometimes moves it back. Half of the time, a StopReplica request is held.
 pub(super) fn reassign(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let (of, replicas) = fault.partition(4).clone();
-    let mut target = draw.shuffled(6, &replicas);
+    let random = fault.random;
+    let of = fault.partition;
+    let replicas = fault.replicas.to_vec();
+    let mut target = random.shuffled(&replicas);
     let others = fault.shape.brokers_besides(&replicas);
-    if !others.is_empty() && draw.one_in(5, 2) {
-        target[0] = draw.of(12, &others);
+    if !others.is_empty() && random.one_in(2) {
+        target[0] = random.of(&others);
     }
-    if target.len() > 1 && draw.one_in(13, 2) {
-        let victim = fault.about.victim.filter(|victim| target.contains(victim));
+    if target.len() > 1 && random.one_in(2) {
+        let victim = fault.victim.filter(|victim| target.contains(victim));
         let removed = victim.unwrap_or(target[target.len() - 1]);
         target.retain(|id| *id != removed);
     }
-    let holds_request = draw.one_in(18, 2);
-    let mut moves_back = draw.one_in(14, 2).then(|| fault.lasts(15) + millis(20));
+    let holds_request = random.one_in(2);
+    let mut moves_back = random.one_in(2).then(|| fault.lasts() + millis(20));
     // The controller sends the broker nothing else until the held request has timed out.
-    if let Some(timeout) = fault.shape.request.filter(|_| holds_request && draw.in_ten(23, 8)) {
-        moves_back = Some(timeout + millis(draw.between(16, 100, 2_000)));
+    if let Some(timeout) = fault.shape.request.filter(|_| holds_request && random.in_ten(8)) {
+        moves_back = Some(timeout + millis(random.between(100, 2_000)));
     }
     if holds_request {
         let removed = broker_role(*replicas.iter().find(|id| !target.contains(id)).unwrap_or(&replicas[0]));
         let requests = fault.messages(Some("StopReplica"), None, Some(removed.clone()), false);
-        let mut hold = Fault::hold(Messages { count: (!draw.one_in(21, 4)).then_some(1), ..requests });
-        let mut ends = millis(draw.between(20, 2_000, 12_000));
+        let mut hold = Fault::hold(Messages { count: (!random.one_in(4)).then_some(1), ..requests });
+        let mut ends = millis(random.between(2_000, 12_000));
         if let Some(after) = moves_back {
-            hold.end = vec![release_once_back(fault, &removed, fault.moment(22))];
+            hold.end = vec![release_once_back(fault, &removed, fault.moment())];
             ends = after + PATIENCE;
         }
-        fault.planned.extend(hold.between(millis(draw.of(19, &[0, 0, 0, 0, 5, 40, 300])), ends));
+        fault.planned.extend(hold.between(millis(random.of(&[0, 0, 0, 0, 5, 40, 300])), ends));
     }
     fault.operate(Micros::ZERO, of, reassignment(of, target));
     if let Some(after) = moves_back {
@@ -138,22 +137,22 @@ pub(super) fn reassign(fault: &mut FaultBuilder<'_>) {
 }
 
 pub(super) fn slow_cpu(fault: &mut FaultBuilder<'_>) {
-    let factor = fault.draw.of(6, &[10, 100, 1_000]);
-    fault.inject(Fault::slow_cpu(&broker_role(fault.replica(4)), factor), fault.lasts(7));
+    let factor = fault.random.of(&[10, 100, 1_000]);
+    fault.inject(Fault::slow_cpu(&fault.replica_role(), factor), fault.lasts());
 }
 
 /// Cuts the power of a broker up to three times, possibly while it is still starting.
 pub(super) fn power_off(fault: &mut FaultBuilder<'_>) {
     use SurvivesWord::{AnySubset, Nothing, SomePrefix, TornTail};
-    let draw = fault.draw;
-    let survives = draw.weighed(6, &[(Nothing, 3), (SomePrefix, 2), (AnySubset, 1), (TornTail, 2)]);
-    let Some(failure) = Fault::power_off(fault.replica(4), survives, fault.budget) else { return };
-    let mut back = fault.away(7);
+    let random = fault.random;
+    let survives = random.weighed(&[(Nothing, 3), (SomePrefix, 2), (AnySubset, 1), (TornTail, 2)]);
+    let Some(failure) = Fault::power_off(fault.replica(), survives, fault.budget) else { return };
+    let mut back = fault.away();
     fault.inject(failure.clone(), back);
-    for place in [10, 14] {
-        if draw.one_in(place, 3) {
-            let again = back + millis(draw.between(place + 1, 20, 5_000));
-            back = again + fault.away(place + 2);
+    for _ in 0..2 {
+        if random.one_in(3) {
+            let again = back + millis(random.between(20, 5_000));
+            back = again + fault.away();
             fault.planned.extend(failure.clone().between(again, back));
         }
     }
@@ -161,33 +160,39 @@ pub(super) fn power_off(fault: &mut FaultBuilder<'_>) {
 
 pub(super) fn slow_disk(fault: &mut FaultBuilder<'_>) {
     // With a factor of 1,000, a single start of the broker would take longer than the whole trial.
-    let factor = fault.draw.of(6, &[3, 10, 50]);
-    fault.inject(Fault::slow_disk(&broker_role(fault.replica(4)), factor), fault.lasts(7));
+    let factor = fault.random.of(&[3, 10, 50]);
+    fault.inject(Fault::slow_disk(&fault.replica_role(), factor), fault.lasts());
 }
 
 pub(super) fn fail_disk(fault: &mut FaultBuilder<'_>) {
-    let how = fault.draw.of(6, &[DiskFault::Broken, DiskFault::Full]);
-    fault.inject(Fault::fail_disk(&broker_role(fault.replica(4)), how), fault.lasts(7));
+    let how = fault.random.of(&[DiskFault::Broken, DiskFault::Full]);
+    fault.inject(Fault::fail_disk(&fault.replica_role(), how), fault.lasts());
 }
 
 pub(super) fn write_back(fault: &mut FaultBuilder<'_>) {
-    fault.now(disk(&broker_role(fault.replica(4)), DiskFault::WrittenBack));
+    fault.now(disk(&fault.replica_role(), DiskFault::WrittenBack));
 }
 
+/// Lets a wall clock jump, or run too fast or too slow until NTP corrects it.
 pub(super) fn step_clock(fault: &mut FaultBuilder<'_>) {
-    let by = Jump { millis: fault.draw.of(6, &[-3_600_000, -5_000, 5_000, 3_600_000]) };
-    fault.now(Step::StepClock(StepClock { node: broker_role(fault.replica(4)), by }));
+    let node = fault.replica_role();
+    if fault.random.one_in(3) {
+        let skew = Fault::skew_clock(&node, fault.random.of(&SKEWS));
+        return fault.inject(Fault { end: vec![Step::SyncClock(node)], ..skew }, fault.lasts());
+    }
+    let by = Jump { millis: fault.random.of(&[-3_600_000, -5_000, 5_000, 3_600_000]) };
+    fault.now(Step::StepClock(StepClock { node, by }));
 }
 
 pub(super) fn set_topic(fault: &mut FaultBuilder<'_>) {
-    let of = fault.partition(4).0;
+    let of = fault.partition;
     let (name, value) =
-        fault.draw.of(5, &[("segment.bytes", 500), ("flush.messages", 2), ("max.message.bytes", 100)]);
+        fault.random.of(&[("segment.bytes", 500), ("flush.messages", 2), ("max.message.bytes", 100)]);
     fault.operate(Micros::ZERO, of, topic_setting(of, name, Some(value)));
 }
 
 pub(super) fn delete_records(fault: &mut FaultBuilder<'_>) {
-    let of = fault.partition(4).0;
-    let before = fault.draw.of(5, &[-1, -1, 1, 2, 5]);
+    let of = fault.partition;
+    let before = fault.random.of(&[-1, -1, 1, 2, 5]);
     fault.operate(Micros::ZERO, of, record_deletion(of, before));
 }

@@ -1,12 +1,10 @@
 //! Collects the steps of one fault, and makes the random choices that several kinds of fault have in common.
-//!
-//! Each choice has its own `place` among the random values of the fault, so that a new choice changes no other.
 
 use super::fault::Fault;
 use crate::scenarios::step::{Messages, Step};
 use crate::scenarios::words::Role;
 use crate::search::explore::budget::Budget;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use crate::search::explore::shape::{READER, Shape, broker_role, millis, node};
 use crate::search::explore::steps::once_led;
 use crate::search::explore::workload::Planned;
@@ -29,14 +27,18 @@ impl About {
 
 /// A fault while its steps are being generated.
 pub struct FaultBuilder<'a> {
-    pub(crate) shape: &'a Shape,
+    pub(super) shape: &'a Shape,
     /// The names of the KRaft controllers, if the fault may hit them.
     pub(crate) controllers: &'a [String],
-    pub(crate) budget: &'a mut Budget,
-    pub(crate) draw: Draw,
+    pub(super) budget: &'a mut Budget,
+    pub(super) random: &'a Random,
     /// The name of the step that intercepts messages, by which a `release` step ends it.
     pub name: String,
-    pub(super) about: About,
+    /// The partition that the fault is aimed at, and its replicas.
+    pub(super) partition: TopicPartition,
+    pub(super) replicas: &'a [i32],
+    /// See [`About::victim`].
+    pub(super) victim: Option<i32>,
     /// How many times this fault increments the partition's leader epoch, assuming that no other fault interferes.
     pub epochs: i32,
     /// The steps of the fault, each with its delay from the start of the fault.
@@ -44,30 +46,49 @@ pub struct FaultBuilder<'a> {
 }
 
 impl<'a> FaultBuilder<'a> {
-    pub fn new(shape: &'a Shape, draw: Draw, name: String, about: About, budget: &'a mut Budget) -> Self {
-        FaultBuilder { shape, controllers: &[], budget, draw, name, about, epochs: 1, planned: Vec::new() }
+    pub fn new(
+        shape: &'a Shape,
+        random: &'a Random,
+        name: String,
+        about: About,
+        budget: &'a mut Budget,
+    ) -> Self {
+        let (partition, replicas) =
+            &shape.partitions[about.focus.unwrap_or(random.index_in(&shape.partitions))];
+        FaultBuilder {
+            shape,
+            controllers: &[],
+            budget,
+            random,
+            name,
+            partition: *partition,
+            replicas,
+            victim: about.victim,
+            epochs: 1,
+            planned: Vec::new(),
+        }
     }
 
     /// Starts a fault at once, and ends it after some time.
-    pub(crate) fn inject(&mut self, fault: Fault, lasts: Micros) {
+    pub(super) fn inject(&mut self, fault: Fault, lasts: Micros) {
         self.planned.extend(fault.between(Micros::ZERO, lasts));
     }
 
     /// Starts a fault at once. The caller adds its end, if it needs one.
-    pub(crate) fn start(&mut self, fault: Fault) {
+    pub(super) fn start(&mut self, fault: Fault) {
         self.planned.extend(fault.start.into_iter().map(|step| (Micros::ZERO, step)));
     }
 
-    pub(crate) fn now(&mut self, step: Step) {
+    pub(super) fn now(&mut self, step: Step) {
         self.later(Micros::ZERO, step);
     }
 
-    pub(crate) fn later(&mut self, after: Micros, step: Step) {
+    pub(super) fn later(&mut self, after: Micros, step: Step) {
         self.planned.push((after, step));
     }
 
     /// Adds an operator command that runs once the partition has a leader.
-    pub(crate) fn operate(&mut self, after: Micros, of: TopicPartition, step: Step) {
+    pub(super) fn operate(&mut self, after: Micros, of: TopicPartition, step: Step) {
         self.later(after, once_led(of, vec![step]));
     }
 
@@ -100,77 +121,57 @@ impl<'a> FaultBuilder<'a> {
     }
 
     /// Chooses any broker of the cluster.
-    pub(super) fn any_broker(&self, place: usize) -> Role {
-        self.draw.of(place, &self.shape.broker_roles())
+    pub(super) fn any_broker(&self) -> Role {
+        self.random.of(&self.shape.broker_roles())
     }
 
     /// Chooses the duration of a fault: up to 200 ms, up to 3 s, or up to 10 s, which is long enough for timeouts.
-    pub(super) fn lasts(&self, place: usize) -> Micros {
-        let milliseconds = match self.draw.up_to(place, 2) {
-            0 => self.draw.between(place + 1, 2, 200),
-            1 => self.draw.between(place + 1, 200, 3_000),
-            _ => self.draw.between(place + 1, 2_000, 10_000),
-        };
-        millis(milliseconds)
+    pub(super) fn lasts(&self) -> Micros {
+        let (least, most) = self.random.of(&[(2, 200), (200, 3_000), (2_000, 10_000)]);
+        millis(self.random.between(least, most))
     }
 
     /// Chooses a short random delay, from 1 ms to 1 s.
-    pub(super) fn moment(&self, place: usize) -> Micros {
-        millis(self.draw.of(place, &[1, 3, 10, 30, 100, 300, 1_000]))
+    pub(super) fn moment(&self) -> Micros {
+        millis(self.random.of(&[1, 3, 10, 30, 100, 300, 1_000]))
     }
 
-    /// Chooses how long a process is down or paused: shorter or longer than the broker session timeout.
-    pub(crate) fn away(&self, place: usize) -> Micros {
-        let session = self.shape.session.0 / 1000;
-        let milliseconds = match self.draw.up_to(place, 3) {
-            0 => self.draw.between(place + 1, 20, session / 2),
-            1 => self.draw.between(place + 1, session / 2, session + 500),
-            _ => self.draw.between(place + 1, session, session + 6_000),
-        };
-        millis(milliseconds)
-    }
-
-    /// Returns the partition that a fault is injected into, and its replicas. If the trial concentrates its faults on
-    /// one partition, this is that partition. Otherwise it is a random one.
-    pub(super) fn partition(&self, place: usize) -> &(TopicPartition, Vec<i32>) {
-        let last = self.shape.partitions.len() as u64 - 1;
-        let any = self.draw.up_to(place, last) as usize;
-        &self.shape.partitions[self.about.focus.unwrap_or(any)]
+    pub(super) fn away(&self) -> Micros {
+        self.shape.outage(self.random)
     }
 
     /// Chooses the broker for a fault from the replicas of a partition. If the trial concentrates its faults on one
     /// broker, that broker is chosen at least half of the time.
-    pub(super) fn replica(&self, place: usize) -> i32 {
-        let (_, replicas) = self.partition(place);
-        let mut among = replicas.clone();
-        among.extend(replicas.iter().filter_map(|_| self.about.victim));
-        self.draw.of(place + 1, &among)
+    pub(super) fn replica(&self) -> i32 {
+        self.victim.filter(|_| self.random.one_in(2)).unwrap_or_else(|| self.random.of(self.replicas))
+    }
+
+    pub(super) fn replica_role(&self) -> Role {
+        broker_role(self.replica())
     }
 
     /// Chooses the broker that a fault affects: either a fixed broker, or whichever broker is the partition's leader,
     /// its follower or the controller when the fault starts.
-    pub(super) fn target_role(&self, place: usize) -> Role {
-        let (partition, _) = *self.partition(place);
-        match self.draw.up_to(place + 2, 7) {
-            0..3 => Role::Leader(partition),
-            3 => Role::Follower(partition, 0),
+    pub(super) fn target_role(&self) -> Role {
+        match self.random.up_to(7) {
+            0..3 => Role::Leader(self.partition),
+            3 => Role::Follower(self.partition, 0),
             4 => Role::Controller,
-            _ => broker_role(self.replica(place)),
+            _ => self.replica_role(),
         }
     }
 
     /// Chooses the two brokers at the ends of a network fault. They are usually replicas of the same partition.
-    pub(super) fn pair(&self, place: usize) -> (Role, Role) {
-        let (_, replicas) = self.partition(place);
-        let order = if replicas.len() > 1 && self.draw.up_to(place + 1, 3) > 0 {
-            self.draw.shuffled(place + 2, replicas)
+    pub(super) fn pair(&self) -> (Role, Role) {
+        let order = if self.replicas.len() > 1 && self.random.up_to(3) > 0 {
+            self.random.shuffled(self.replicas)
         } else {
-            self.draw.shuffled(place + 2, &self.shape.broker_ids())
+            self.random.shuffled(&self.shape.broker_ids())
         };
         let mut ends = [order[0], order[1]];
         // The broker on which a trial concentrates its faults must be at one end.
-        if let Some(victim) = self.about.victim.filter(|victim| !ends.contains(victim)) {
-            ends[self.draw.up_to(23, 1) as usize] = victim;
+        if let Some(victim) = self.victim.filter(|victim| !ends.contains(victim)) {
+            ends[self.random.up_to(1) as usize] = victim;
         }
         (broker_role(ends[0]), broker_role(ends[1]))
     }

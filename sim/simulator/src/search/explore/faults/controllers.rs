@@ -17,79 +17,79 @@ pub(super) fn pause(fault: &mut FaultBuilder<'_>) {
 
 /// Partitions a controller from the other controllers, from brokers, or from both.
 pub(super) fn cut_off(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let mut others = match draw.up_to(8, 3) {
+    let random = fault.random;
+    let mut others = match random.up_to(3) {
         0 | 2 => fault.shape.broker_roles(),
-        1 => vec![fault.any_broker(9)],
+        1 => vec![fault.any_broker()],
         _ => Vec::new(),
     };
-    if others.is_empty() || draw.one_in(10, 2) {
+    if others.is_empty() || random.one_in(2) {
         others.push(control_plane());
     }
     let mut from = vec![target(fault)];
-    if draw.one_in(11, 3) {
+    if random.one_in(3) {
         std::mem::swap(&mut from, &mut others);
     }
     // Another controller may be active when the cut ends.
     let end = vec![heal_links(vec![control_plane()], fault.shape.servers())];
-    fault.inject_in_quorum(Fault { end, ..Fault::cut(from, others, draw.one_in(12, 4)) });
+    fault.inject_in_quorum(Fault { end, ..Fault::cut(from, others, random.one_in(4)) });
 }
 
 /// Slows down the CPU, the disk or the links of a controller.
 pub(super) fn slow_down(fault: &mut FaultBuilder<'_>) {
-    let draw = fault.draw;
-    let controller = any(fault, 4);
-    let slowness = match draw.up_to(8, 2) {
-        0 => Fault::slow_cpu(&controller, draw.of(9, &[10, 100, 1_000])),
-        1 => Fault::slow_disk(&controller, draw.of(9, &[10, 50, 200])),
+    let random = fault.random;
+    let controller = any(fault);
+    let slowness = match random.up_to(2) {
+        0 => Fault::slow_cpu(&controller, random.of(&[10, 100, 1_000])),
+        1 => Fault::slow_disk(&controller, random.of(&[10, 50, 200])),
         _ => {
-            let jitter = Some(draw.of(10, &[1, 100, 1_000]));
+            let jitter = Some(random.of(&[1, 100, 1_000]));
             let link =
-                slow_link(vec![controller], vec![control_plane()], draw.of(9, &[50, 300, 1_000]), jitter);
+                slow_link(vec![controller], vec![control_plane()], random.of(&[50, 300, 1_000]), jitter);
             let end = Fault::slow_down(link.clone()).end;
-            Fault { end, ..Fault::slow_down(SlowLink { one_way: draw.one_in(11, 2), ..link }) }
+            Fault { end, ..Fault::slow_down(SlowLink { one_way: random.one_in(2), ..link }) }
         }
     };
     fault.inject_in_quorum(slowness);
 }
 
 pub(super) fn skew_clock(fault: &mut FaultBuilder<'_>) {
-    fault.inject_in_quorum(Fault::skew_clock(&any(fault, 4), fault.draw.of(5, &SKEWS)));
+    fault.inject_in_quorum(Fault::skew_clock(&any(fault), fault.random.of(&SKEWS)));
 }
 
 pub(super) fn power_off(fault: &mut FaultBuilder<'_>) {
-    let survives = fault.draw.of(5, &SURVIVALS);
-    let controllers = if fault.draw.one_in(8, 3) { majority(fault) } else { vec![any(fault, 4)] };
+    let survives = fault.random.of(&SURVIVALS);
+    let controllers = if fault.random.one_in(3) { majority(fault) } else { vec![any(fault)] };
     let failures = controllers.iter().map(|controller| Fault::lose_power(controller, survives));
     fault.inject_in_quorum(Fault::all(failures).ended_on(&all(fault)));
 }
 
 pub(super) fn replace_disk(fault: &mut FaultBuilder<'_>) {
-    let name = fault.draw.of(4, fault.controllers);
+    let name = fault.random.of(fault.controllers);
     if fault.budget.may_replace_disk(&name, fault.controllers.len()) {
         fault.inject_in_quorum(Fault::replace_disk(&node(&name)));
     }
 }
 
 pub(super) fn stop_majority(fault: &mut FaultBuilder<'_>) {
-    let stop: Stop = if fault.draw.one_in(5, 2) { Fault::kill } else { Fault::pause };
+    let stop: Stop = if fault.random.one_in(2) { Fault::kill } else { Fault::pause };
     fault.inject_in_quorum(Fault::all(majority(fault).iter().map(stop)).ended_on(&all(fault)));
 }
 
 pub(super) fn hold_from_broker(fault: &mut FaultBuilder<'_>) {
-    hold(fault, ["Fetch", "BrokerHeartbeat", "AlterPartition", "BrokerRegistration"], fault.any_broker(4));
+    hold(fault, ["Fetch", "BrokerHeartbeat", "AlterPartition", "BrokerRegistration"], fault.any_broker());
 }
 
 pub(super) fn hold_from_voter(fault: &mut FaultBuilder<'_>) {
-    hold(fault, ["Fetch", "Vote", "BeginQuorumEpoch", "EndQuorumEpoch"], any(fault, 4));
+    hold(fault, ["Fetch", "Vote", "BeginQuorumEpoch", "EndQuorumEpoch"], any(fault));
 }
 
 /// Holds the requests of one of the APIs to a controller, or their responses.
 fn hold(fault: &mut FaultBuilder<'_>, apis: [&str; 4], from: Role) {
-    let to = any(fault, 9);
+    let to = any(fault);
     if from != to {
         let messages =
-            fault.messages(Some(fault.draw.of(5, &apis)), Some(from), Some(to), fault.draw.one_in(10, 2));
+            fault.messages(Some(fault.random.of(&apis)), Some(from), Some(to), fault.random.one_in(2));
         fault.inject_in_quorum(Fault::hold(messages));
     }
 }
@@ -98,17 +98,17 @@ fn all(fault: &FaultBuilder<'_>) -> Vec<Role> {
     fault.controllers.iter().map(|name| node(name)).collect()
 }
 
-fn any(fault: &FaultBuilder<'_>, place: usize) -> Role {
-    fault.draw.of(place, &all(fault))
+fn any(fault: &FaultBuilder<'_>) -> Role {
+    fault.random.of(&all(fault))
 }
 
 /// Chooses the active controller or any controller.
 fn target(fault: &FaultBuilder<'_>) -> Role {
-    if fault.draw.one_in(4, 2) { Role::Controller } else { any(fault, 5) }
+    if fault.random.one_in(2) { Role::Controller } else { any(fault) }
 }
 
 fn majority(fault: &FaultBuilder<'_>) -> Vec<Role> {
-    let mut controllers = fault.draw.shuffled(9, &all(fault));
+    let mut controllers = fault.random.shuffled(&all(fault));
     controllers.truncate(fault.controllers.len() / 2 + 1);
     controllers
 }
@@ -116,7 +116,7 @@ fn majority(fault: &FaultBuilder<'_>) -> Vec<Role> {
 impl FaultBuilder<'_> {
     /// Adds a fault that is too short to be noticed, about as long as an election, or long enough to affect brokers.
     fn inject_in_quorum(&mut self, fault: Fault) {
-        let (least, most) = self.draw.of(6, &[(20, 1_500), (1_500, 5_000), (4_000, 12_000)]);
-        self.inject(fault, millis(self.draw.between(7, least, most)));
+        let (least, most) = self.random.of(&[(20, 1_500), (1_500, 5_000), (4_000, 12_000)]);
+        self.inject(fault, millis(self.random.between(least, most)));
     }
 }

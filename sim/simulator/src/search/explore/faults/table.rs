@@ -105,7 +105,7 @@ fault_kinds! {
     DiskFails "disk-fails" Other Any([0, 2, 0, 1, 0, 0, 0, 0, 2, 0, 1], brokers::fail_disk),
     /// The operating system writes unflushed data to disk.
     WrittenBack "written-back" Other Any([0, 3, 0, 1, 0, 0, 0, 0, 3, 0, 1], brokers::write_back),
-    /// A broker's wall clock jumps forwards or backwards.
+    /// A broker's wall clock jumps forwards or backwards, or runs at a wrong speed.
     StepClock "step-clock" Other Any([0, 1, 0, 1, 0, 0, 0, 0, 1, 0, 1], brokers::step_clock),
     /// A topic's settings change.
     SetTopic "set-topic" Other Any([1, 1, 0, 1, 0, 1, 1, 0, 2, 0, 1], brokers::set_topic),

@@ -9,16 +9,16 @@ use crate::engine::signals::Message;
 use crate::scenarios::step::{Messages, Step, SurvivesWord};
 use crate::scenarios::words::Role;
 use crate::search::explore::budget::{Budget, collect_damaged};
-use crate::search::explore::draw::{Draw, Draws, Stream};
+use crate::search::explore::draw::{Draws, Random};
 use crate::search::explore::episodes::Script;
 use crate::search::explore::faults::builder::{About, FaultBuilder};
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::quorum;
-use crate::search::explore::shape::{broker_role, control_plane, is_internal, millis};
+use crate::search::explore::shape::{control_plane, is_internal, millis};
 use crate::search::explore::steps::{
     PATIENCE, by, has_controller, has_leader, once_led, preferred_election, reassignment, record_deletion,
-    requests_of, when, when_after,
+    when, when_after,
 };
 use crate::search::explore::workload::Planned;
 use kafka::collections::SharedSort;
@@ -39,62 +39,62 @@ pub(super) type Steps = Option<Vec<Planned>>;
 impl Run<'_> {
     /// Chooses and starts action number `ordinal` of a trial, and then waits.
     pub fn act(&mut self, draws: &Draws, ordinal: usize) {
-        let (choice, draw) =
-            (draws.of(Stream::GuidedAction, ordinal), draws.of(Stream::GuidedSteps, ordinal));
+        let random = &draws.stream(&format!("action {ordinal}"));
         let root = self.root;
         let actions = self.possible_actions(draws);
         // An action that turns out to be impossible is replaced, up to two times.
-        for place in 0..3 {
-            let action = choice.weighed(place, &actions);
+        for _ in 0..3 {
+            let action = random.weighed(&actions);
             self.last_action = Some(action);
             let steps = match action {
                 Action::End => {
-                    self.end(draw.up_to(0, self.open.len() as u64 - 1) as usize);
+                    self.end(random.index_in(&self.open));
                     break;
                 }
-                Action::Write => Some(self.write(draw, self.partition(choice))),
-                Action::Transact => self.transact(draw),
-                Action::MoveLeader => self.move_leader(draw),
-                Action::Reassign => self.reassign(draw, self.partition(choice)),
-                Action::HoldReplication => self.hold_replication(draw, self.partition(choice)),
-                Action::Fault => self.fault(&root.faults, draw, self.partition(choice)),
-                Action::ControllerFault => self.fault(&root.controller_faults, draw, root.focus),
-                Action::HitLatestNode => self.observer.last_node.and_then(|node| self.hit(node, draw)),
+                Action::Write => Some(self.write(random, self.partition(random))),
+                Action::Transact => self.transact(random),
+                Action::MoveLeader => self.move_leader(random),
+                Action::Reassign => self.reassign(random, self.partition(random)),
+                Action::HoldReplication => {
+                    self.fault(&[(FaultKind::HoldFetch, 1)], random, self.partition(random))
+                }
+                Action::Fault => self.fault(&root.faults, random, self.partition(random)),
+                Action::ControllerFault => self.fault(&root.controller_faults, random, root.focus),
+                Action::HitLatestNode => self.observer.last_node.and_then(|node| self.hit(node, random)),
                 Action::Intercept => match &self.observer.recent[..] {
                     [] => None,
-                    recent => Some(self.intercept(draw.of(0, recent), draw)),
+                    recent => Some(self.intercept(random.of(recent), random)),
                 },
-                Action::DeleteRecords => self.delete_records(draw, self.partition(choice)),
+                Action::DeleteRecords => self.delete_records(random, self.partition(random)),
                 Action::Rewind => Some(self.rewind_steps()),
-                Action::SeekToEnd => Some(self.seek_to_end(draw, self.partition(choice))),
-                Action::Resubscribe => self.resubscribe(draw),
+                Action::SeekToEnd => Some(self.seek_to_end(random, self.partition(random))),
+                Action::Resubscribe => self.resubscribe(random),
                 Action::Wait => Some(Vec::new()),
-                Action::PastReturns => self.past_returns(draws),
+                Action::PastReturns => self.past_returns(random),
             };
             if let Some(steps) = steps {
                 let has_own_timing = matches!(action, Action::SeekToEnd | Action::PastReturns);
                 let length = steps.iter().map(|(after, _)| *after).max().unwrap_or_default();
-                self.start(self.adapted(steps), !has_own_timing && choice.in_ten(4, 7));
+                self.start(self.adapted(steps), !has_own_timing && random.in_ten(7));
                 // Further actions at once would mostly keep the episode from reaching its end.
                 if action == Action::PastReturns {
-                    self.advance(self.now() + Micros(length.0 * choice.between(7, 5, 10) / 10), usize::MAX);
+                    self.advance(self.now() + Micros(length.0 * random.between(5, 10) / 10), usize::MAX);
                 }
                 break;
             }
         }
-        self.wait(choice);
+        self.wait(random);
     }
 
     /// Holds or drops a message that is about to be sent, and waits until it has been sent. Sometimes the connection
     /// then breaks, so that the request fails before its timeout.
-    pub fn intercept_next(&mut self, message: Message, draws: &Draws) {
-        let draw = draws.of(Stream::GuidedSteps, u32::MAX as usize);
-        let steps = self.intercept(message, draw);
-        self.start(steps, draw.in_ten(9, 8));
+    pub fn intercept_next(&mut self, message: Message, random: &Random) {
+        let steps = self.intercept(message, random);
+        self.start(steps, random.in_ten(8));
         self.advance(self.now() + Micros(2), usize::MAX);
-        if draw.one_in(10, 4) && self.injects(FaultKind::Reset) {
+        if random.one_in(4) && self.injects(FaultKind::Reset) {
             let reset = Fault::reset(&self.role(message.client), &self.role(message.server));
-            self.start(lasting(reset, draw), false);
+            self.start(lasting(reset, random), false);
         }
     }
 
@@ -126,9 +126,10 @@ impl Run<'_> {
         ];
         // Swarm testing: a run has mostly the same few kinds of action, which are chosen with its root. Some trials
         // choose anew.
-        let own = draws.of(Stream::GuidedTrial, 1);
-        let swarm = if own.one_in(0, 3) { own } else { root.swarm };
-        for (place, (action, weight)) in actions.iter_mut().enumerate() {
+        let own = draws.stream("swarm of trial");
+        let swarm = if own.one_in(3) { own } else { root.swarm() };
+        for (action, weight) in &mut actions {
+            let preference = swarm.of(&[0, 2, 4, 12]);
             *weight *= match (self.last_action, *action) {
                 (Some(Action::Write), Action::Write) => 1,
                 // A new leader matters once it has written, and a write matters if the leader changes before it is
@@ -136,25 +137,25 @@ impl Run<'_> {
                 (Some(Action::MoveLeader | Action::HoldReplication), Action::Write) => 12,
                 (Some(Action::Write), Action::MoveLeader) => 8,
                 (_, Action::Write | Action::Transact | Action::End | Action::PastReturns) => 4,
-                _ => swarm.of(1 + place, &[0, 2, 4, 12]),
+                _ => preference,
             };
         }
         actions
     }
 
     /// Waits for some protocol events, for a short time, or for longer than a timeout.
-    fn wait(&mut self, draw: Draw) {
+    fn wait(&mut self, random: &Random) {
         let shape = &self.root.shape;
         let timeout =
-            draw.of(12, &[shape.session, shape.session, shape.lag, shape.request.unwrap_or(shape.socket)]);
-        let (longest, events) = match draw.up_to(10, 19) {
-            0..4 => (timeout + millis(1_000), draw.between(11, 1, 4) as usize),
-            4..7 => (millis(2_000), draw.between(11, 5, 30) as usize),
-            7..8 => (millis(draw.between(11, 1, 20)), usize::MAX),
-            8..13 => (millis(draw.between(11, 30, 200)), usize::MAX),
-            13..17 => (millis(draw.between(11, 520, 1_200)), usize::MAX),
-            17..18 => (millis(draw.between(11, 1_200, 4_000)), usize::MAX),
-            _ => (timeout + millis(draw.between(11, 100, 1_500)), usize::MAX),
+            random.of(&[shape.session, shape.session, shape.lag, shape.request.unwrap_or(shape.socket)]);
+        let (longest, events) = match random.up_to(19) {
+            0..4 => (timeout + millis(1_000), random.between(1, 4) as usize),
+            4..7 => (millis(2_000), random.between(5, 30) as usize),
+            7..8 => (millis(random.between(1, 20)), usize::MAX),
+            8..13 => (millis(random.between(30, 200)), usize::MAX),
+            13..17 => (millis(random.between(520, 1_200)), usize::MAX),
+            17..18 => (millis(random.between(1_200, 4_000)), usize::MAX),
+            _ => (timeout + millis(random.between(100, 1_500)), usize::MAX),
         };
         self.advance(self.now() + longest, events);
     }
@@ -173,9 +174,8 @@ impl Run<'_> {
     }
 
     /// Chooses a partition, as an index into the root's list.
-    pub(super) fn partition(&self, draw: Draw) -> usize {
-        let any = draw.up_to(6, self.root.shape.partitions.len() as u64 - 1) as usize;
-        if draw.one_in(5, 8) { any } else { self.root.focus }
+    pub(super) fn partition(&self, random: &Random) -> usize {
+        if random.one_in(8) { random.index_in(&self.root.shape.partitions) } else { self.root.focus }
     }
 
     fn role(&self, node: NodeId) -> Role {
@@ -184,29 +184,30 @@ impl Run<'_> {
 
     /// Forces a leader election at once, by fencing or killing the leader or by a preferred election. The partition is
     /// the one that most actions of this run target, or one of `__consumer_offsets` or `__transaction_state`.
-    fn move_leader(&mut self, draw: Draw) -> Steps {
+    fn move_leader(&mut self, random: &Random) -> Steps {
         let (root, world) = (self.root, self.world());
         let internal: Vec<TopicPartition> =
             world.checks.history.partitions().filter(|of| is_internal(of.topic.name())).collect();
-        let of = match !internal.is_empty() && draw.in_ten(0, 6) {
-            true => draw.of(1, &internal),
+        let of = match !internal.is_empty() && random.in_ten(6) {
+            true => random.of(&internal),
             false => root.shape.partitions[root.focus].0,
         };
         let state = world.checks.history.get(of)?.state.as_ref()?;
         let leader = self.role(world.nodes.broker_node(state.leader)?);
-        let kind = draw.weighed(
-            2,
-            &[(FaultKind::ExpireSession, 3), (FaultKind::Kill, 3), (FaultKind::ElectPreferred, 4)],
-        );
+        let kind = random.weighed(&[
+            (FaultKind::ExpireSession, 3),
+            (FaultKind::Kill, 3),
+            (FaultKind::ElectPreferred, 4),
+        ]);
         let steps = match kind {
-            FaultKind::ExpireSession => lasting(Fault::fence(&leader), draw),
-            FaultKind::Kill => lasting(Fault::kill_and_fence(&leader), draw),
+            FaultKind::ExpireSession => lasting(Fault::fence(&leader), random),
+            FaultKind::Kill => lasting(Fault::kill_and_fence(&leader), random),
             _ => {
                 let mut replicas: Vec<i32> =
                     world.nodes.control_plane().assignment(of).iter().map(|id| id.0).collect();
                 let others: Vec<i32> =
                     state.isr.iter().filter(|id| **id != state.leader).map(|id| id.0).collect();
-                let next = (!others.is_empty()).then(|| draw.of(3, &others))?;
+                let next = (!others.is_empty()).then(|| random.of(&others))?;
                 let is_preferred = replicas.first() == Some(&next);
                 replicas.shared_sort_by_key(|id| *id != next);
                 let mut steps = vec![preferred_election(of)];
@@ -223,17 +224,17 @@ impl Run<'_> {
     }
 
     /// Adds, removes or replaces one replica. Unlike a blind plan, this also reassigns a partition without a leader.
-    fn reassign(&mut self, draw: Draw, partition: usize) -> Steps {
+    fn reassign(&mut self, random: &Random, partition: usize) -> Steps {
         let (shape, world) = (&self.root.shape, self.world());
         let of = shape.partitions[partition].0;
         let mut replicas: Vec<i32> =
             world.nodes.control_plane().assignment(of).iter().map(|id| id.0).collect();
         let others = shape.brokers_besides(&replicas);
-        let adds = !others.is_empty() && (replicas.len() == 1 || draw.in_ten(0, 6));
-        if !replicas.is_empty() && (!adds || draw.one_in(1, 3)) {
-            replicas.remove(draw.up_to(2, replicas.len() as u64 - 1) as usize);
+        let adds = !others.is_empty() && (replicas.len() == 1 || random.in_ten(6));
+        if !replicas.is_empty() && (!adds || random.one_in(3)) {
+            replicas.remove(random.index_in(&replicas));
         }
-        replicas.extend(adds.then(|| draw.of(3, &others)));
+        replicas.extend(adds.then(|| random.of(&others)));
         let reassign = (!replicas.is_empty()).then(|| reassignment(of, replicas))?;
         let step = when(has_controller(), PATIENCE, vec![reassign]);
         self.injects(FaultKind::Reassign).then(|| vec![at_once(step)])
@@ -244,29 +245,6 @@ impl Run<'_> {
         let is_allowed = self.root.allows(kind);
         self.faults.extend(is_allowed.then_some(kind));
         is_allowed
-    }
-
-    /// Holds the replication requests or responses of one follower, or of all followers of a broker.
-    fn hold_replication(&mut self, draw: Draw, partition: usize) -> Steps {
-        let replicas = draw.shuffled(0, &self.root.shape.partitions[partition].1);
-        let node = |id: &i32| broker_role(*id);
-        let (from, to) = match draw.up_to(8, 5) {
-            0 => (None, None),
-            1 => (None, Some(node(&replicas[0]))),
-            2 => (Some(node(&replicas[0])), None),
-            _ => (Some(node(&replicas[0])), Some(node(replicas.get(1)?))),
-        };
-        let sides: &[bool] = draw.of(9, &[&[false], &[true], &[false, true], &[false, true]]);
-        let mut kinds: Vec<(ApiKey, bool)> =
-            sides.iter().map(|response| (ApiKey::Fetch, *response)).collect();
-        kinds.extend(draw.one_in(10, 2).then_some((ApiKey::OffsetsForLeaderEpoch, sides[0])));
-        let mut steps = Vec::new();
-        for (api, response) in kinds {
-            let name = Some(self.new_name());
-            let messages = Messages { to: to.clone(), response, name, ..requests_of(api, from.clone()) };
-            steps.extend(lasting(Fault::hold(messages), draw));
-        }
-        self.injects(FaultKind::HoldFetch).then_some(steps)
     }
 
     /// Returns the limit on further machines that may lose data, given the run's past and future steps.
@@ -285,20 +263,20 @@ impl Run<'_> {
     }
 
     /// Generates a fault as a blind plan does.
-    fn fault(&mut self, kinds: &[(FaultKind, u32)], draw: Draw, partition: usize) -> Steps {
-        let kind = draw.weighed(0, kinds);
+    fn fault(&mut self, kinds: &[(FaultKind, u32)], random: &Random, partition: usize) -> Steps {
+        let kind = random.weighed(kinds);
         let about = About { focus: Some(partition), victim: None };
         let controllers = self.controller_names();
         let mut budget = self.budget();
         let root = self.root;
-        let mut builder = FaultBuilder::new(&root.shape, draw, self.new_name(), about, &mut budget);
+        let mut builder = FaultBuilder::new(&root.shape, random, self.new_name(), about, &mut budget);
         builder.controllers = &controllers;
         builder.make(kind);
         (!builder.planned.is_empty() && self.injects(kind)).then_some(builder.planned)
     }
 
     /// Stops a node or interrupts its connections.
-    fn hit(&mut self, node: NodeId, draw: Draw) -> Steps {
+    fn hit(&mut self, node: NodeId, random: &Random) -> Steps {
         let slot = self.world().nodes.slot(node);
         let shape = &self.root.shape;
         let name = slot.name.to_string();
@@ -344,8 +322,8 @@ impl Run<'_> {
             _ => return None,
         };
         faults.retain(|(kind, fault)| fault.is_some() && self.root.allows(*kind));
-        let (kind, fault) = (!faults.is_empty()).then(|| draw.of(0, &faults))?;
-        Some(lasting(fault?, draw)).filter(|_| self.injects(kind))
+        let (kind, fault) = (!faults.is_empty()).then(|| random.of(&faults))?;
+        Some(lasting(fault?, random)).filter(|_| self.injects(kind))
     }
 
     /// Returns the node at the other end of the latest message from or to `node`.
@@ -356,41 +334,41 @@ impl Run<'_> {
     }
 
     /// Holds the next messages like `message`, or drops one if the profile breaks connections.
-    fn intercept(&mut self, message: Message, draw: Draw) -> Vec<Planned> {
+    fn intercept(&mut self, message: Message, random: &Random) -> Vec<Planned> {
         let name = Some(self.new_name());
         let messages = Messages {
             api: (message.api != ApiKey::ZooKeeper).then(|| message.api.name().to_owned()),
             from: Some(self.role(message.client)),
             to: Some(self.role(message.server)),
             response: message.is_response,
-            count: draw.in_ten(1, 7).then_some(1),
+            count: random.in_ten(7).then_some(1),
             name,
         };
-        if draw.one_in(2, 4) && self.injects(FaultKind::Reset) {
-            lasting(Fault::lose(Messages { count: Some(1), ..messages }), draw)
+        if random.one_in(4) && self.injects(FaultKind::Reset) {
+            lasting(Fault::lose(Messages { count: Some(1), ..messages }), random)
         } else {
-            lasting(Fault::hold(messages), draw)
+            lasting(Fault::hold(messages), random)
         }
     }
 
-    fn past_returns(&mut self, draws: &Draws) -> Steps {
+    fn past_returns(&mut self, random: &Random) -> Steps {
         let root = self.root;
         let mut cast = root.cast()?;
         cast.follow(self.world());
         let mut budget = self.budget();
         let mut script =
-            Script::new(&cast, root.profile, draws, FIRST_EPISODE + self.new_number(), &mut budget);
+            Script::new(&cast, root.profile, random, FIRST_EPISODE + self.new_number(), &mut budget);
         script.let_the_past_return();
         let mut steps = Vec::new();
         script.append_to(&mut steps, Micros::ZERO);
         Some(steps)
     }
 
-    fn delete_records(&mut self, draw: Draw, partition: usize) -> Steps {
+    fn delete_records(&mut self, random: &Random, partition: usize) -> Steps {
         let of = self.root.shape.partitions[partition].0;
         let log = self.world().checks.history.get(of)?;
         let (start, end) = (log.deleted.0, log.committed_end().0);
-        let before = (start < end).then(|| (end - draw.of(0, &[0, 0, 1, 2, 5])).max(start + 1))?;
+        let before = (start < end).then(|| (end - random.of(&[0, 0, 1, 2, 5])).max(start + 1))?;
         self.injects(FaultKind::DeleteRecords)
             .then(|| vec![at_once(once_led(of, vec![record_deletion(of, before)]))])
     }
@@ -401,6 +379,6 @@ pub(super) fn at_once(step: Step) -> Planned {
 }
 
 /// Returns the steps of a fault that starts at once, and chooses how long it lasts.
-pub(super) fn lasting(fault: Fault, draw: Draw) -> Vec<Planned> {
-    fault.between(Micros::ZERO, millis(draw.of(20, &DURATIONS)))
+pub(super) fn lasting(fault: Fault, random: &Random) -> Vec<Planned> {
+    fault.between(Micros::ZERO, millis(random.of(&DURATIONS)))
 }

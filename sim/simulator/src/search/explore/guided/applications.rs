@@ -4,7 +4,7 @@ use super::actions::{Steps, at_once, lasting};
 use super::run::Run;
 use crate::scenarios::step::{Consume, Produce, RecordValue, StartWord, Step};
 use crate::scenarios::words::{Many, Partition, Span};
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::shape::{CONSUMER, READER, is_compacted, millis};
@@ -21,9 +21,9 @@ const SEEKS: u64 = 12;
 
 impl Run<'_> {
     /// Writes a record to every partition, to detect a consumer or a replica that is stuck.
-    pub fn write_everywhere(&mut self, draw: Draw) {
+    pub fn write_everywhere(&mut self, random: &Random) {
         let partitions = 0..self.root.shape.partitions.len();
-        let steps = partitions.flat_map(|partition| self.write(draw, partition)).collect();
+        let steps = partitions.flat_map(|partition| self.write(random, partition)).collect();
         self.start(steps, false);
     }
 
@@ -34,49 +34,47 @@ impl Run<'_> {
         }
     }
 
-    pub(super) fn write(&mut self, draw: Draw, partition: usize) -> Vec<Planned> {
+    pub(super) fn write(&mut self, random: &Random, partition: usize) -> Vec<Planned> {
         // Most records come from one producer, so that its batches follow each other.
-        let producer = if draw.one_in(3, 2) { draw.up_to(0, 7) } else { self.root.swarm.up_to(0, 7) };
+        let producer = if random.one_in(2) { random.up_to(7) } else { self.root.swarm().up_to(7) };
         let mut step = produce(&self.root.shape, producer as usize, partition);
         let value = self.new_name();
-        match draw.up_to(1, 5) {
+        match random.up_to(5) {
             0 => step.values = Some(batch(&value)),
-            1 => {
-                (step.values, step.every) = (Some(batch(&value)), Some(Span(millis(draw.of(2, &[20, 150])))))
-            }
+            1 => (step.values, step.every) = (Some(batch(&value)), Some(Span(millis(random.of(&[20, 150]))))),
             _ => step.value = Some(RecordValue::Text(value)),
         }
         let (cluster, of) =
             (&self.root.validated.scenario().cluster, self.root.shape.partitions[partition].0);
         let spec = cluster.topics.get(of.topic.name());
-        if spec.is_some_and(|spec| is_compacted(cluster, spec)) && draw.one_in(21, 2) {
-            step.key = Some(draw.of(22, &BINARY_KEYS).to_owned());
+        if spec.is_some_and(|spec| is_compacted(cluster, spec)) && random.one_in(2) {
+            step.key = Some(random.of(&BINARY_KEYS).to_owned());
         }
         vec![at_once(Step::Produce(step))]
     }
 
-    pub(super) fn transact(&mut self, draw: Draw) -> Steps {
+    pub(super) fn transact(&mut self, random: &Random) -> Steps {
         let shape = &self.root.shape;
         let name =
-            if draw.in_ten(0, 8) { shape.transactional[0].clone() } else { draw.of(1, &shape.transactional) };
+            if random.in_ten(8) { shape.transactional[0].clone() } else { random.of(&shape.transactional) };
 
         let last_call = self.done.iter().rev().map(|timed| &*timed.step).find(|step| {
             matches!(step, Step::Init(own) | Step::Begin(own) | Step::Commit(own) | Step::Abort(own) if *own == by(&name))
         });
         let (is_new, is_open) = (last_call.is_none(), matches!(last_call, Some(Step::Begin(_))));
-        let partition = self.partition(draw);
+        let partition = self.partition(random);
         let value = Some(RecordValue::Text(self.new_name()));
         let send = Step::Produce(Produce { value, ..produce_as(&name, shape.partitions[partition].0) });
         // An application aborts after a commit that has thrown. After a successful commit, the abort has no effect.
-        let end = if draw.one_in(2, 3) {
+        let end = if random.one_in(3) {
             vec![Step::Abort(by(&name))]
         } else {
             vec![Step::Commit(by(&name)), Step::Abort(by(&name))]
         };
         let mut steps = Vec::from_iter(is_new.then(|| Step::Init(by(&name))));
         steps.extend((!is_open).then(|| Step::Begin(by(&name))));
-        steps.extend((!is_open || draw.one_in(3, 5)).then_some(send));
-        if draw.in_ten(4, if is_open { 9 } else { 3 }) {
+        steps.extend((!is_open || random.one_in(5)).then_some(send));
+        if random.in_ten(if is_open { 9 } else { 3 }) {
             steps.extend(end);
         }
         Some(steps.into_iter().map(at_once).collect())
@@ -90,28 +88,28 @@ impl Run<'_> {
     }
 
     /// Makes the second consumer seek to the end of a partition at regular intervals.
-    pub(super) fn seek_to_end(&self, draw: Draw, partition: usize) -> Vec<Planned> {
+    pub(super) fn seek_to_end(&self, random: &Random, partition: usize) -> Vec<Planned> {
         let from = Many(vec![Partition(self.root.shape.partitions[partition].0)]);
         let seek = consumption(CONSUMER, from, StartAt::Latest);
-        let interval = draw.of(0, &[50, 150, 400]);
+        let interval = random.of(&[50, 150, 400]);
         (0..SEEKS).map(|number| (millis(number * interval), seek.clone())).collect()
     }
 
     /// Makes one or all members of the group leave or read a single topic, and later subscribe as before.
-    pub(super) fn resubscribe(&mut self, draw: Draw) -> Steps {
+    pub(super) fn resubscribe(&mut self, random: &Random) -> Steps {
         let cluster = &self.root.validated.scenario().cluster;
         let all = &self.root.shape.members;
-        let members = if draw.one_in(0, 2) { all.clone() } else { vec![draw.of(1, all)] };
+        let members = if random.one_in(2) { all.clone() } else { vec![random.of(all)] };
         let mut steps = Vec::new();
+        let shared = random.fork();
         for (name, topics) in members {
-            let leave = if topics.0.len() > 1 && draw.in_ten(2, 7) {
-                consumer_protocol::subscribe_to_one(draw, &self.root.shape, &name, draw.of(3, &topics.0))
-            } else if groups::may_close_at_any_time(cluster, &name) {
-                Step::Close(by(&name))
+            let random = &shared.clone();
+            let leave = if topics.0.len() > 1 && random.in_ten(7) {
+                consumer_protocol::subscribe_to_one(random, &self.root.shape, &name, random.of(&topics.0))
             } else {
-                Step::Unsubscribe(by(&name))
+                groups::departure(cluster, &name)
             };
-            steps.extend(lasting(Fault::new(leave, subscription(&name, topics)), draw));
+            steps.extend(lasting(Fault::new(leave, subscription(&name, topics)), random));
         }
         self.injects(FaultKind::MemberLeaves).then_some(steps)
     }

@@ -12,7 +12,7 @@ use crate::scenarios::file::Scenario;
 use crate::scenarios::run::in_progress;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Span;
-use crate::search::explore::draw::{Draws, Stream};
+use crate::search::explore::draw::Draws;
 use crate::search::explore::plan::GeneratedPlan;
 use crate::search::explore::question::Question;
 use crate::search::explore::trial::Outcome;
@@ -63,8 +63,7 @@ impl Batch {
             return Vec::new();
         }
         in_progress::begin_trial(self.numbers[0]);
-        let edition = self.start.as_ref().map_or(question.edition, |start| start.plan.edition);
-        let root = Root::of(&question.clone().of_edition(edition), self.root_seed(question));
+        let root = Root::of(question, self.root_seed(question));
         host(root.seed, || {
             let Some(mut run) = Run::boot(&root, question) else {
                 return self.numbers.iter().map(|number| failed_boot(question, &root, *number)).collect();
@@ -87,7 +86,7 @@ impl Batch {
         match &self.start {
             Some(start) => start.plan.seed,
             None if question.base.cluster.is_some() => first,
-            None if Draws::new(first).of(Stream::GuidedSelection, 2).one_in(0, 2) => first,
+            None if Draws::new(first).stream("size").one_in(2) => first,
             None => {
                 let seeds = self.numbers.iter().copied().filter(|seed| !Root::keeps_script(question, *seed));
                 seeds.min_by_key(|seed| Root::size(question, *seed)).unwrap_or(first)
@@ -98,22 +97,22 @@ impl Batch {
     fn trial(&self, question: &Question, mut run: Run<'_>, number: u64, shared_events: u64) -> Trial {
         in_progress::begin_trial(number);
         let draws = Draws::new(number);
-        let draw = draws.of(Stream::GuidedTrial, 0);
+        let random = &draws.stream("trial");
         run.observer.start();
         let actions = match &self.start {
             Some(Start { moment, .. }) => {
                 // One trial in five only inserts actions, and keeps the rest of the repeated run.
-                if !draw.one_in(0, 5) {
-                    run.branch(moment.at + Micros(u64::from(moment.message.is_some())), draw);
+                if !random.one_in(5) {
+                    run.branch(moment.at + Micros(u64::from(moment.message.is_some())), random);
                 }
-                moment.message.into_iter().for_each(|message| run.intercept_next(message, &draws));
-                draw.between(1, 1, 12)
+                moment.message.into_iter().for_each(|message| run.intercept_next(message, random));
+                random.between(1, 12)
             }
-            None if run.root.script.is_empty() => draw.between(1, 8, 24),
+            None if run.root.script.is_empty() => random.between(8, 24),
             None => {
                 // Add a few actions at a random time of the blind plan.
-                run.advance(run.now() + Micros(draw.up_to(5, run.root.script_length.0 * 3 / 4)), usize::MAX);
-                draw.between(1, 0, 4)
+                run.advance(run.now() + Micros(random.up_to(run.root.script_length.0 * 3 / 4)), usize::MAX);
+                random.between(0, 4)
             }
         };
         for ordinal in 0..actions as usize {
@@ -124,17 +123,17 @@ impl Batch {
         let mut result = None;
         if !run.has_failed() {
             run.end_faults();
-            if draw.in_ten(2, if run.root.shape.members.is_empty() { 5 } else { 10 }) {
-                run.write_everywhere(draw);
+            if random.in_ten(if run.root.shape.members.is_empty() { 5 } else { 10 }) {
+                run.write_everywhere(random);
             }
-            if draw.one_in(4, 4) {
+            if random.one_in(4) {
                 run.rewind();
             }
             result = run.await_recovery();
         }
         let (states, plan) = (run.observer.stop(), Arc::new(run.plan()));
         // Some trials run to the very end, to find violations that occur after the cluster seems to have recovered.
-        let may_stop_early = !draw.one_in(3, 32);
+        let may_stop_early = !random.one_in(32);
         let result = match result {
             Some(result) if may_stop_early => result,
             _ => run.finish(may_stop_early),
@@ -178,6 +177,6 @@ fn failed_boot(question: &Question, root: &Root, number: u64) -> Trial {
         ..question.run_plan((&generated, &root.validated), root.seed, false, None).0
     };
     let failure = outcome.fails().then_some(Candidate { generated, signature: 0, events: outcome.events });
-    let plan = Arc::new(GuidedPlan { seed: root.seed, edition: root.edition, steps: Vec::new(), names: 0 });
+    let plan = Arc::new(GuidedPlan { seed: root.seed, steps: Vec::new(), names: 0 });
     Trial { outcome, plan, states: SortedMap::new(), failure }
 }

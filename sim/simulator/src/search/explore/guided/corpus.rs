@@ -6,7 +6,7 @@
 use super::run::GuidedPlan;
 use super::states::{Area, Moment};
 use crate::engine::schedule::entropy::mix;
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use std::sync::Arc;
 
@@ -160,10 +160,9 @@ impl Corpus {
     }
 
     /// Chooses a rare state of an area. Returns `None` if the area has no state.
-    pub fn choose(&self, area: Area, draw: Draw) -> Option<Start> {
+    pub fn choose(&self, area: Area, random: &Random) -> Option<Start> {
         let starts = self.starts.get(&area)?;
-        let candidates =
-            (0..TOURNAMENT).map(|place| &starts[draw.up_to(place, starts.len() as u64 - 1) as usize]);
+        let candidates = (0..TOURNAMENT).map(|_| &starts[random.index_in(starts)]);
         candidates.min_by_key(|start| self.commonness(start)).cloned()
     }
 

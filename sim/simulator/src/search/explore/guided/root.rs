@@ -8,8 +8,7 @@ use crate::scenarios::cluster::{Cluster, Controllers, Network};
 use crate::scenarios::step::{Produce, RecordValue, Step};
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Jump, Setting};
-use crate::search::explore::draw::{Draw, Draws, Stream};
-use crate::search::explore::edition::Edition;
+use crate::search::explore::draw::{Draws, Random};
 use crate::search::explore::episodes::Cast;
 use crate::search::explore::extras::disks::CORRUPTED_TOPIC;
 use crate::search::explore::faults::table::FaultKind;
@@ -30,7 +29,6 @@ const RESET: &str = "auto.offset.reset";
 /// A cluster with its fixed steps.
 pub struct Root {
     pub seed: u64,
-    pub edition: Edition,
     pub profile: Profile,
     /// The scenario that the run starts from. Its steps are not executed.
     pub validated: ValidScenario,
@@ -52,8 +50,6 @@ pub struct Root {
     pub controller_faults: Vec<(FaultKind, u32)>,
     /// The index in `shape.partitions` of the partition that most actions target.
     pub focus: usize,
-    /// The random values that choose which kinds of action the run prefers.
-    pub swarm: Draw,
     /// Whether more machines may lose data than Kafka guarantees to survive.
     pub may_exceed_guarantee: bool,
     /// Whether the cluster was generated, and not read from the user's file.
@@ -69,9 +65,8 @@ impl Root {
         let profile = question.profile_of(seed);
         let (generated, mut shape) = plan::generate(question, seed);
         let GeneratedPlan { mut scenario, kinds: mut script_faults, heals_at } = generated;
-        let draws = Draws::new(seed);
-        let draw = draws.of(Stream::GuidedRoot, 0);
-        let may_exceed_guarantee = profile.beyond_the_contract().is_some_and(|of| draw.one_in(1, of));
+        let random = &Draws::new(seed).stream("root");
+        let may_exceed_guarantee = profile.beyond_the_contract().is_some_and(|of| random.one_in(of));
         // The plan for this topic damages both of its replicas, and Kafka survives that only without further faults.
         let allows_actions = !base.is_generated() || scenario.cluster.topics.get(CORRUPTED_TOPIC).is_none();
         let keeps_script = Root::keeps_script(question, seed) && allows_actions;
@@ -81,12 +76,12 @@ impl Root {
         if !keeps_script {
             script_faults.clear();
             if base.is_generated() {
-                let (draw, cluster) = (draws.of(Stream::GuidedRoot, 1), &mut scenario.cluster);
-                vary(draw, era, profile, cluster, &mut shape, may_exceed_guarantee);
-                if draw.one_in(13, 3) {
+                let cluster = &mut scenario.cluster;
+                vary(random, era, profile, cluster, &mut shape, may_exceed_guarantee);
+                if random.one_in(3) {
                     warm_up = age_group(cluster, &shape);
                 }
-                if quorum::has_quorum(cluster, era) && draw.in_ten(1, 6) {
+                if quorum::has_quorum(cluster, era) && random.in_ten(6) {
                     // Use one KRaft controller, because most events of an idle cluster are between controllers.
                     // Replace the cleanup steps of the controllers to match.
                     let replaced = controllers::heal(cluster, &shape).len();
@@ -109,9 +104,8 @@ impl Root {
         let reset = scenario.cluster.clients.get(READER).and_then(|spec| spec.settings.get(RESET));
         Root {
             seed,
-            edition: question.edition,
             profile,
-            focus: draw.up_to(2, shape.partitions.len() as u64 - 1) as usize,
+            focus: random.index_in(&shape.partitions),
             shape,
             warm_up,
             script,
@@ -120,7 +114,6 @@ impl Root {
             ending,
             faults: profile.general_kinds(),
             controller_faults,
-            swarm: draws.of(Stream::GuidedRoot, 2),
             may_exceed_guarantee,
             is_generated: base.cluster.is_none(),
             resets_to_earliest: reset.is_some_and(|Setting(reset)| reset == "earliest"),
@@ -147,7 +140,7 @@ impl Root {
         };
         Root::needs_script(question)
             || profile.needs_own_workload()
-            || Draws::new(seed).of(Stream::GuidedRoot, 0).in_ten(0, share)
+            || Draws::new(seed).stream("script").in_ten(share)
     }
 
     /// Returns the number of brokers, replicas and clients of a seed's cluster. The cost of a run grows with it.
@@ -155,6 +148,11 @@ impl Root {
         let (cluster, shape) = settings::cluster(&Draws::new(seed), &question.era, question.profile_of(seed));
         let replicas: usize = shape.partitions.iter().map(|(_, replicas)| replicas.len()).sum();
         shape.brokers as usize + replicas + cluster.clients.0.len()
+    }
+
+    /// Returns the stream that chooses what all runs of the root prefer, such as some kinds of action.
+    pub(super) fn swarm(&self) -> Random {
+        Draws::new(self.seed).stream("swarm")
     }
 
     pub fn era(&self) -> &Era {
@@ -196,32 +194,32 @@ pub(super) fn timed(steps: &[Step]) -> (Vec<Planned>, Micros) {
 
 /// Enables a random subset of the settings that blind plans rarely or never have.
 fn vary(
-    draw: Draw,
+    random: &Random,
     era: &Era,
     profile: Profile,
     cluster: &mut Cluster,
     shape: &mut Shape,
     may_exceed_guarantee: bool,
 ) {
-    if draw.in_ten(0, 7) {
+    if random.in_ten(7) {
         // With little jitter, a failure depends less on the seed, so its cause is easier to establish.
         cluster.network = Network::default();
     }
-    if profile.has_power_failures() && draw.one_in(2, 3) || may_exceed_guarantee {
+    if profile.has_power_failures() && random.one_in(3) || may_exceed_guarantee {
         cluster.settings.replace("log.flush.offset.checkpoint.interval.ms", 1_000);
     }
-    if quorum::has_quorum(cluster, era) && draw.in_ten(11, 8) {
+    if quorum::has_quorum(cluster, era) && random.in_ten(8) {
         // By default an idle controller appends two records per second, which every node fetches and applies.
         cluster.settings.replace("metadata.max.idle.interval.ms", 0);
     }
-    if draw.one_in(3, 6) {
+    if random.one_in(6) {
         cluster.settings.replace("unclean.leader.election.enable", true);
     }
     for (name, spec) in cluster.topics.0.iter_mut().filter(|(name, _)| !is_internal(name)) {
-        if draw.one_in(4, if profile.has_power_failures() { 2 } else { 5 }) {
+        if random.one_in(if profile.has_power_failures() { 2 } else { 5 }) {
             spec.settings.replace("segment.ms", 100);
         }
-        if may_exceed_guarantee && draw.one_in(5, 2) {
+        if may_exceed_guarantee && random.one_in(2) {
             spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.truncate(1));
             spec.settings.0.retain(|(name, _)| name != "min.insync.replicas");
             let partitions = shape.partitions.iter_mut().filter(|(of, _)| of.topic.name() == name);
@@ -229,7 +227,7 @@ fn vary(
             shape.min_isr = 1;
         }
     }
-    vary_clients(draw, era, cluster, shape);
+    vary_clients(random, era, cluster, shape);
 }
 
 /// Prepares a consumer group that has run for longer than its offsets are retained, and has the default
@@ -259,33 +257,35 @@ fn age_group(cluster: &mut Cluster, shape: &Shape) -> Vec<Planned> {
     writes.chain([(has_committed, age)]).collect()
 }
 
-fn vary_clients(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
+fn vary_clients(random: &Random, era: &Era, cluster: &mut Cluster, shape: &Shape) {
     const IDEMPOTENCE: &str = "enable.idempotence";
     const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
     const INSTANCE: &str = "group.instance.id";
     let has_idempotence = default_of(ConfigKind::Producer, era, IDEMPOTENCE).is_some();
     let has_episodes = Cast::exists_in(cluster);
+    let shared = random.fork();
     for (name, spec) in &mut cluster.clients.0 {
+        let random = shared.clone();
         let settings = &mut spec.settings;
         if name == READER {
-            if draw.one_in(10, 2) {
+            if random.one_in(2) {
                 settings.replace(RESET, "earliest");
             }
         } else if shape.members.iter().any(|(member, _)| member == name) {
             // Another consumer may have the same id, in order to replace this one.
             let is_shared = has_episodes && settings.get(INSTANCE).is_some();
-            if draw.one_in(6, 3) && !is_shared && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
+            if random.one_in(3) && !is_shared && default_of(ConfigKind::Consumer, era, INSTANCE).is_some() {
                 settings.replace(INSTANCE, &*name);
             }
         } else if shape.producers.iter().any(|(producer, _)| producer == name) {
-            if draw.one_in(7, 2) {
+            if random.one_in(2) {
                 settings.replace("metadata.max.age.ms", 500);
             }
             let acks_all = settings.get("acks").is_some_and(|Setting(acks)| acks == "all");
-            if acks_all && has_idempotence && draw.one_in(8, 3) {
+            if acks_all && has_idempotence && random.one_in(3) {
                 settings.0.retain(|(name, _)| name != "retries" && name != IN_FLIGHT);
                 settings.replace(IDEMPOTENCE, true);
-            } else if acks_all && draw.one_in(9, 3) && settings.get(IDEMPOTENCE).is_none() {
+            } else if acks_all && random.one_in(3) && settings.get(IDEMPOTENCE).is_none() {
                 settings.replace("retries", 5);
                 settings.replace(IN_FLIGHT, 1);
                 if has_idempotence {

@@ -12,8 +12,7 @@ use crate::scenarios::run::RunResult;
 use crate::scenarios::run::stepper::Stepper;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Role;
-use crate::search::explore::draw::Draw;
-use crate::search::explore::edition::Edition;
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::question::Question;
 use crate::search::explore::transactions;
@@ -77,7 +76,6 @@ pub struct Timed {
 pub struct GuidedPlan {
     /// The seed of the root.
     pub seed: u64,
-    pub edition: Edition,
     pub steps: Vec<Timed>,
     /// The number of step names and record values that the run's actions have used.
     pub names: u32,
@@ -170,12 +168,12 @@ impl<'a> Run<'a> {
 
     /// Drops the steps of the repeated run that were chosen at `from` or later. Each fault that is in progress either
     /// ends as it did in that run, or stays open.
-    pub fn branch(&mut self, from: Time, draw: Draw) {
+    pub fn branch(&mut self, from: Time, random: &Random) {
         self.due.retain(|timed| timed.chosen_at.is_none_or(|at| at < from));
         let now = self.now();
         let actions: SortedSet<Time> = self.due.iter().filter_map(|timed| timed.chosen_at).collect_set();
-        for (place, action) in actions.into_iter().filter(|action| *action < now).enumerate() {
-            if draw.in_ten(12 + place % 12, 8) {
+        for action in actions.into_iter().filter(|action| *action < now) {
+            if random.in_ten(8) {
                 self.open.push(self.due.extract_if(.., |timed| timed.chosen_at == Some(action)).collect());
             }
         }
@@ -373,7 +371,7 @@ impl<'a> Run<'a> {
         let now = self.now();
         steps[self.done.len()..].iter_mut().for_each(|timed| timed.at = timed.at.max(now));
         steps.shared_sort_by_key(|timed| timed.at);
-        GuidedPlan { seed: self.root.seed, edition: self.root.edition, steps, names: self.names }
+        GuidedPlan { seed: self.root.seed, steps, names: self.names }
     }
 
     /// Returns the steps of a scenario that repeats the run up to now.

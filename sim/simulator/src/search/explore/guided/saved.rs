@@ -7,7 +7,6 @@ use super::search::GuidedSearch;
 use super::states::{Area, Moment};
 use crate::engine::signals::Message;
 use crate::scenarios::step::Step;
-use crate::search::explore::edition::Edition;
 use crate::search::explore::question::Question;
 use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
@@ -34,7 +33,7 @@ impl GuidedSearch<'_> {
         let mut places: SortedMap<*const GuidedPlan, usize> = SortedMap::new();
         for start in self.corpus.rarest(MOST_SAVED_PLANS) {
             let place = *places.entry(Arc::as_ptr(&start.plan)).or_insert_with(|| {
-                let root = roots.of(self.question(), start.plan.edition, start.plan.seed);
+                let root = roots.of(self.question(), start.plan.seed);
                 plans.push(SavedPlan::of(&start.plan, root));
                 plans.len() - 1
             });
@@ -55,7 +54,7 @@ impl GuidedSearch<'_> {
         }
         let mut left_out = 0;
         for plan in saved.plans {
-            if is_of_this_build || roots.of(self.question(), plan.edition, plan.seed) == plan.root {
+            if is_of_this_build || roots.of(self.question(), plan.seed) == plan.root {
                 for start in plan.into_starts() {
                     self.corpus.insert(start);
                 }
@@ -71,8 +70,6 @@ impl GuidedSearch<'_> {
 #[derive(Serialize, Deserialize)]
 pub struct SavedPlan {
     seed: u64,
-    #[serde(default)]
-    edition: Edition,
     /// The hash of the root, which shows whether another build generates the same root from the seed.
     root: u64,
     names: u32,
@@ -93,16 +90,13 @@ struct SavedStart {
     message: Option<(String, bool, u16, u16)>,
 }
 
-/// The hashes of the roots that have been generated, by edition and seed.
+/// The hashes of the roots that have been generated, by seed.
 #[derive(Default)]
-pub struct RootHashes(SortedMap<(Edition, u64), u64>);
+pub struct RootHashes(SortedMap<u64, u64>);
 
 impl RootHashes {
-    fn of(&mut self, question: &Question, edition: Edition, seed: u64) -> u64 {
-        *self
-            .0
-            .entry((edition, seed))
-            .or_insert_with(|| Root::of(&question.clone().of_edition(edition), seed).hash())
+    fn of(&mut self, question: &Question, seed: u64) -> u64 {
+        *self.0.entry(seed).or_insert_with(|| Root::of(question, seed).hash())
     }
 }
 
@@ -110,14 +104,7 @@ impl SavedPlan {
     fn of(plan: &GuidedPlan, root: u64) -> SavedPlan {
         let step = |timed: &Timed| (timed.at.0, timed.chosen_at.map(|at| at.0), (*timed.step).clone());
         let steps = plan.steps.iter().map(step).collect();
-        SavedPlan {
-            seed: plan.seed,
-            edition: plan.edition,
-            root,
-            names: plan.names,
-            steps,
-            starts: Vec::new(),
-        }
+        SavedPlan { seed: plan.seed, root, names: plan.names, steps, starts: Vec::new() }
     }
 
     fn into_starts(self) -> impl Iterator<Item = Start> {
@@ -127,7 +114,7 @@ impl SavedPlan {
             step: Arc::new(step),
         };
         let steps = self.steps.into_iter().map(timed).collect();
-        let plan = Arc::new(GuidedPlan { seed: self.seed, edition: self.edition, steps, names: self.names });
+        let plan = Arc::new(GuidedPlan { seed: self.seed, steps, names: self.names });
         self.starts.into_iter().map(move |SavedStart { state, area, at, node, actions, message }| {
             let message = message.and_then(|(api, is_response, client, server)| {
                 Some(Message {

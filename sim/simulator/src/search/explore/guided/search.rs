@@ -9,7 +9,7 @@ use super::triage::{Triage, analyse, rerun};
 use crate::scenarios::run::in_progress::begin_trial;
 use crate::search::causes::executor::Executor;
 use crate::search::causes::limit::Limit;
-use crate::search::explore::draw::{Draws, Stream};
+use crate::search::explore::draw::Draws;
 use crate::search::explore::part as place;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::progress::Progress;
@@ -154,10 +154,9 @@ impl<'a> GuidedSearch<'a> {
         let largest = if self.question.has_episodes() { BATCH_BESIDE_EPISODES } else { BATCH };
         while self.trials < end && (batches.len() as u64) < count {
             let number = |index: u64| first.wrapping_add(part.in_whole(index));
-            let draws = Draws::new(number(self.trials));
-            let draw = draws.of(Stream::GuidedSelection, 0);
-            let area = (!draw.in_ten(0, new_in_ten)).then(|| draw.weighed(1, &areas(self.question.profile)));
-            let start = area.and_then(|area| self.corpus.choose(area, draws.of(Stream::GuidedSelection, 1)));
+            let random = &Draws::new(number(self.trials)).stream("start");
+            let area = (!random.in_ten(new_in_ten)).then(|| random.weighed(&areas(self.question.profile)));
+            let start = area.and_then(|area| self.corpus.choose(area, random));
             // Several trials of one blind plan would differ too little.
             let is_scripted = start.is_none() && Root::keeps_script(self.question, number(self.trials));
             let size = if is_scripted { 1 } else { largest.min(end - self.trials) };

@@ -6,7 +6,7 @@
 use crate::engine::load::MachineSpec;
 use crate::scenarios::step::{Machines, Step};
 use crate::scenarios::words::{Bandwidth, ByteSize, CpuTime, Many, Role, Span};
-use crate::search::explore::draw::Draw;
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::shape::millis;
 
@@ -14,46 +14,45 @@ use crate::search::explore::shape::millis;
 const MILLISECOND: u64 = 1_000_000;
 
 /// Chooses the initial hardware of all brokers, which can serve the steady workload but not every traffic peak.
-pub(super) fn small(draw: Draw) -> MachineSpec {
+pub(super) fn small(random: &Random) -> MachineSpec {
     let mut machine = MachineSpec {
-        cores: draw.of(0, &[1, 1, 2, 4]),
-        network: draw.of(1, &[40_000, 200_000, 10_000_000]),
-        disk: draw.of(2, &[30_000, 200_000, 10_000_000]),
-        seek: millis(draw.of(3, &[1, 10])),
-        page_cache: draw.of(4, &[10_000, 50_000, 10_000_000]),
+        cores: random.of(&[1, 1, 2, 4]),
+        network: random.of(&[40_000, 200_000, 10_000_000]),
+        disk: random.of(&[30_000, 200_000, 10_000_000]),
+        seek: millis(random.of(&[1, 10])),
+        page_cache: random.of(&[10_000, 50_000, 10_000_000]),
         ..MachineSpec::default()
     };
     let costs = &mut machine.costs;
-    costs.produce_handler.request = draw.of(5, &[1, 10, 40]) * MILLISECOND;
-    costs.fetch_handler.request = draw.of(6, &[1, 5]) * MILLISECOND;
-    costs.connection = draw.of(7, &[1, 20]) * MILLISECOND;
+    costs.produce_handler.request = random.of(&[1, 10, 40]) * MILLISECOND;
+    costs.fetch_handler.request = random.of(&[1, 5]) * MILLISECOND;
+    costs.connection = random.of(&[1, 20]) * MILLISECOND;
     machine
 }
 
-/// Returns `machine` with one resource that is too slow even for the steady workload, and the kind of that fault. Uses
-/// the random values 5 to 7 of `draw`.
-pub(super) fn degraded(machine: &MachineSpec, draw: Draw) -> (FaultKind, MachineSpec) {
+/// Returns `machine` with one resource that is too slow even for the steady workload, and the kind of that fault.
+pub(super) fn degraded(machine: &MachineSpec, random: &Random) -> (FaultKind, MachineSpec) {
     let mut slow = machine.clone();
-    let kind = match draw.up_to(5, 5) {
+    let kind = match random.up_to(5) {
         0 => {
             slow.network = 8_000;
             FaultKind::SlowLink
         }
         1 | 2 => {
             (slow.disk, slow.page_cache) = (10_000, 2_000);
-            slow.seek = millis(draw.of(6, &[10, 300]));
+            slow.seek = millis(random.of(&[10, 300]));
             FaultKind::SlowDisk
         }
         _ => {
             let costs = &mut slow.costs;
-            let cost = match draw.up_to(6, 5) {
+            let cost = match random.up_to(5) {
                 0 | 1 => &mut costs.produce_handler.request,
                 2 => &mut costs.fetch_handler.request,
                 3 => &mut costs.other_handler.request,
                 4 => &mut costs.partition_change,
                 _ => &mut costs.connection,
             };
-            *cost = draw.of(7, &[100, 400, 1_500]) * MILLISECOND;
+            *cost = random.of(&[100, 400, 1_500]) * MILLISECOND;
             slow.cores = 1;
             FaultKind::SlowCpu
         }
@@ -84,6 +83,6 @@ pub(super) fn step(of: Option<Role>, machine: &MachineSpec) -> Step {
 
 /// Returns the steps that restore the default hardware of all brokers, and wait for the operations that began on slower
 /// hardware.
-pub(super) fn restore_machines() -> [Step; 2] {
+pub(crate) fn restore_machines() -> [Step; 2] {
     [step(None, &MachineSpec::default()), Step::RunFor(Span(millis(5_000)))]
 }

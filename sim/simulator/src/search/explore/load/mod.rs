@@ -14,26 +14,16 @@ mod faults;
 mod machines;
 mod settings;
 
+pub(super) use machines::restore_machines;
 pub(super) use settings::vary_cluster;
 
 use super::draft::Draft;
-use super::draw::{Draws, Stream};
-use super::shape::millis;
+use super::draw::Random;
 use kafka::time::Micros;
 
-/// Chooses the length of the period in which a generated scenario injects faults.
-pub(super) fn window(draws: &Draws) -> Micros {
-    millis(draws.of(Stream::LoadPlan, 0).between(0, 10_000, 20_000))
-}
-
 /// Adds the broker hardware, the traffic peaks and the faults of the profile `load` to a plan.
-pub(super) fn add(plan: &mut Draft<'_>) {
-    let machine = machines::small(plan.draws.of(Stream::LoadMachine, 0));
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
+    let machine = machines::small(random);
     plan.planned.insert(0, (Micros::ZERO, machines::step(None, &machine)));
-    faults::add(plan, &machine);
-}
-
-/// Gives all brokers the default hardware before the final phase. A cluster on small machines need not recover in time.
-pub(super) fn add_recovery(plan: &mut Draft<'_>) {
-    plan.repairs.extend(machines::restore_machines());
+    faults::add(plan, random, &machine);
 }

@@ -3,7 +3,7 @@
 //! These settings last for the whole run, so each must let a healthy cluster with the default machines make progress.
 
 use crate::scenarios::cluster::Cluster;
-use crate::search::explore::draw::{Draw, Draws, Stream};
+use crate::search::explore::draw::Random;
 use crate::search::explore::shape::{SEGMENT_BYTES, Shape, is_internal, set};
 use crate::search::explore::{clients, log};
 use kafka::config::{ConfigKind, default_of};
@@ -14,41 +14,36 @@ use kafka::era::Era;
 const FETCH_BYTES: u32 = 4_000;
 
 /// Adapts a generated cluster to the profile `load`.
-pub(in crate::search::explore) fn vary_cluster(
-    draws: &Draws,
-    era: &Era,
-    cluster: &mut Cluster,
-    shape: &mut Shape,
-) {
-    log::add_applications(draws, era, cluster, shape);
-    vary_brokers(draws.of(Stream::LoadBrokers, 0), era, cluster, shape);
+pub(crate) fn vary_cluster(random: &Random, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
+    log::add_applications(random, era, cluster, shape);
+    vary_brokers(random, era, cluster, shape);
     let topics = cluster.topics.0.iter_mut().filter(|(name, _)| !is_internal(name));
-    for (index, (_, spec)) in topics.enumerate() {
+    for (_, spec) in topics {
         // Other profiles set `segment.bytes` below the batch size of a traffic peak. Brokers reject such batches.
         spec.settings.0.retain(|(name, _)| name != "segment.bytes");
-        if draws.of(Stream::LoadTopic, index).one_in(0, 2) {
+        if random.one_in(2) {
             set(&mut spec.settings, SEGMENT_BYTES, 10_000);
         }
     }
-    for (index, (name, spec)) in cluster.clients.0.iter_mut().enumerate() {
-        let (draw, settings) = (draws.of(Stream::LoadClient, index), &mut spec.settings);
+    for (name, spec) in &mut cluster.clients.0 {
+        let settings = &mut spec.settings;
         if !name.starts_with("producer-") {
             settings.replace("max.partition.fetch.bytes", FETCH_BYTES);
         } else if !shape.transactional.contains(name) {
-            clients::vary_idempotence(&draw, era, settings);
-            set(settings, "batch.size", draw.of(2, &[500, 2_000]));
-            if draw.one_in(4, 3) {
+            clients::vary_idempotence(random, era, settings);
+            set(settings, "batch.size", random.of(&[500, 2_000]));
+            if random.one_in(3) {
                 // Producers with the same client id share their quotas.
                 set(settings, "client.id", "application");
             }
-            if draw.one_in(3, 2) {
+            if random.one_in(2) {
                 settings.replace("request.timeout.ms", 500);
             }
         }
     }
 }
 
-fn vary_brokers(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
+fn vary_brokers(random: &Random, era: &Era, cluster: &mut Cluster, shape: &Shape) {
     // An upper bound for the connections to one broker in a healthy cluster. Each broker has up to two replica fetchers
     // and a connection to or from the controller. Each client, and the admin tool, may also connect to a coordinator.
     let connections = 3 * shape.brokers + 2 * (cluster.clients.0.len() as u32 + 1);
@@ -59,17 +54,17 @@ fn vary_brokers(draw: Draw, era: &Era, cluster: &mut Cluster, shape: &Shape) {
             set(settings, name, value.to_string());
         }
     };
-    set_if(true, "num.io.threads", &draw.of(0, &[1, 1, 2, 4]));
-    set_if(true, "num.network.threads", &draw.of(1, &[1, 2, 3]));
-    set_if(draw.in_ten(2, 7), "queued.max.requests", &draw.of(3, &[1, 2, 5]));
-    set_if(draw.one_in(4, 3), "control.plane.listener.name", &"CONTROLLER");
-    set_if(draw.one_in(5, 4), "socket.listen.backlog.size", &draw.of(6, &[1, 3]));
-    set_if(draw.one_in(7, 4), "max.connection.creation.rate", &draw.of(8, &[10, 30]));
-    set_if(draw.one_in(9, 4), "num.recovery.threads.per.data.dir", &4);
+    set_if(true, "num.io.threads", &random.of(&[1, 1, 2, 4]));
+    set_if(true, "num.network.threads", &random.of(&[1, 2, 3]));
+    set_if(random.in_ten(7), "queued.max.requests", &random.of(&[1, 2, 5]));
+    set_if(random.one_in(3), "control.plane.listener.name", &"CONTROLLER");
+    set_if(random.one_in(4), "socket.listen.backlog.size", &random.of(&[1, 3]));
+    set_if(random.one_in(4), "max.connection.creation.rate", &random.of(&[10, 30]));
+    set_if(random.one_in(4), "num.recovery.threads.per.data.dir", &4);
     // A connection whose other end has lost power stays open until the broker closes it as idle. A limit on the number
     // of connections is therefore generated only together with a short `connections.max.idle.ms`.
-    let closes_idle = draw.one_in(10, 2);
-    set_if(closes_idle, "connections.max.idle.ms", &draw.of(11, &[1_500, 3_000, 6_000]));
-    set_if(closes_idle && draw.one_in(12, 2), "max.connections", &connections);
-    set_if(closes_idle && draw.one_in(13, 2), "max.connections.per.ip", &6);
+    let closes_idle = random.one_in(2);
+    set_if(closes_idle, "connections.max.idle.ms", &random.of(&[1_500, 3_000, 6_000]));
+    set_if(closes_idle && random.one_in(2), "max.connections", &connections);
+    set_if(closes_idle && random.one_in(2), "max.connections.per.ip", &6);
 }

@@ -12,148 +12,102 @@ use crate::scenarios::condition::{Condition, SegmentsAre};
 use crate::scenarios::step::{LogDirFault, SetTopic, Step, When};
 use crate::scenarios::words::{Jump, Partition, Span, Table};
 use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::{Draw, Stream};
-use crate::search::explore::faults::builder::{About, FaultBuilder};
+use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::{Fault, SURVIVALS};
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::shape::{LOG_DIRS, READER, broker, broker_role, is_compacted, millis, node};
-use crate::search::explore::steps::{is_down, record_deletion, replica_move, when_after};
+use crate::search::explore::steps::{is_down, record_deletion, replica_move, when, when_after};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-#[derive(Copy, Clone)]
-enum LogFault {
-    Absence,
-    CrashWhileCleaning,
-    SlowConsumer,
-    Age,
-    DeleteRecords,
-    ChangeSettings,
-    MoveReplica,
-    DirectoryFails,
-}
-
-/// How long a generated scenario waits for a replica's segment count to change. To crash a broker during compaction,
-/// the scenario waits twice: until the count reaches a given number, and then until compaction lowers it.
+/// How long a plan waits for a replica's segment count to change. To crash a broker during compaction, it waits twice:
+/// until the count reaches a given number, and then until compaction lowers it.
 const CLEANER_WAIT: Micros = Micros::from_millis(6_000);
 
 /// Adds one to four faults to a plan. Topic settings change only if the user gave neither a cluster nor settings.
-pub(super) fn add(plan: &mut Draft<'_>) {
-    for ordinal in 0..plan.draws.of(Stream::LogPlan, 0).between(3, 1, 4) as usize {
-        let draw = plan.draws.of(Stream::LogFault, ordinal);
-        let (of, replicas) = draw.of(0, &plan.shape.partitions);
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
+    for _ in 0..random.between(1, 4) {
+        let (of, replicas) = plan.partition(random);
+        let id = random.of(&replicas);
         let spec = plan.cluster.topics.get(of.topic.name());
         let is_cleaned = spec.is_some_and(|spec| is_compacted(&plan.cluster, spec));
-        let replica = draw.of(1, &replicas);
+        let has_dirs = has_log_dirs(&plan.cluster, &broker(id as u32));
         let window = plan.window.millis();
-        let has_dirs = has_log_dirs(&plan.cluster, &broker(replica as u32));
-        let weights = [
-            (LogFault::Absence, 4),
-            (LogFault::CrashWhileCleaning, if is_cleaned { 5 } else { 0 }),
-            (LogFault::SlowConsumer, 3),
-            (LogFault::Age, 2),
-            (LogFault::DeleteRecords, 2),
-            (LogFault::ChangeSettings, if plan.is_generated { 2 } else { 0 }),
-            (LogFault::MoveReplica, if has_dirs { 10 } else { 0 }),
-            (LogFault::DirectoryFails, if has_dirs { 6 } else { 0 }),
-        ];
-        let mut fault =
-            FaultBuilder::new(&plan.shape, draw, format!("l{ordinal}"), About::ANY, &mut plan.budget);
-        let lasts = millis(draw.between(2, window / 6, window / 2));
-        let mut latest_start = window;
-        plan.kinds.insert(match draw.weighed(3, &weights) {
-            LogFault::Absence => {
-                latest_start -= lasts.millis();
-                fault.absence(replica, lasts)
+        let lasts = random.between(window / 6, window / 2);
+        let starts = millis(random.between(500, window - lasts));
+        let ends = starts + millis(lasts);
+        let mut kind = random.weighed(&[
+            (FaultKind::Kill, 4),
+            (FaultKind::PowerOff, if is_cleaned { 5 } else { 0 }),
+            (FaultKind::SlowConsumer, 3),
+            (FaultKind::Age, 2),
+            (FaultKind::DeleteRecords, 2),
+            (FaultKind::SetTopic, if plan.is_generated { 2 } else { 0 }),
+            (FaultKind::MoveReplica, if has_dirs { 10 } else { 0 }),
+            (FaultKind::LogDirFails, if has_dirs { 6 } else { 0 }),
+        ]);
+        match kind {
+            FaultKind::Kill => {
+                let (cause, fault) = absence(plan, random, id);
+                kind = cause;
+                plan.inject(fault, starts, ends);
             }
-            LogFault::CrashWhileCleaning => {
-                latest_start -= 2 * CLEANER_WAIT.millis() + 1_000;
-                fault.crash_while_cleaning(of, replica)
+            FaultKind::PowerOff => kind = crash_while_cleaning(plan, random, of, id),
+            FaultKind::SlowConsumer => plan.inject(slow_consumer(plan, random), starts, ends),
+            FaultKind::Age => {
+                let minutes = random.of(&[1, 2, 120, 8 * 24 * 60]);
+                plan.at(ends, Step::Age(Jump { millis: minutes * 60_000 }));
             }
-            LogFault::SlowConsumer => {
-                latest_start -= lasts.millis();
-                fault.slow_consumer(lasts)
+            FaultKind::DeleteRecords => {
+                plan.operate(starts, of, vec![record_deletion(of, random.of(&[-1, 3, 10, 25]))])
             }
-            LogFault::Age => {
-                let minutes = draw.of(5, &[1, 2, 120, 8 * 24 * 60]);
-                fault.now(Step::Age(Jump { millis: minutes * 60_000 }));
-                FaultKind::Age
-            }
-            LogFault::DeleteRecords => {
-                fault.operate(Micros::ZERO, of, record_deletion(of, draw.of(5, &[-1, 3, 10, 25])));
-                FaultKind::DeleteRecords
-            }
-            LogFault::ChangeSettings => {
-                let settings = cleanup_settings(draw.weighed(5, &POLICIES), draw, plan.era).0.into_iter();
+            FaultKind::SetTopic => {
+                let settings = cleanup_settings(random.weighed(&POLICIES), random, plan.era).0.into_iter();
                 let settings = Table(settings.map(|(name, value)| (name, Some(value))).collect());
-                fault.operate(
-                    Micros::ZERO,
+                plan.operate(starts, of, vec![Step::Set(SetTopic { topic: of.topic.to_string(), settings })]);
+            }
+            FaultKind::MoveReplica => {
+                let throttle = random.of(&[None, None, Some(2_000)]);
+                plan.operate(
+                    starts,
                     of,
-                    Step::Set(SetTopic { topic: of.topic.to_string(), settings }),
+                    vec![replica_move(of, &broker_role(id), random.of(&LOG_DIRS), throttle)],
                 );
-                FaultKind::SetTopic
             }
-            LogFault::MoveReplica => {
-                let throttle = draw.of(6, &[None, None, Some(2_000)]);
-                fault.operate(
-                    Micros::ZERO,
-                    of,
-                    replica_move(of, &broker_role(replica), draw.of(5, &LOG_DIRS), throttle),
-                );
-                FaultKind::MoveReplica
+            _ => {
+                let how = random.of(&[LogDirFault::Broken, LogDirFault::Full]);
+                plan.inject(Fault::fail_directory(&broker_role(id), random.of(&LOG_DIRS), how), starts, ends);
+                plan.at(ends + plan.shape.outage(random), Step::Restart(broker_role(id)));
             }
-            LogFault::DirectoryFails => {
-                latest_start -= lasts.millis();
-                fault.directory_fails(replica, lasts)
-            }
-        });
-        let at = millis(draw.between(4, 500, latest_start));
-        plan.planned.extend(fault.starting_at(at));
+        }
+        plan.kinds.insert(kind);
     }
 }
 
-/// Returns a conditional (`when`) scenario step. It waits at most [`CLEANER_WAIT`] for a replica's segment count to
-/// satisfy the condition `are`, and then runs `steps`.
-fn when_segments(are: SegmentsAre, after: Option<Span>, steps: Vec<Step>) -> Step {
-    let condition = Condition::Segments(are);
-    Step::When(When { condition, within: Some(Span(CLEANER_WAIT)), after, steps })
-}
-
-/// Chooses how long after the log cleaner has replaced a group of segments the broker is crashed. Different delays
-/// interrupt different steps of the cleaner, each of which takes a millisecond: completing the swap, writing the next
-/// `.cleaned` segment, or renaming that segment to `.swap`.
-fn crash_delay(draw: Draw) -> Option<Span> {
-    (!draw.one_in(6, 5)).then(|| Span(Micros(draw.between(7, 1, 32) * 250)))
-}
-
-impl FaultBuilder<'_> {
-    /// Keeps a broker from replicating for the duration `lasts`, while retention and compaction continue on the other
-    /// replicas.
-    fn absence(&mut self, id: i32, lasts: Micros) -> FaultKind {
-        let broker = broker_role(id);
-        let others = self.shape.brokers_besides(&[id]).into_iter().map(broker_role).collect();
-        let (kind, fault) = match self.draw.up_to(5, 5) {
-            0..3 => (FaultKind::Kill, Fault::kill(&broker)),
-            3 => (FaultKind::Shutdown, Fault::shut_down(&broker)),
-            4 => (FaultKind::Pause, Fault::pause(&broker)),
-            _ => (FaultKind::Cut, Fault::cut(vec![broker], others, false)),
-        };
-        self.inject(fault, lasts);
-        kind
+/// Keeps a broker from replicating, while retention and compaction continue on the other replicas.
+fn absence(plan: &Draft<'_>, random: &Random, id: i32) -> (FaultKind, Fault) {
+    let broker = broker_role(id);
+    let others = plan.shape.brokers_besides(&[id]).into_iter().map(broker_role).collect();
+    match random.up_to(5) {
+        0..3 => (FaultKind::Kill, Fault::kill(&broker)),
+        3 => (FaultKind::Shutdown, Fault::shut_down(&broker)),
+        4 => (FaultKind::Pause, Fault::pause(&broker)),
+        _ => (FaultKind::Cut, Fault::cut(vec![broker], others, false)),
     }
+}
 
-    /// Kills a broker or cuts its power while the log cleaner compacts one of its replicas. The crash is triggered by a
-    /// drop in the replica's segment count, which shows that the cleaner has just merged segments.
-    fn crash_while_cleaning(&mut self, of: TopicPartition, id: i32) -> FaultKind {
-        let draw = self.draw;
-        let node = broker_role(id);
-        let power_failure =
-            if draw.in_ten(8, 6) { Fault::power_off(id, draw.of(9, &SURVIVALS), self.budget) } else { None };
-        let kind = if power_failure.is_some() { FaultKind::PowerOff } else { FaultKind::Kill };
-        let crash = power_failure.unwrap_or_else(|| Fault::kill(&node));
-        let mut steps = crash.start;
-        steps.push(when_after(is_down(&node), millis(100), self.away(10), crash.end));
-        let segments = |at_least, at_most| SegmentsAre {
+/// Kills a broker or cuts its power while the log cleaner compacts one of its replicas. The crash is triggered by a
+/// drop in the replica's segment count, which shows that the cleaner has just merged segments.
+fn crash_while_cleaning(plan: &mut Draft<'_>, random: &Random, of: TopicPartition, id: i32) -> FaultKind {
+    let node = broker_role(id);
+    let power_failure =
+        if random.in_ten(6) { Fault::power_off(id, random.of(&SURVIVALS), &mut plan.budget) } else { None };
+    let kind = if power_failure.is_some() { FaultKind::PowerOff } else { FaultKind::Kill };
+    let crash = power_failure.unwrap_or_else(|| Fault::kill(&node));
+    let mut steps = crash.start;
+    steps.push(when_after(is_down(&node), millis(100), plan.shape.outage(random), crash.end));
+    let has_segments = |at_least, at_most| {
+        Condition::Segments(SegmentsAre {
             of: Partition(of),
             at: Some(node.clone()),
             count: None,
@@ -163,36 +117,27 @@ impl FaultBuilder<'_> {
             bytes: None,
             bytes_at_least: None,
             bytes_at_most: None,
-        };
-        // Crash the broker when compaction lowers the replica's segment count. The count before compaction is not known
-        // in advance, so add one step for each count from 3 to 6. Each step waits for the replica to reach its count,
-        // and crashes the broker when the count falls below it.
-
-        for count in 3..=6 {
-            let falls = when_segments(segments(None, Some(count - 1)), crash_delay(draw), steps.clone());
-            self.now(when_segments(segments(Some(count), None), None, vec![falls]));
-        }
-        kind
+        })
+    };
+    // Different delays interrupt different steps of the cleaner, each of which takes a millisecond: completing the
+    // swap, writing the next `.cleaned` segment, or renaming that segment to `.swap`.
+    let after = (!random.one_in(5)).then(|| Span(Micros(random.between(1, 32) * 250)));
+    let starts = millis(random.between(500, plan.window.millis() - 2 * CLEANER_WAIT.millis() - 1_000));
+    // The count before compaction is not known in advance, so each count from 3 to 6 has its step.
+    for count in 3..=6 {
+        let condition = has_segments(None, Some(count - 1));
+        let falls =
+            Step::When(When { condition, within: Some(Span(CLEANER_WAIT)), after, steps: steps.clone() });
+        plan.planned.push((starts, when(has_segments(Some(count), None), CLEANER_WAIT, vec![falls])));
     }
+    kind
+}
 
-    /// Breaks or fills one log directory for the duration `lasts`. The broker is then restarted, because it does not
-    /// use a failed directory again until then.
-    fn directory_fails(&mut self, id: i32, lasts: Micros) -> FaultKind {
-        let broker = broker_role(id);
-        let how = self.draw.of(6, &[LogDirFault::Broken, LogDirFault::Full]);
-        self.inject(Fault::fail_directory(&broker, self.draw.of(5, &LOG_DIRS), how), lasts);
-        self.later(lasts + self.away(7), Step::Restart(broker));
-        FaultKind::LogDirFails
-    }
-
-    /// Makes a consumer fall behind for the duration `lasts`, so that records may be deleted before it reads them.
-    fn slow_consumer(&mut self, lasts: Micros) -> FaultKind {
-        if self.shape.members.is_empty() || self.draw.one_in(5, 3) {
-            self.inject(Fault::pause(&node(READER)), lasts);
-        } else {
-            let (member, _) = self.draw.of(6, &self.shape.members);
-            self.inject(Fault::slow_member(&member, self.draw.of(7, &[500, 2_000])), lasts);
-        }
-        FaultKind::SlowConsumer
+/// Makes a consumer fall behind, so that records may be deleted before it reads them.
+fn slow_consumer(plan: &Draft<'_>, random: &Random) -> Fault {
+    if plan.shape.members.is_empty() || random.one_in(3) {
+        Fault::pause(&node(READER))
+    } else {
+        Fault::slow_member(&random.of(&plan.shape.members).0, random.of(&[500, 2_000]))
     }
 }

@@ -16,7 +16,8 @@ mod workload;
 pub(super) use settings::{add_applications, complete_own_cluster, vary_cluster, yield_to_given};
 
 use super::draft::Draft;
-use super::draw::{Draws, Stream};
+use super::draw::Random;
+use super::profile::Profile;
 use super::shape::{is_compacted, is_internal, millis};
 use crate::scenarios::cluster::Cluster;
 use kafka::time::Micros;
@@ -24,36 +25,30 @@ use kafka::time::Micros;
 /// Chooses the length of the period in which a generated scenario injects faults. By default a broker first checks
 /// retention 30 s after it starts, so the period is extended to include that check. It is not extended if
 /// `log.initial.task.delay.ms` is set, or if all topics are compacted.
-pub(super) fn window(draws: &Draws, cluster: &Cluster) -> Micros {
+pub(super) fn window(random: &Random, cluster: &Cluster) -> Micros {
     let mut topics = cluster.topics.0.iter().filter(|(name, _)| !is_internal(name));
     let waits = cluster.settings.get(settings::INITIAL_DELAY).is_none()
         && topics.any(|(_, spec)| !is_compacted(cluster, spec));
-    millis(draws.of(Stream::LogPlan, 0).between(0, 15_000, 25_000) + if waits { 22_000 } else { 0 })
+    millis(random.between(15_000, 25_000) + if waits { 22_000 } else { 0 })
 }
 
 /// Adds the workload and the faults of the profile `log` to a plan.
-pub(super) fn add(plan: &mut Draft<'_>) {
-    workload::add(plan);
-    faults::add(plan);
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
+    workload::add(plan, random);
+    faults::add(plan, random);
 }
 
-/// Adds short retention, compaction, and records with keys to one plan in eight.
-pub(super) fn mix_in(plan: &mut Draft<'_>) {
-    if plan.draws.of(Stream::LogPlan, 0).up_to(1, 7) == 7 {
-        add_cleanup(plan);
-    }
-}
-
-/// Like [`mix_in`], for one plan in 32, because such a trial never ends early. A consume-transform-produce application
-/// also gets batches that compaction can shorten.
-pub(super) fn mix_into_applications(plan: &mut Draft<'_>) {
-    if plan.draws.of(Stream::LogPlan, 0).up_to(1, 31) == 31 {
-        add_cleanup(plan);
+/// Adds short retention, compaction, and records with keys to some plans of other profiles. Those with groups or
+/// transactions get them rarely, because such a trial never ends early.
+pub(super) fn mix_in(plan: &mut Draft<'_>, random: &Random) {
+    let rarity = match plan.profile {
+        Profile::Everything => 8,
+        Profile::Groups | Profile::Transactions | Profile::Share => 32,
+        _ => return,
+    };
+    if random.one_in(rarity) {
+        settings::shorten_limits(random, plan.era, &mut plan.cluster);
+        workload::add(plan, random);
         super::transforms::add_batches(plan);
     }
-}
-
-fn add_cleanup(plan: &mut Draft<'_>) {
-    settings::shorten_limits(plan.draws, plan.era, &mut plan.cluster);
-    workload::add(plan);
 }

@@ -9,7 +9,7 @@ use crate::scenarios::step::{
 };
 use crate::scenarios::words::{Destination, Jump, Many, Span};
 use crate::search::explore::draft::Draft;
-use crate::search::explore::draw::{Draw, Stream};
+use crate::search::explore::draw::Random;
 use crate::search::explore::shape::{CONSUMER, is_compacted, millis};
 use crate::search::explore::steps::consumption;
 use crate::search::explore::workload::produce;
@@ -23,22 +23,21 @@ const STREAM_RECORDS: u64 = 100;
 /// The size in bytes of each record value that producers send continuously to fill the log segments.
 const VALUE_BYTES: u32 = 20;
 
-pub(super) fn add(plan: &mut Draft<'_>) {
-    let styles = styles(plan.draws.of(Stream::LogPlan, 1), plan);
+pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
+    let styles = styles(random, plan);
     plan.planned.splice(0..0, styles.into_iter().map(|style| (Micros::ZERO, Step::Records(style))));
     for (index, (partition, _)) in plan.shape.partitions.clone().into_iter().enumerate() {
-        let draw = plan.draws.of(Stream::LogRecords, index);
-        let by_any = produce(&plan.shape, draw.up_to(0, 7) as usize, index);
+        let by_any = produce(&plan.shape, random.up_to(7) as usize, index);
         let record = Produce { to: Destination(partition), key: None, ..by_any };
         let count = (STREAM_RECORDS / plan.shape.partitions.len() as u64).clamp(20, 60);
         let every = Some(Span(millis(plan.window.millis() / count)));
         let stream = Produce { count: Some(count), size: Some(VALUE_BYTES), every, ..record.clone() };
-        plan.planned.push((millis(draw.between(1, 1, 300)), Step::Produce(stream)));
+        plan.planned.push((millis(random.between(1, 300)), Step::Produce(stream)));
         let spec = plan.cluster.topics.get(partition.topic.name());
         if spec.is_some_and(|spec| is_compacted(&plan.cluster, spec)) {
-            for number in 0..draw.between(2, 1, 5) as usize {
+            for number in 0..random.between(1, 5) as usize {
                 let record = Produce { key: Some(format!("row{index}-{number}")), ..record.clone() };
-                write_and_delete(plan.draws.of(Stream::LogKey, 8 * index + number), record, plan);
+                write_and_delete(random, record, plan);
             }
         }
     }
@@ -51,16 +50,16 @@ pub(super) fn add(plan: &mut Draft<'_>) {
 
 /// Chooses how the producers of a generated scenario pick record keys, and how often they send tombstones. Sometimes
 /// also gives one producer unusual record timestamps.
-fn styles(draw: Draw, plan: &Draft<'_>) -> Vec<Records> {
+fn styles(random: &Random, plan: &Draft<'_>) -> Vec<Records> {
     let distribution =
-        draw.of(0, &[KeyDistribution::Uniform, KeyDistribution::Zipf, KeyDistribution::RoundRobin]);
-    let keys = Some(Keys::new(draw.of(1, &[1, 3, 6, 12]), distribution));
-    let tombstones = draw.of(2, &[None, Some(10), Some(30)]).and_then(Percent::new);
+        random.of(&[KeyDistribution::Uniform, KeyDistribution::Zipf, KeyDistribution::RoundRobin]);
+    let keys = Some(Keys::new(random.of(&[1, 3, 6, 12]), distribution));
+    let tombstones = random.of(&[None, Some(10), Some(30)]).and_then(Percent::new);
     let of_all = Records { keys, tombstones, ..Records::default() };
     let shifted = |minutes: i64| RecordTimestamp::Shifted(Jump { millis: minutes * 60_000 });
-    let of_one = draw.one_in(3, 3).then(|| Records {
-        by: Some(Many(vec![draw.of(4, &plan.shape.producers).0])),
-        timestamp: Some(draw.of(5, &[shifted(-1), shifted(-120), shifted(-1_200), shifted(1)])),
+    let of_one = random.one_in(3).then(|| Records {
+        by: Some(Many(vec![random.of(&plan.shape.producers).0])),
+        timestamp: Some(random.of(&[shifted(-1), shifted(-120), shifted(-1_200), shifted(1)])),
         ..of_all.clone()
     });
     [of_all].into_iter().chain(of_one).collect()
@@ -68,16 +67,16 @@ fn styles(draw: Draw, plan: &Draft<'_>) -> Vec<Records> {
 
 /// Adds scenario steps that produce records with the key of `record`: a first value, sometimes a second value, and
 /// usually a final tombstone.
-fn write_and_delete(draw: Draw, record: Produce, plan: &mut Draft<'_>) {
+fn write_and_delete(random: &Random, record: Produce, plan: &mut Draft<'_>) {
     let key = record.key.clone().unwrap_or_default();
     let values = [
         Some(RecordValue::Text(format!("{key}a"))),
-        draw.one_in(0, 3).then(|| RecordValue::Text(format!("{key}b"))),
-        draw.in_ten(1, 7).then_some(RecordValue::Tombstone),
+        random.one_in(3).then(|| RecordValue::Text(format!("{key}b"))),
+        random.in_ten(7).then_some(RecordValue::Tombstone),
     ];
     let mut at = 0;
-    for (index, value) in values.into_iter().flatten().enumerate() {
-        at += draw.between(2 + index, 1, plan.window.millis() / 3);
+    for value in values.into_iter().flatten() {
+        at += random.between(1, plan.window.millis() / 3);
         plan.planned.push((millis(at), Step::Produce(Produce { value: Some(value), ..record.clone() })));
     }
 }
