@@ -1,5 +1,5 @@
 //! Optional features of generated scenarios that exercise brokers and controllers: uncommon and dynamic settings,
-//! feature upgrades, voter changes, registrations, and coordinators that cannot commit.
+//! feature upgrades, voter changes and registrations.
 
 use super::disks::CORRUPTED_TOPIC;
 use crate::scenarios::condition::Condition;
@@ -9,7 +9,7 @@ use crate::search::explore::draft::{Draft, require};
 use crate::search::explore::draw::Random;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
-use crate::search::explore::shape::{broker_role, is_internal, millis, node};
+use crate::search::explore::shape::{broker_role, millis};
 use crate::search::explore::steps::{
     WAIT, broker_setting, feature_change, has_leader, is_down, once, wipes_disk,
 };
@@ -63,21 +63,6 @@ pub(super) fn replace_voter(plan: &mut Draft<'_>, random: &Random) -> Option<()>
     let (of, _) = plan.partition(random);
     plan.operate(at, of, vec![Step::RemoveVoter(voter.clone())]);
     plan.operate(at + millis(random.of(&[10, 500, 4_000])), of, vec![Step::AddVoter(voter)]);
-    Some(())
-}
-
-/// Shuts down a KRaft controller, often the active one, and restarts it.
-pub(super) fn shut_down_controller(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
-    require(plan.has_quorum())?;
-    let controllers: Vec<Role> = plan.cluster.controller_names().iter().map(|name| node(name)).collect();
-    let controller = if random.one_in(2) { Role::Controller } else { random.of(&controllers) };
-    let shutdown = Fault::shut_down(&controller).ended_on(&controllers);
-    let at = plan.moment(random);
-    plan.inject(shutdown.clone(), at, at + millis(random.between(100, 3_000)));
-    // The shutdown may still be in progress at the first restart.
-    for restart in shutdown.end {
-        plan.at(at + millis(8_000), restart);
-    }
     Some(())
 }
 
@@ -142,34 +127,6 @@ pub(super) fn vary_settings(plan: &mut Draft<'_>, random: &Random) -> Option<()>
         {
             plan.set_if_known(name, value);
         }
-    }
-    Some(())
-}
-
-/// Stops two of the three replicas of a coordinator's log. For lack of in-sync replicas, the coordinator's writes then
-/// time out or are refused.
-pub(super) fn fail_coordinator_writes(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
-    require(!plan.era.has_zookeeper())?;
-    let mut candidates = Vec::new();
-    for (index, (name, spec)) in plan.cluster.topics.0.iter().enumerate() {
-        // One broker may stay down at the end of a plan, and the log must then be writable.
-        if let Some(replicas) = spec.assignment.iter().flatten().next()
-            && replicas.len() == 3
-            && is_internal(name)
-        {
-            candidates.push((index, replicas.clone()));
-        }
-    }
-    require(!candidates.is_empty())?;
-    let (index, replicas) = random.of(&candidates);
-    plan.cluster.topics.0[index].1.settings.replace("min.insync.replicas", 2);
-    let stops = plan.moment(random);
-    let restarts = stops + millis(random.between(3_000, 8_000));
-    for follower in &replicas[1..] {
-        plan.at(stops, Step::Shutdown(broker_role(*follower).into()));
-        // A broker that is still shutting down cannot be restarted.
-        plan.at(restarts, Step::Kill(broker_role(*follower)));
-        plan.at(restarts, Step::Restart(broker_role(*follower)));
     }
     Some(())
 }

@@ -31,7 +31,6 @@ const EXTRAS: &[(Extra, u64)] = &[
     (cluster::set_broker, 14),
     (cluster::upgrade_feature, 14),
     (cluster::replace_voter, 6),
-    (cluster::shut_down_controller, 14),
     (clients::vary_settings, 12),
     (clients::fetch_from_followers, 12),
     (clients::close_and_resend, 12),
@@ -60,7 +59,6 @@ const EXTRAS: &[(Extra, u64)] = &[
     (lasting::hanging_group_leader, 16),
     (lasting::very_late_batch, 8),
     (cluster::vary_settings, 3),
-    (cluster::fail_coordinator_writes, 4),
 ];
 
 /// Adds extras to two plans in three. Each extra has its own stream, so that it does not depend on the others.

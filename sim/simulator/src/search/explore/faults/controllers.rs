@@ -8,7 +8,8 @@ use crate::search::explore::shape::{control_plane, millis, node};
 use crate::search::explore::steps::{heal_links, slow_link};
 
 pub(super) fn kill(fault: &mut FaultBuilder<'_>) {
-    fault.inject_in_quorum(Fault::kill(&target(fault)).ended_on(&all(fault)));
+    let stop: Stop = if fault.random.one_in(4) { Fault::shut_down } else { Fault::kill };
+    fault.inject_in_quorum(stop(&target(fault)).ended_on(&all(fault)));
 }
 
 pub(super) fn pause(fault: &mut FaultBuilder<'_>) {

@@ -136,7 +136,7 @@ fault_kinds! {
     /// A producer process is paused for a while.
     ProducerStandsStill "producer-stands-still" Other
         Any([0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0], applications::pause_producer),
-    /// A KRaft controller is killed and then restarted.
+    /// A KRaft controller is killed or shut down, and then restarted.
     ControllerDies "controller-dies" Change Quorum([5, 3, 2, 4, 2, 2, 6, 2, 4, 4, 4], controllers::kill),
     /// A KRaft controller is paused for a while.
     ControllerStandsStill "controller-stands-still" Change
