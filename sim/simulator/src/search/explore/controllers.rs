@@ -17,7 +17,7 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random, has_own_cluster: bool) 
     if plan.episodes.is_some() && !is_about_quorum && random.in_ten(9) {
         plan.cluster.controllers = Some(Controllers::numbered(1));
     }
-    if plan.episodes.is_some() && random.in_ten(if is_about_quorum { 5 } else { 9 }) {
+    if plan.episodes.is_some() && random.in_ten(if is_about_quorum { 7 } else { 9 }) {
         plan.cluster.settings.replace("metadata.max.idle.interval.ms", 0);
     }
     if plan.has_general_faults() {

@@ -122,10 +122,10 @@ impl Question {
             && self.era.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
     }
 
-    /// Chooses the episodes of a seed's plan. Three plans in ten have none.
+    /// Chooses the episodes of a seed's plan. Two plans in ten have none.
     pub(super) fn episodes_of(&self, seed: u64) -> Option<Episodes> {
         let random = Draws::new(seed).stream("kind of episodes");
         let episodes = Episodes { has_other_faults: random.one_in(4), time_passes: random.one_in(5) };
-        (self.has_episodes() && random.in_ten(7)).then_some(episodes)
+        (self.has_episodes() && random.in_ten(8)).then_some(episodes)
     }
 }

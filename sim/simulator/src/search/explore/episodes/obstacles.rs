@@ -6,8 +6,8 @@ use super::script::{Script, eventually};
 use crate::scenarios::step::{Messages, Step};
 use crate::scenarios::words::Role;
 use crate::search::explore::faults::fault::Fault;
-use crate::search::explore::shape::{broker_role, control_plane};
-use crate::search::explore::steps::{heal_links, processing, requests_of, subscription, topic_setting};
+use crate::search::explore::shape::broker_role;
+use crate::search::explore::steps::{processing, requests_of, subscription, topic_setting};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::messages::ApiKey;
 
@@ -22,6 +22,8 @@ enum Obstacle {
     TooFewReplicas,
     /// A follower is down, so it finds the changes when it starts.
     AbsentFollower,
+    /// The next leader has a slow CPU and disk, so it takes long to load, truncate or recover a log.
+    SlowSuccessor,
     /// The coordinator cannot append.
     RefusedWrites,
     /// The partition's leader learns of each change late.
@@ -51,6 +53,7 @@ impl Script<'_> {
             (StalledReplication, 3),
             (TooFewReplicas, 2),
             (AbsentFollower, if past.log == self.focus { 3 } else { 1 }),
+            (SlowSuccessor, if past.log == self.focus { 2 } else { 4 }),
             (RefusedWrites, 5 * u32::from(may_refuse)),
             (LaggingMetadata, if past.log == self.focus { 5 } else { 2 }),
             (StalledQuorum, 20 * is_quorum),
@@ -66,24 +69,20 @@ impl Script<'_> {
                 releases
             }
             AbsentFollower => self.start(Fault::kill_and_fence(&broker_role(past.follower))),
+            SlowSuccessor => {
+                let successor =
+                    broker_role(*self.replicas(past.log).iter().cycle().nth(1).expect("a log has replicas"));
+                let slow_cpu = Fault::slow_cpu(&successor, self.random.of(&[300, 2_000]));
+                let ending = self.start(Fault::all([slow_cpu, Fault::slow_disk(&successor, 20)]));
+                self.elect_next_replica(past.log);
+                self.work(past.subject);
+                ending
+            }
             RefusedWrites => self.refuse_writes(past),
             LaggingMetadata => self.delay_metadata(),
-            StalledQuorum => {
-                let voters = if self.random.one_in(3) {
-                    vec![past.controller.clone()]
-                } else {
-                    self.cast.controllers()
-                };
-                voters
-                    .into_iter()
-                    .flat_map(|voter| self.hold(requests_of(ApiKey::Fetch, Some(voter))))
-                    .collect()
-            }
-            IsolatedController => {
-                self.start(Fault::cut(vec![Role::Controller], vec![control_plane()], false));
-                // Another controller is active by the end.
-                vec![heal_links(vec![control_plane()], vec![control_plane()])]
-            }
+            StalledQuorum if self.random.one_in(3) => self.stall_voters(vec![past.controller.clone()]),
+            StalledQuorum => self.stall_voters(self.cast.controllers()),
+            IsolatedController => self.isolate_controller(),
             HeldApi => {
                 let api = self.random.of(&past.subject.requests()).api;
                 let response = self.random.one_in(2);

@@ -2,7 +2,7 @@
 //!
 //! 1. A request of the actor is held, or its response is, or the actor is paused or cut off.
 //! 2. The state changes up to three times, while the applications work.
-//! 3. The fault ends, usually while work is open. Half of the episodes also have an obstacle by then.
+//! 3. The fault ends, usually while work is open. Most episodes also have an obstacle by then.
 //! 4. The work continues, often with a new leader or coordinator, which knows only what was stored.
 //!
 //! No message is invented or reordered on its connection. A held request is one that the actor has sent, and that TCP
@@ -16,7 +16,7 @@ use crate::scenarios::words::Role;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{READER, broker_role, millis, node};
-use crate::search::explore::steps::{by, is_led_by, requests_of, when};
+use crate::search::explore::steps::{by, is_led_by, requests_of, when_after};
 use crate::search::explore::transforms::INSTANCES;
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
@@ -80,7 +80,7 @@ impl Script<'_> {
     pub fn let_the_past_return(&mut self) {
         let past = self.choose_past();
         let onset = self.random.weighed(&[
-            (Onset::Never, 5),
+            (Onset::Never, 4),
             (Onset::BeforeRequest, 1),
             (Onset::BeforeChanges, 3),
             (Onset::BeforeReturn, 1),
@@ -110,7 +110,7 @@ impl Script<'_> {
             self.end_transaction();
         }
         self.wait_one_of(&[1, 5, 30, 300, 300, 1_500]);
-        if self.random.one_in(5) {
+        if self.random.one_in(4) {
             self.return_to_new_leader(&past, &ending);
         }
         self.add_all(ending);
@@ -125,19 +125,23 @@ impl Script<'_> {
         self.finish();
     }
 
+    /// Returns how often a subject is chosen. The one that the profile is about gets most episodes.
     fn weight(&self, subject: Subject) -> u32 {
         let cast = self.cast;
-        match subject {
-            Subject::Partition => 8,
-            Subject::Operation => 2,
-            Subject::Quorum if self.profile == Profile::Quorum => 20,
-            Subject::Quorum if cast.controllers().len() > 1 => 6,
-            Subject::Transaction if cast.has_transactions() => 60,
-            Subject::Offsets if cast.has_transactions() => 20,
-            Subject::Group if !cast.shape.members.is_empty() => 100,
-            Subject::Transform if cast.has_transform => 100,
-            Subject::Share if !cast.share_members.is_empty() => 100,
-            _ => 0,
+        let (is_possible, profile, weight) = match subject {
+            Subject::Partition => return 12,
+            Subject::Operation => return 4,
+            Subject::Quorum => (cast.controllers().len() > 1, Profile::Quorum, 40),
+            Subject::Transaction => (cast.has_transactions(), Profile::Transactions, 100),
+            Subject::Offsets => (cast.has_transactions(), Profile::Transactions, 30),
+            Subject::Transform => (cast.has_transform, Profile::Transactions, 60),
+            Subject::Group => (!cast.shape.members.is_empty(), Profile::Groups, 200),
+            Subject::Share => (!cast.share_members.is_empty(), Profile::Share, 200),
+        };
+        match is_possible {
+            true if self.profile == profile => weight,
+            true => 5,
+            false => 0,
         }
     }
 
@@ -268,11 +272,10 @@ impl Script<'_> {
             self.elect_next_replica(past.log);
             self.wait(ELECTION);
         }
-        self.add(when(
-            is_led_by(past.log, &broker_role(past.first_leader)),
-            millis(ELECTION),
-            ending.to_vec(),
-        ));
+        // The broker learns of its election only with its next fetch of the metadata.
+        let delay = millis(self.random.up_to(4));
+        let is_elected = is_led_by(past.log, &broker_role(past.first_leader));
+        self.add(when_after(is_elected, millis(ELECTION), delay, ending.to_vec()));
         self.elect(past.log, past.first_leader);
         self.wait(ELECTION);
     }

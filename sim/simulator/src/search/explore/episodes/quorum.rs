@@ -4,6 +4,9 @@ use super::script::{Script, eventually};
 use crate::scenarios::step::{ChangeVoter, Step};
 use crate::scenarios::words::Role;
 use crate::search::explore::faults::fault::{Fault, Stop};
+use crate::search::explore::shape::control_plane;
+use crate::search::explore::steps::{heal_links, requests_of};
+use kafka::messages::ApiKey;
 
 /// The milliseconds between two deletions of old metadata. Kafka has no setting for them.
 const CLEANING_INTERVAL: u64 = 60_000;
@@ -17,7 +20,20 @@ impl Script<'_> {
         self.wait_one_of(&[100, 2_500]);
     }
 
-    /// Removes voters and adds them again. The leader must refuse to remove the last one.
+    /// Keeps voters from fetching. Returns the steps that end this.
+    pub(super) fn stall_voters(&mut self, voters: Vec<Role>) -> Vec<Step> {
+        voters.into_iter().flat_map(|voter| self.hold(requests_of(ApiKey::Fetch, Some(voter)))).collect()
+    }
+
+    /// Cuts the active controller off from the other controllers. Returns the steps that end this.
+    pub(super) fn isolate_controller(&mut self) -> Vec<Step> {
+        self.start(Fault::cut(vec![Role::Controller], vec![control_plane()], false));
+        // Another controller is active by the end.
+        vec![heal_links(vec![control_plane()], vec![control_plane()])]
+    }
+
+    /// Removes voters and adds them again, often while the quorum cannot commit either change. The leader must refuse
+    /// to remove the last voter, and to begin a change before the previous one is committed.
     pub(super) fn change_voters(&mut self) {
         let mut voters = self.cast.controllers();
         if let Some(replaced) = &self.cast.permissions.replaced_controller {
@@ -25,14 +41,26 @@ impl Script<'_> {
         } else if !self.random.one_in(3) {
             voters = vec![self.random.of(&voters)];
         }
-        let changes = voters.into_iter().map(|controller| ChangeVoter { controller, refused: None });
+        let changes = voters.iter().map(|voter| ChangeVoter { controller: voter.clone(), refused: None });
+        let mut ending = match self.random.up_to(3) {
+            0 => self.isolate_controller(),
+            1 => self.stall_voters(self.cast.controllers()),
+            _ => Vec::new(),
+        };
         for change in changes.clone() {
             self.operate(Step::RemoveVoter(change));
         }
         self.wait_one_of(&[1, 500, 2_500]);
+        if self.random.one_in(3) {
+            ending.extend(self.stall_voters(voters.clone()));
+        }
         let additions: Vec<Step> = changes.map(Step::AddVoter).collect();
         for addition in &additions {
             self.operate(addition.clone());
+        }
+        if !ending.is_empty() {
+            self.wait_one_of(&[300, 3_000]);
+            self.add_all(ending);
         }
         // An addition may be refused, or be followed by a late removal.
         self.repairs.push(eventually(additions));

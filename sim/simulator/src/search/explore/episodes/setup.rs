@@ -191,6 +191,8 @@ fn shorten_heartbeats(cluster: &mut Cluster) {
 /// Varies the topics, and the settings of brokers and controllers.
 pub(super) fn vary_servers(random: &Random, plan: &mut Draft<'_>) {
     vary_topics(random, plan);
+    // Empty fetches are most events of an idle broker.
+    plan.cluster.settings.replace("replica.fetch.wait.max.ms", 1_000);
     if random.one_in(5) {
         plan.cluster
             .settings

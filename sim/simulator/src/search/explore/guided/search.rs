@@ -265,6 +265,6 @@ fn areas(profile: Profile) -> [(Area, u32); 7] {
         (Area::Client, client),
         (Area::HeldMessage, held),
         (Area::Message, message),
-        (Area::SafetyCheck, 10),
+        (Area::SafetyCheck, 15),
     ]
 }

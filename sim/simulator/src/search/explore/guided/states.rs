@@ -35,7 +35,7 @@ pub enum Area {
     HeldMessage,
     /// A message that is about to be sent, and can be intercepted.
     Message,
-    /// A safety check that decides, with the event of that step.
+    /// A safety check that decides. With a second fact, the rarest states would mostly be those of common checks.
     SafetyCheck,
 }
 
@@ -137,7 +137,7 @@ impl Observer {
         for signal in signals {
             match signal {
                 Signal::Sent(message) => self.on_sent(world, *message, latest_event),
-                Signal::Decided(node, checks) => self.on_decided(world, *node, checks, latest_event),
+                Signal::Decided(node, checks) => self.on_decided(world, *node, checks),
                 Signal::Note(..) | Signal::Held(_) => {}
             }
         }
@@ -150,9 +150,9 @@ impl Observer {
         }
     }
 
-    fn on_decided(&mut self, world: &World, node: NodeId, checks: &CheckSet, event: u64) {
+    fn on_decided(&mut self, world: &World, node: NodeId, checks: &CheckSet) {
         for check in checks.iter() {
-            self.reach(world, Area::SafetyCheck, node, &[8, check.number(), event]);
+            self.reach(world, Area::SafetyCheck, node, &[8, check.number()]);
         }
     }
 
