@@ -253,6 +253,14 @@ impl Producer {
         self.in_flight.iter().flat_map(InFlightProduce::batches).filter(|batch| batch.attempts > 0)
     }
 
+    /// Returns the batches of the Produce request with this id, if the producer still waits for its response.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn batches_in_request(&self, call: CallId) -> impl Iterator<Item = &ProducerBatch> {
+        self.in_flight.iter().filter(move |request| request.call() == call).flat_map(InFlightProduce::batches)
+    }
+
     /// Returns the `send()` calls whose records are in unfinished batches, each with the partition of such a batch.
     ///
     /// Internal: not covered by the compatibility promise.

@@ -190,7 +190,9 @@ impl World {
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
             let exchange = Exchange { client: opener, server: node, reply_to: to };
             self.checks.on_response(id, exchange, &response, &self.nodes);
-            self.checks.history.on_response(node, (to.connection, serving.call), &response);
+            if network.as_opened(to.connection).is_some() {
+                self.checks.on_awaited_response(id, exchange, serving.call, &response, &self.nodes);
+            }
             if !self.programs.request_faults.is_idle() {
                 self.before_response(to.connection, &mut response);
             }

@@ -56,7 +56,6 @@ mod memory_shared_list;
 mod mistaken_duplicates;
 mod properties_at_least_once;
 mod properties_bounded_poll_rate;
-mod properties_committed_offset_owner;
 mod properties_coordinator_loads;
 mod properties_group_converges;
 mod properties_one_member_per_instance;

@@ -7,7 +7,6 @@ pub mod consumed;
 pub mod external;
 pub(crate) mod last_event;
 pub mod ledger;
-pub(crate) mod mistaken_duplicates;
 pub(crate) mod numbering;
 mod reader_progress;
 mod reported_records;

@@ -12,6 +12,7 @@ pub(crate) struct Checkers {
     pub accepted_requests: one_active_controller::AcceptedRequests,
     pub at_least_once: at_least_once::AtLeastOnce,
     pub bounded_poll_rate: bounded_poll_rate::BoundedPollRate,
+    pub committed_offset_owner: committed_offset_owner::CommittedOffsetOwner,
     pub complete_read: complete_read::CompleteRead,
     pub definite_error: definite_error::DefiniteError,
     pub end_offset_monotone: end_offset_monotone::EndOffsetMonotone,

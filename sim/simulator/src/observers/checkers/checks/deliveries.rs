@@ -48,7 +48,7 @@ impl Checks {
         moment: Moment<'_>,
     ) {
         let nodes = moment.nodes;
-        let Checks { history, groups, late_heartbeats, checkers, .. } = self;
+        let Checks { history, late_heartbeats, checkers, .. } = self;
         if let Some(seek) = own_seek(node, delivery, nodes) {
             self.client_side.on_handed(node, &seek);
             checkers.no_silent_gap.on_handed(node, &seek);
@@ -70,7 +70,6 @@ impl Checks {
         checkers.definite_error.on_delivery(node, delivery, history, context);
         single_owner::on_delivery(node, delivery, late_heartbeats, history, context);
         checkers.lost_heartbeat.on_delivery(node, delivery, late_heartbeats, history, context);
-        committed_offset_owner::on_delivery(node, delivery, groups, history, context);
         checkers.one_member_per_instance.on_delivery(node, delivery, history, context);
         checkers.at_least_once.on_delivery(node, received, history, context);
 

@@ -7,7 +7,8 @@ use crate::observers::checkers::judge::Moment;
 use crate::observers::checkers::observation::exchange::Exchange;
 use crate::observers::checkers::observation::tap::{Content, Message};
 use crate::observers::checkers::properties::*;
-use kafka::ids::NodeId;
+use kafka::ids::{CallId, NodeId};
+use kafka::messages::produce::ProduceResponse;
 use kafka::messages::{Request, Response};
 use kafka::node::Effect;
 
@@ -35,11 +36,12 @@ impl Checks {
             Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
         });
         self.late_heartbeats.on_request(exchange.client, request.0, nodes);
-        if let Request::Produce(produce) = request.0 {
-            let ledger = &mut self.ledger;
-            ledger.rewritten.on_request(exchange.server, produce, nodes);
-            let ends = (exchange.client, exchange.server);
-            ledger.duplicates.on_request(ends, produce, nodes, &self.history, &ledger.rewritten);
+        match request.0 {
+            Request::Produce(produce) => self.ledger.rewritten.on_request(exchange.server, produce, nodes),
+            Request::OffsetCommit(commit) => {
+                self.checkers.committed_offset_owner.on_request(exchange, commit, &self.history, nodes);
+            }
+            _ => {}
         }
         self.checkers.owed_responses.on_request(exchange, request.0, nodes);
         self.checkers.exchanges.on_request(event, exchange, request, nodes);
@@ -60,6 +62,57 @@ impl Checks {
         expected_errors::on_response(exchange, response, context);
         self.checkers.exchanges.on_response(exchange, response, context);
         self.judge.record();
+    }
+
+    /// Resolves a response that its client still waits for. What it refers to can change before it arrives.
+    #[inline]
+    pub(crate) fn on_awaited_response(
+        &mut self,
+        event: EventId,
+        exchange: Exchange,
+        call: CallId,
+        response: &Response,
+        nodes: &Nodes,
+    ) {
+        if !self.on {
+            return;
+        }
+        self.history.on_response(exchange.server, (exchange.reply_to.connection, call), response);
+        match response.parts().0 {
+            Response::Produce(produce) => self.resolve_batches(exchange, call, produce, nodes),
+            Response::OffsetCommit(commit) => {
+                let context = &mut self.judge.context(Moment::of(event, nodes), &self.ledger);
+                self.checkers.committed_offset_owner.on_response(exchange, commit, context);
+                self.judge.record();
+            }
+            _ => {}
+        }
+    }
+
+    fn resolve_batches(
+        &mut self,
+        exchange: Exchange,
+        call: CallId,
+        response: &ProduceResponse,
+        nodes: &Nodes,
+    ) {
+        let Process::Producer(producer) = &*nodes.slot(exchange.client).process else { return };
+        let Some(broker) = nodes.broker(exchange.server) else { return };
+        // A response has the order of its request, from which only the batches that have expired are missing here.
+        let mut outcomes = response.partitions.iter();
+        for sent in producer.batches_in_request(call) {
+            if let Some(outcome) = outcomes.find(|outcome| outcome.partition == sent.partition)
+                && let Ok(offset) = outcome.result
+                && let Some(replica) = broker.replica(sent.partition)
+            {
+                self.ledger.on_acknowledgement_sent(
+                    sent,
+                    offset,
+                    (exchange.server, replica.log),
+                    &self.history,
+                );
+            }
+        }
     }
 
     /// Called with the effects of a step, before a slow machine delays them or a closed connection discards them.

@@ -1,26 +1,23 @@
-//! The observed state of consumer groups: when each generation started, which member owns each partition, the committed
-//! offsets and their position in the log, and the coordinators.
+//! The observed state of consumer groups: when each generation started, the committed offsets and their position in
+//! the log, and the coordinators.
 //!
 //! A coordinator writes every change of a group to its partition of `__consumer_offsets`. So groups are observed when
 //! that partition changes, and when a coordinator has loaded it.
 
 use super::committed_log::CommittedLog;
 use super::consumer_groups_seen;
-use super::consumer_groups_seen::{
-    ConsumerGroupChange, ConsumerGroupSeen, Coordinator, Members, member_changes,
-};
+use super::consumer_groups_seen::{ConsumerGroupChange, ConsumerGroupSeen, Coordinator};
 use super::history::History;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Nodes, Process, Status};
-use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
+use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::consumer::member::Member;
-use kafka::group::consumer::ConsumerMember;
 use kafka::group::coordinator::GroupCoordinator;
-use kafka::group::metadata::{Group, GroupState};
+use kafka::group::metadata::Group;
 use kafka::group::partition_for;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
-use kafka::time::{Time, Timestamp};
+use kafka::time::Time;
 use std::sync::Arc;
 
 /// The observed state of one consumer group.
@@ -34,56 +31,18 @@ pub struct GroupSeen {
     pub since: Time,
     /// The committed offset of each partition, and the time of its last change.
     pub committed: SortedMap<TopicPartition, (Offset, Time)>,
-    /// For each partition, the offset in `__consumer_offsets` of the commit that made that last change.
-    pub changed_by: SortedMap<TopicPartition, Offset>,
     /// The committed offset of each partition according to the group's latest coordinator.
     pub stored: SortedMap<TopicPartition, StoredOffset>,
-    /// The group members that own each partition in the group's current generation, also while they revoke it. Empty
-    /// until that generation has an assignment.
-    pub owners: SortedMap<TopicPartition, Vec<Owner>>,
-    /// The offset in the group's `__consumer_offsets` partition at which the group's latest partition assignment
-    /// (`owners`) took effect.
-    pub owners_from: Offset,
-    /// Whether `owners` is the assignment of a consumer group (KIP-848). It outlasts a downgrade of the group.
-    pub(crate) has_owners_by_topic_id: bool,
-    /// The version of the group's partition assignment from which the `owners` field was last computed. The field is
-    /// computed again when the version changes.
-    assignment_version: Option<AssignmentVersion>,
-    /// The version of the group's committed offsets that the `committed` field reflects. The next update copies only
-    /// the offsets that have changed since. A version consists of the coordinator's identity and its count of offset
-    /// changes.
-    committed_version: Option<(Coordinator, u64)>,
-    /// The version of the group's committed offsets that the `stored` field reflects. The next update copies only the
-    /// offsets that have changed since. A version consists of the coordinator's identity and its count of offset
-    /// changes.
-    stored_version: Option<(Coordinator, u64)>,
-    /// The members of a consumer group from which `owners` was computed, and the version of the coordinator's topics.
-    owning_members: Option<(Members, i64)>,
+    /// The version of the group's offsets that `committed` reflects.
+    committed_version: Option<OffsetsVersion>,
+    /// The version of the group's offsets that `stored` reflects.
+    stored_version: Option<OffsetsVersion>,
     /// The members of a consumer group (KIP-848).
     consumer: Option<ConsumerGroupSeen>,
 }
 
-/// The member that a partition is assigned to.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Owner {
-    /// A static member, by `group.instance.id`. A new process with this id inherits the assignment, whatever its
-    /// `client.id` is.
-    Static(Arc<str>),
-    /// A dynamic member of a consumer group (one without a `group.instance.id`), identified by its `client.id`.
-    Dynamic(Arc<str>),
-}
-
-impl Owner {
-    /// Returns the identity of the group member with this `group.instance.id` and `client.id`.
-    pub fn of(instance: Option<&Arc<str>>, client: &str) -> Owner {
-        instance.map_or_else(|| Owner::Dynamic(client.into()), |instance| Owner::Static(instance.clone()))
-    }
-}
-
-/// Identifies a version of a consumer group's partition assignment. If any of these values changes, the assignment may
-/// have changed. The values are the coordinator, the generation, the group's state, the time of the last state change,
-/// and the coordinator's count of assignment changes.
-type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
+/// A coordinator, and its count of changes to a group's offsets. An update copies only what has changed since.
+type OffsetsVersion = (Coordinator, u64);
 
 /// A committed offset, and the offset of its commit record in `__consumer_offsets`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -109,72 +68,26 @@ fn epoch_at(log: &PartitionLog, offset: Offset) -> Option<LeaderEpoch> {
 
 impl GroupSeen {
     /// Creates the state of a group that is first observed at time `at`.
-    pub fn new(at: Time) -> GroupSeen {
+    fn new(at: Time) -> GroupSeen {
         GroupSeen {
             first: at,
             generation: -1,
             since: at,
             committed: SortedMap::new(),
-            changed_by: SortedMap::new(),
             stored: SortedMap::new(),
-            owners: SortedMap::new(),
-            owners_from: Offset::ZERO,
-            has_owners_by_topic_id: false,
-            assignment_version: None,
             committed_version: None,
             stored_version: None,
-            owning_members: None,
             consumer: None,
         }
     }
 
-    /// Returns the group's present state on the broker at which it was observed last. Only the offsets in the log of
-    /// that broker can be compared with `owners_from`, because a deposed coordinator may still append to its own log.
-    pub(crate) fn at_observed_coordinator<'a>(&self, name: &str, nodes: &'a Nodes) -> Option<GroupView<'a>> {
-        let ((_, node, _), _) = self.committed_version?;
-        GroupView::of(nodes.broker(node)?.groups(), name)
-    }
-
     /// Updates the observed state of a group from its coordinator. Returns the partitions whose committed offset may
     /// have changed.
-    fn observe(
-        &mut self,
-        view: GroupView<'_>,
-        by: Coordinator,
-        log_end: Offset,
-        at: Time,
-    ) -> Vec<TopicPartition> {
-        let (group, generation) = (view.stored, view.generation());
-        let assignment_version = (by, generation, group.state, group.state_since, group.changes.shares);
-        // A deposed coordinator can reach the same generation as its successor, with other members.
-        let is_other_coordinator = self.committed_version.is_some_and(|(before, _)| before != by);
-        if self.generation != generation || is_other_coordinator {
-            self.assignment_version = None;
-            if view.consumer.is_none() || is_other_coordinator {
-                self.owners = SortedMap::new();
-                self.owning_members = None;
-            }
-            self.owners_from = Offset(i64::MAX);
-        }
-        if self.generation != generation {
-            self.generation = generation;
+    fn observe(&mut self, view: GroupView<'_>, by: Coordinator, at: Time) -> Vec<TopicPartition> {
+        let group = view.stored;
+        if self.generation != view.generation() {
+            self.generation = view.generation();
             self.since = at;
-        }
-        if (view.consumer.is_some() || group.state == GroupState::Stable)
-            && self.assignment_version.replace(assignment_version) != Some(assignment_version)
-        {
-            let have_moved = self.update_owners(view);
-            self.has_owners_by_topic_id = view.consumer.is_some();
-            // Compare the assignments too, because partitions can move between members while the generation id stays
-            // the same. If `__consumer_offsets` loses the group's state, the group uses its earlier generation ids
-            // again.
-            if self.owners_from == Offset(i64::MAX) || have_moved {
-                // Store the log end offset of the group's `__consumer_offsets` partition: offset commits from there on
-                // were made under the new partition assignment. None of them can belong to the previous generation,
-                // because the coordinator rejects commits while it waits for the new assignment.
-                // The change to a consumer group may be in the open batch, after commits under the former assignment.
-                self.owners_from = log_end + i64::from(view.consumer.is_some());
-            }
         }
         let changed = changed(group, by, &mut self.committed_version);
         for partition in &changed {
@@ -182,50 +95,9 @@ impl GroupSeen {
             let offset = record.committed.offset;
             if self.committed.get(partition).is_none_or(|(known, _)| *known != offset) {
                 self.committed.insert(*partition, (offset, at));
-                self.changed_by.insert(*partition, record.appended_at);
             }
         }
         changed
-    }
-
-    /// Updates `owners`, and returns whether it has changed. In a consumer group, only the partitions of the members
-    /// that have changed are examined.
-    fn update_owners(&mut self, view: GroupView<'_>) -> bool {
-        let topics = view.coordinator.topics();
-        let known = self.owning_members.take().filter(|(_, version)| *version == topics.version());
-        self.owning_members = view.consumer.map(|group| (group.members.clone(), topics.version()));
-        let Some(((before, _), group)) = known.zip(view.consumer) else {
-            let before = std::mem::replace(&mut self.owners, owners_in(view));
-            return before != self.owners;
-        };
-        let owned_by = |member: &ConsumerMember| {
-            let owner = Owner::of(member.subscription.instance.as_ref(), &member.subscription.client);
-            topics
-                .named(member.assignment.taken())
-                .into_iter()
-                .map(move |partition| (partition, owner.clone()))
-        };
-        let changes = member_changes(&before, &group.members);
-        let mut released: Vec<_> =
-            changes.iter().filter_map(|change| change.before).flat_map(owned_by).collect();
-        let mut taken: Vec<_> = changes.iter().filter_map(|change| change.now).flat_map(owned_by).collect();
-        released.shared_sort_by_key(|(partition, _)| *partition);
-        taken.shared_sort_by_key(|(partition, _)| *partition);
-        if released == taken {
-            return false;
-        }
-        for (partition, owner) in released {
-            let owners = self.owners.get_mut(&partition).expect("a member's partition has an owner");
-            let index = owners.iter().position(|known| *known == owner);
-            owners.remove(index.expect("a member is an owner of its partition"));
-            if owners.is_empty() {
-                self.owners.remove(&partition);
-            }
-        }
-        for (partition, owner) in taken {
-            self.owners.entry(partition).or_default().push(owner);
-        }
-        true
     }
 
     /// Copies the committed offsets, and the positions of their commit records, from the group's latest coordinator.
@@ -246,27 +118,8 @@ impl GroupSeen {
     }
 }
 
-/// Returns the members that own each partition in a group's current assignment.
-fn owners_in(group: GroupView<'_>) -> SortedMap<TopicPartition, Vec<Owner>> {
-    let mut owners = SortedMap::<_, Vec<_>>::new();
-    for member in group.members() {
-        for partition in group.partitions_of(member.id) {
-            owners.entry(partition).or_default().push(Owner::of(member.instance, member.client));
-        }
-    }
-    // A cooperative assignor gives a partition that must move to no member, until its owner has revoked it.
-    for member in group.members() {
-        for partition in group.kept_by(member.id) {
-            owners.entry(partition).or_insert_with(|| vec![Owner::of(member.instance, member.client)]);
-        }
-    }
-    owners
-}
-
-/// Returns the partitions for which a consumer group's committed offset may have changed since version `last` of the
-/// group's offsets. Then sets `last` to the current version. A version consists of the coordinator's identity and its
-/// count of offset changes.
-fn changed(group: &Group, by: Coordinator, last: &mut Option<(Coordinator, u64)>) -> Vec<TopicPartition> {
+/// Returns the partitions whose committed offset may have changed since version `last`, and makes `last` current.
+fn changed(group: &Group, by: Coordinator, last: &mut Option<OffsetsVersion>) -> Vec<TopicPartition> {
     let before = last.replace((by, group.changes.offsets)).filter(|(before, _)| *before == by);
     match before.and_then(|(_, offsets)| group.changes.since(offsets)) {
         Some(recent) => recent.collect(),
@@ -357,7 +210,6 @@ impl GroupsSeen {
             Arc::make_mut(&mut self.coordinators).insert(partition.partition, now);
         }
         let log = nodes.broker(node).and_then(|broker| broker.replica(partition)).map(|view| view.log);
-        let log_end = log.map_or(Offset::ZERO, PartitionLog::end_offset);
         if is_newest {
             self.observed_at.insert(partition.partition, at);
         }
@@ -380,7 +232,7 @@ impl GroupsSeen {
             if let Some(view) = GroupView::of(coordinator, &name) {
                 let group = view.stored;
                 let seen = groups.entry(name).or_insert_with(|| GroupSeen::new(at));
-                let changed = seen.observe(view, now, log_end, at);
+                let changed = seen.observe(view, now, at);
                 changed_offsets.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
                 if is_newest {
                     seen.update_stored(group, now, log);
@@ -390,9 +242,9 @@ impl GroupsSeen {
                     }
                 }
             } else if let Some(seen) = groups.get_mut(&name).filter(|_| is_newest) {
-                (seen.assignment_version, seen.committed_version, seen.stored_version) = (None, None, None);
+                seen.committed_version = None;
+                seen.stored_version = None;
                 seen.stored.clear();
-                seen.owning_members = None;
                 seen.consumer = None;
             }
         }

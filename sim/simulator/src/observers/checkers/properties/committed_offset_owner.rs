@@ -2,14 +2,19 @@
 //!
 //! A consumer that was removed from the group, or has missed a generation, may still believe that it owns a partition.
 //! Its commits must be rejected, because the new owner is at a different position.
+//!
+//! A commit is compared with the assignment of the coordinator that handles it, at the moment when it does.
 
+use crate::base::groups::GroupView;
+use crate::base::nodes::Nodes;
 use crate::observers::checkers::findings::{
     Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
 };
-use crate::observers::checkers::observation::groups_seen::{GroupSeen, GroupsSeen, Owner};
+use crate::observers::checkers::observation::exchange::Exchange;
 use crate::observers::checkers::observation::history::History;
-use kafka::command::Delivery;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{Offset, TopicPartition};
+use kafka::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
+use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
     name: "committed-offset-owner",
@@ -24,88 +29,127 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A member of a consumer group has lost its epoch, and commits as a consumer outside the group does. The group
-    /// must have no members, or no owners in the coordinator's log.
-    EmptyGroup,
+    /// No member is assigned anything, because the group is empty or a rebalance has failed. The commit must come from
+    /// a member, or have no generation if the group has no members.
+    NoOwners,
     /// A late leave and a late join have put a member into its former epoch without its partitions. The coordinator
     /// must have exactly that epoch and no previous one, and the member must still hold the partition.
     LateRejoin,
     /// A consumer group owns partitions by topic id, but a commit names the topic. A topic with that name must have
-    /// been deleted.
+    /// been deleted, and in a classic group no member may be assigned the partition.
     DeletedTopic,
-    /// The stored offset equals the one in the response, but need not be from that commit. The group's offset must have
-    /// changed since, as a loading coordinator has yet to see, or be older than the present owner.
-    OtherCommit,
+    /// The commit changes nothing. The coordinator must already have exactly that offset.
+    SameOffset,
 }
 
-/// Called when a consumer receives a successful response to an offset commit. Checks that the consumer owned the
-/// partition for which it committed.
-#[inline]
-pub(crate) fn on_delivery(
-    node: NodeId,
-    delivery: &Delivery,
-    groups: &GroupsSeen,
-    history: &History,
-    context: &mut Context<'_>,
-) {
-    let Delivery::Committed { offsets, result: Ok(()), .. } = delivery else { return };
-    let nodes = context.nodes;
-    let Some(membership) = nodes.member(node).map(|member| &member.membership) else { return };
-    if membership.is_alone() {
-        return;
-    }
-    let Some(seen) = groups.get(membership.group()) else { return };
-    let Some(group) = seen.at_observed_coordinator(membership.group(), nodes) else { return };
-    let is_in_empty_group =
-        membership.member_state().is_some() && (group.members().next().is_none() || seen.owners.is_empty());
-    let (member, epoch) = membership.generation();
-    let known = group.consumer.and_then(|group| group.members.get(member));
-    let is_unaware =
-        known.is_some_and(|known| known.assignment.epoch == epoch && known.assignment.previous_epoch == 0);
-    let committer = Owner::of(membership.instance(), membership.client());
-    for (partition, offset) in offsets {
-        let stored = group.stored.offsets.get(partition).filter(|record| record.committed.offset == *offset);
-        let Some(appended_at) = stored.map(|record| record.appended_at) else { continue };
-        if !is_by_non_owner(seen, *partition, appended_at, &committer) || history.get(*partition).is_none() {
-            continue;
-        }
-        let was_deleted = history.deleted.get(*partition).is_some();
-        if context.excuses(Exception::EmptyGroup, is_in_empty_group)
-            || context.excuses(Exception::LateRejoin, is_unaware && membership.assigned().contains(partition))
-            || context.excuses(Exception::DeletedTopic, seen.has_owners_by_topic_id && was_deleted)
-            || context.excuses(Exception::OtherCommit, may_be_other_commit(seen, *partition, appended_at))
-        {
-            continue;
-        }
-        let consumer_name = nodes.name(node);
-        let group_name = group.name();
-        let generation = group.generation_in_words();
-        let line = format!(
-            "{consumer_name} committed offset {offset} of {partition}, but does not own the partition in \
-             {generation} of group {group_name}."
-        );
-        let subject =
-            Subject::of(*partition).at(*offset).with_group(group_name).with_member(member).with_node(node);
-        context.report(&INFO, subject, || vec![line]);
-    }
+/// The commits of consumers that do not own their partition, until the coordinator responds.
+#[derive(Clone, Default)]
+pub(crate) struct CommittedOffsetOwner {
+    foreign: Vec<ForeignCommit>,
 }
 
-/// Returns whether the commit at `appended_at` was replaced since, or repeats an offset from before the present owner.
-fn may_be_other_commit(seen: &GroupSeen, partition: TopicPartition, appended_at: Offset) -> bool {
-    let changed_by = seen.changed_by.get(&partition);
-    let is_older = seen.committed.get(&partition).is_some_and(|(_, since)| *since < seen.since)
-        || changed_by.is_some_and(|at| *at < seen.owners_from);
-    changed_by.is_some_and(|at| *at > appended_at) || is_older && seen.owners.contains_key(&partition)
-}
-
-/// Returns whether an offset commit came from a group member that does not own the partition. Returns false for a
-/// commit that was appended to `__consumer_offsets` before the group's latest partition assignment took effect.
-pub fn is_by_non_owner(
-    seen: &GroupSeen,
+#[derive(Clone)]
+struct ForeignCommit {
+    exchange: Exchange,
     partition: TopicPartition,
-    appended_at: Offset,
-    committer: &Owner,
-) -> bool {
-    let owners = seen.owners.get(&partition);
-    appended_at >= seen.owners_from && !owners.is_some_and(|owners| owners.contains(committer))
+    offset: Offset,
+    group: Arc<str>,
+    member: Arc<str>,
+    /// The group's generation or epoch, as reports name it.
+    generation: String,
+    exception: Option<Exception>,
+}
+
+impl CommittedOffsetOwner {
+    /// Called just before a broker handles an offset commit.
+    pub fn on_request(
+        &mut self,
+        exchange: Exchange,
+        request: &OffsetCommitRequest,
+        history: &History,
+        nodes: &Nodes,
+    ) {
+        // A request whose connection was closed gets no response.
+        self.foreign.retain(|commit| commit.exchange.client != exchange.client);
+        let membership = nodes.member(exchange.client).map(|member| &member.membership);
+        let Some(membership) = membership.filter(|membership| !membership.is_alone()) else { return };
+        let broker = nodes.broker(exchange.server).filter(|broker| broker.handles_requests_at_once());
+        let Some(group) = broker.and_then(|broker| GroupView::of(broker.groups(), &request.group)) else {
+            return;
+        };
+        let own = group.partitions_of(&request.member);
+        for commit in request.partitions.iter().filter(|commit| !own.contains(&commit.partition)) {
+            let partition = commit.partition;
+            let has_owner = group.members().any(|member| group.partitions_of(member.id).contains(&partition));
+            // A cooperative assignor gives a partition that must move to no member, until its owner has revoked it.
+            if !has_owner && group.kept_by(&request.member).contains(&partition) {
+                continue;
+            }
+            let stored = group.stored.offsets.get(&partition);
+            let exception = if is_commit_without_owners(group, request) {
+                Some(Exception::NoOwners)
+            } else if has_rejoined_late(group, request) && membership.assigned().contains(&partition) {
+                Some(Exception::LateRejoin)
+            } else if history.deleted.get(partition).is_some() && (group.consumer.is_some() || !has_owner) {
+                Some(Exception::DeletedTopic)
+            } else if stored.is_some_and(|record| record.committed.offset == commit.offset) {
+                Some(Exception::SameOffset)
+            } else {
+                None
+            };
+            self.foreign.push(ForeignCommit {
+                exchange,
+                partition,
+                offset: commit.offset,
+                group: request.group.clone(),
+                member: request.member.clone(),
+                generation: group.generation_in_words(),
+                exception,
+            });
+        }
+    }
+
+    /// Reports the commits of a consumer that a response accepts, although the consumer did not own their partition.
+    pub fn on_response(
+        &mut self,
+        exchange: Exchange,
+        response: &OffsetCommitResponse,
+        context: &mut Context<'_>,
+    ) {
+        for commit in self.foreign.extract_if(.., |commit| commit.exchange == exchange) {
+            let ForeignCommit { partition, offset, group, member, generation, exception, .. } = commit;
+            if !response.partitions.contains(&(partition, None)) {
+                continue;
+            }
+            if let Some(exception) = exception {
+                context.count(exception);
+                continue;
+            }
+            let consumer = context.nodes.name(exchange.client);
+            let line = format!(
+                "{consumer} committed offset {offset} of {partition}, but does not own the partition in {generation} \
+                 of group {group}."
+            );
+            let subject = Subject::of(partition)
+                .at(offset)
+                .with_group(&group)
+                .with_member(&member)
+                .with_node(exchange.client);
+            context.report(&INFO, subject, || vec![line]);
+        }
+    }
+}
+
+fn is_commit_without_owners(group: GroupView<'_>, request: &OffsetCommitRequest) -> bool {
+    if group.members().next().is_none() {
+        return request.generation < 0;
+    }
+    group.has(&request.member) && group.members().all(|member| group.partitions_of(member.id).is_empty())
+}
+
+fn has_rejoined_late(group: GroupView<'_>, request: &OffsetCommitRequest) -> bool {
+    let member = group.consumer.and_then(|group| group.members.get(&request.member));
+    member.is_some_and(|member| {
+        member.assignment.epoch == request.generation && member.assignment.previous_epoch == 0
+    })
 }

@@ -5,15 +5,13 @@ use super::calls::{Answer, Exchange, Received, unambiguous};
 use super::producers::{Part, Produce};
 use super::reused_sequences::DroppedBatch;
 use super::traffic::Traffic;
-use crate::observers::checkers::accounts::ledger::Acknowledged;
-use crate::observers::checkers::observation::committed_log::{CommittedLog, holding};
+use crate::observers::checkers::accounts::ledger::{Acknowledged, recover_batch};
 use kafka::command::Delivery;
-use kafka::ids::{BrokerId, NodeId, Offset, ProducerIdAndEpoch};
+use kafka::ids::{NodeId, Offset, ProducerIdAndEpoch};
 use kafka::log::partition_log::BatchInfo;
 use kafka::log::records::TRANSACTIONAL;
 use kafka::messages::Response;
 use kafka::messages::produce::{Acks, ProduceOutcome, ProduceRequest};
-use kafka::time::Time;
 use std::sync::Arc;
 
 impl Traffic<'_> {
@@ -128,10 +126,7 @@ impl Traffic<'_> {
         let mut done = 0;
         while done < records {
             let offset = first + done as i64;
-            let committed_log = self.history.get(partition);
-            let batch = committed_log.and_then(|committed_log| {
-                acknowledged_batch(committed_log, broker, offset, produce.at, is_own)
-            });
+            let batch = recover_batch(self.history, (partition, offset), broker, produce.at, is_own);
             let in_batch = batch.map_or(u64::MAX, |batch| (batch.last_offset.0 - offset.0) as u64 + 1);
             let count = in_batch.min(records - done);
             let ids = all_ids
@@ -185,31 +180,4 @@ impl Traffic<'_> {
             });
         }
     }
-}
-
-/// Returns the batch that `broker` has acknowledged at `offset`, for a request that was sent at time `since`.
-///
-/// The broker may have truncated the batch while its response was in flight. `is_own` recognizes the batch by its
-/// bytes, which works unless the broker has rewritten the batch, for example to compress it.
-fn acknowledged_batch(
-    committed_log: &CommittedLog,
-    broker: BrokerId,
-    offset: Offset,
-    since: Time,
-    is_own: impl Fn(&BatchInfo) -> bool,
-) -> Option<BatchInfo> {
-    let seen = committed_log.replica_of(broker);
-    let stored = seen.and_then(|seen| holding(&seen.batches, offset)).copied();
-    if stored.as_ref().is_some_and(&is_own) {
-        return stored;
-    }
-    let recent = committed_log.drops.iter().rev().take_while(|drop| drop.at >= since);
-    let dropped = recent.filter(|drop| (drop.batch.base_offset..=drop.batch.last_offset).contains(&offset));
-    let dropped: Vec<_> = dropped.collect();
-    let committed = committed_log.committed_with(offset).map(|old| old.batch);
-    let own = dropped.iter().map(|drop| drop.batch).chain(committed).find(&is_own);
-    let truncated = dropped.iter().find(|drop| {
-        seen.is_some_and(|seen| seen.node == drop.node) && committed_log.has_led(drop.node, drop.batch.epoch)
-    });
-    own.or(truncated.map(|drop| drop.batch)).or(stored).or(committed)
 }

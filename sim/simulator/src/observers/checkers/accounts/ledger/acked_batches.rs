@@ -1,101 +1,183 @@
-//! Finds the batches that an acknowledgement refers to, in the log of the broker that has responded.
+//! Determines the batches that an acknowledgement refers to.
+//!
+//! A response has only an offset, and the log can have another batch there when the response arrives. So the batches
+//! are looked up when the broker sends the response, and are kept until the producer completes its `send()` call.
+//!
+//! A leader recognizes a duplicate only by its producer id, epoch and sequence numbers. If a producer uses those
+//! numbers for a second batch, the leader acknowledges it with the offset of the first one, and does not append it.
+//! The `send()` calls of the second batch are *mistaken*.
 
 use super::calls::Ledger;
 use super::send::Send;
-use crate::observers::checkers::observation::committed_log::holding;
+use crate::observers::checkers::observation::committed_log::{CommittedLog, holding};
 use crate::observers::checkers::observation::history::History;
-use kafka::broker::replica::view::Role;
 use kafka::command::SendId;
-use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
-use kafka::log::partition_log::BatchInfo;
+use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
+use kafka::log::partition_log::{BatchInfo, PartitionLog};
+use kafka::producer::batches::ProducerBatch;
+use kafka::time::Time;
+
+/// What a broker had at an offset when it acknowledged records of a `send()` call with that offset.
+#[derive(Clone, Debug)]
+pub(super) enum Stored {
+    Own(BatchInfo),
+    /// A batch with other records. The call's own batch has had these CRCs.
+    Other {
+        sent_crcs: Vec<u32>,
+    },
+}
 
 impl Ledger {
-    /// Returns the batch with the first record of a `send()` call that `broker` has acknowledged with `offset`.
-    pub(super) fn acked_batch(
+    /// Called when the broker on `server` sends the acknowledgement of a batch, with the batch's first offset in `log`.
+    pub(crate) fn on_acknowledgement_sent(
+        &mut self,
+        sent: &ProducerBatch,
+        base_offset: Offset,
+        (server, log): (NodeId, &PartitionLog),
+        history: &History,
+    ) {
+        let cleanup = history.cleanups.get(sent.partition);
+        for part in sent.parts() {
+            let Some(send) = self.get(part.send) else { continue };
+            let mut next = base_offset + i64::from(part.first);
+            let mut end = next + send.count as i64;
+            if part.piece.1 > 1 {
+                end = end.min(base_offset + sent.records.count() as i64);
+            }
+            // The response to an earlier attempt may have had the same offset.
+            self.acknowledged.remove(&(part.send, next));
+            // Before message format v2, each record is a batch of its own.
+            for batch in log.batches_from(next) {
+                let batch = cleanup.map_or(*batch, |cleanup| cleanup.original(batch));
+                if next >= end || next < batch.base_offset {
+                    break;
+                }
+                let Some(stored) = self.identify(sent, batch, (server, log), history) else { break };
+                self.acknowledged.insert((part.send, next), stored);
+                next = batch.last_offset + 1;
+            }
+        }
+    }
+
+    /// Compares an acknowledged batch with the one at its offset. Returns `None` if the broker has meant neither, which
+    /// it can in the releases whose producer state outlasts the truncation of a batch.
+    fn identify(
         &self,
+        sent: &ProducerBatch,
+        stored: BatchInfo,
+        (server, log): (NodeId, &PartitionLog),
+        history: &History,
+    ) -> Option<Stored> {
+        let Some((producer_id, _)) = sent.identity() else { return Some(Stored::Own(stored)) };
+        let crcs = || {
+            sent.records
+                .entries()
+                .iter()
+                .map(|entry| entry.header.crc)
+                .chain(sent.earlier_crcs.iter().copied())
+        };
+        let crc_as_sent = self.rewritten.as_sent(sent.partition, &stored).crc;
+        // A batch that the checkers have yet to observe was appended for this request, whatever its CRC is.
+        let is_observed = || {
+            let replica = history.get(sent.partition).and_then(|committed_log| committed_log.replica(server));
+            replica.is_some_and(|seen| holding(&seen.batches, stored.base_offset) == Some(&stored))
+        };
+        if crcs().any(|crc| crc == crc_as_sent) || !is_observed() {
+            return Some(Stored::Own(stored));
+        }
+        let mut remembered = log.producers().known().get(&producer_id)?.batches.iter();
+        remembered
+            .any(|batch| batch.last_offset == stored.last_offset && batch.timestamp == stored.max_timestamp)
+            .then(|| Stored::Other { sent_crcs: crcs().collect() })
+    }
+
+    /// Gives a `send()` call the batches with which `broker` has acknowledged it at `offset`. The call is stored as
+    /// mistaken if they have other records.
+    pub(super) fn enter_batches(
+        &mut self,
         send: SendId,
         (partition, offset): (TopicPartition, Offset),
         broker: BrokerId,
         history: &History,
-    ) -> Option<BatchInfo> {
-        let committed_log = history.get(partition)?;
-        let Some(seen) = committed_log.replica_of(broker) else {
-            // The broker has deleted its replica while the response was delayed.
-            let sent_at = self.get(send)?.at;
-            let drops = committed_log.drops.iter().rev().take_while(|drop| drop.at >= sent_at);
-            let deleted = drops.filter(|drop| committed_log.replica(drop.node).is_none());
-            let mut batches = deleted.map(|drop| drop.batch);
-            return batches.find(|batch| (batch.base_offset..=batch.last_offset).contains(&offset));
+    ) {
+        let Some(entry) = self.get(send) else { return };
+        let end = offset + entry.count as i64;
+        let sent_at = entry.at;
+        let first = match self.acknowledged.remove(&(send, offset)) {
+            Some(Stored::Own(batch)) => Some(batch),
+            Some(Stored::Other { sent_crcs }) => {
+                self.mistaken.insert(send, sent_crcs);
+                None
+            }
+            None => recover_batch(history, (partition, offset), broker, sent_at, |_| false),
         };
-        // Retention may have deleted the batch while the response was delayed.
-        let deleted = || committed_log.committed_with(offset).filter(|_| offset < seen.start);
-        let there = holding(&seen.batches, offset).copied().or_else(|| Some(deleted()?.batch));
-        // Find the batch that the acknowledgement refers to. For an idempotent producer, take the batch at
-        // the acknowledged offset in the leader's log, even if an earlier leader appended it: the request
-        // may have been a retry. Do not take a batch that is known to come from another producer.
-        let shares = |other: &Send| self.get(send).is_some_and(|own| own.producer == other.producer);
-        let is_free = |batch: &BatchInfo| {
-            let other = self.send_of(partition, batch);
-            other.is_none_or(|other| other.id == send || shares(other))
-        };
-        let is_idempotent = self.get(send).is_some_and(|entry| self.is_idempotent(entry.producer));
-        let repeats = seen.role == Role::Leader && is_idempotent;
-        if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
-            return Some(batch);
+        let Some(first) = first else { return };
+        self.became(partition, &first, send);
+        // The result of a call has only one offset, so a further batch counts only if it follows without a gap.
+        let mut rest = Vec::new();
+        let mut next = first.last_offset + 1;
+        while next < end
+            && let Some(Stored::Own(batch)) = self.acknowledged.remove(&(send, next))
+        {
+            self.became(partition, &batch, send);
+            rest.push(batch);
+            next = batch.last_offset + 1;
         }
-        // Also search the batches that the broker has truncated, because another batch may now be at the
-        // acknowledged offset. The broker may have become a follower and truncated the batch while its
-        // response was delayed. Or it may have acknowledged a retry as a duplicate of a batch that it had
-        // already truncated.
-        let own = there.filter(|batch| !repeats && committed_log.has_led(seen.node, batch.epoch));
-        // A former leader may also have acknowledged a retry as the duplicate of a committed batch. An
-        // uncommitted batch that it had at that offset in an earlier epoch is then not the one.
-        let is_repeated = is_idempotent
-            && there.is_some_and(|batch| is_free(&batch) && committed_log.was_committed(&batch));
-        let cut = || {
-            let batch = committed_log.cut_as_leader(seen.node, offset, self.get(send)?.at)?;
-            (!is_repeated || committed_log.was_committed(&batch)).then_some(batch)
-        };
-        let own = own.or_else(cut);
-        // Before message format v2, no leader epoch tells whether the broker appended a truncated batch.
-        let truncated = || {
-            let sent_at = self.get(send)?.at;
-            let mut drops = committed_log.cut_at(seen.node, offset);
-            let drop = drops.find(|drop| drop.at >= sent_at && drop.batch.epoch == LeaderEpoch::NONE);
-            drop.map(|drop| drop.batch).filter(is_free)
-        };
-        let known = own.or(there.filter(is_free)).or_else(truncated).or(there);
-        let known = known.or_else(|| committed_log.committed_at(offset).map(|old| old.batch));
-        known.or_else(|| history.cleanups.get(partition)?.expired_uncommitted_at(offset))
+        let entry = self.get_mut(send).expect("the send() call was just found");
+        entry.batch = Some(first);
+        entry.rest = (!rest.is_empty()).then(|| Box::new(rest));
     }
 
-    /// Returns the batches that follow `first` and hold the other records of a `send()` call that was acknowledged with
-    /// `offset`. Before message format v2 each record is a separate log entry, and later a producer can split a batch.
-    pub(super) fn entries_after(
-        &self,
-        send: SendId,
-        (partition, first): (TopicPartition, BatchInfo),
-        offset: Offset,
-        broker: BrokerId,
-        history: &History,
-    ) -> Vec<BatchInfo> {
-        let Some(entry) = self.get(send) else { return Vec::new() };
-        let end = offset + entry.count as i64;
-        if first.last_offset + 1 >= end {
-            return Vec::new();
+    /// Forgets the acknowledgements of a completed `send()` call that its result has not used.
+    pub(super) fn forget_acknowledgements(&mut self, send: SendId) {
+        let all = (send, Offset::NONE)..(send, Offset(i64::MAX));
+        loop {
+            let Some((&key, _)) = self.acknowledged.range(all.clone()).next() else { return };
+            self.acknowledged.remove(&key);
         }
-        let log =
-            history.get(partition).and_then(|committed_log| Some(&committed_log.replica_of(broker)?.batches));
-        let Some(log) = log else { return Vec::new() };
-        let after = log.partition_point(|batch| batch.base_offset <= first.base_offset);
-        // If the log has truncated `first`, only the timestamp can show that an entry belongs to the same call.
-        let has_first = holding(log, first.base_offset) == Some(&first);
-        let is_own = |batch: &&BatchInfo| {
-            batch.base_offset < end
-                && (has_first || batch.max_timestamp == first.max_timestamp)
-                && !batch.is_control
-                && self.send_of(partition, batch).is_none_or(|other| other.producer == entry.producer)
-        };
-        log.iter_from(after).take_while(is_own).copied().collect()
     }
+
+    /// Returns whether a `send()` call was acknowledged with the offset of another batch.
+    pub(crate) fn is_mistaken(&self, send: &Send) -> bool {
+        self.mistaken.contains_key(&send.id)
+    }
+
+    /// Returns the batch of a mistaken `send()` call, if a leader has appended an attempt with other sequence numbers.
+    pub(crate) fn other_attempt_of_mistaken(&self, send: &Send, log: &CommittedLog) -> Option<BatchInfo> {
+        let sent_crcs = self.mistaken.get(&send.id)?;
+        let committed = log.committed.iter().map(|committed| committed.batch);
+        let stored = log.replicas.iter().flat_map(|seen| seen.batches.iter().copied());
+        let dropped = log.drops.iter().map(|drop| drop.batch);
+        let mut batches = committed.chain(stored).chain(dropped);
+        batches.find(|batch| sent_crcs.contains(&self.rewritten.as_sent(send.partition, batch).crc))
+    }
+}
+
+/// Searches a partition's history for the batch that `broker` has acknowledged at `offset`, for a request that was sent
+/// at time `since`. This is needed for a real client, whose batches in flight are not visible, and if the broker had
+/// already removed the batch when it responded.
+///
+/// `is_own` recognizes the batch by its bytes, which works unless the broker has rewritten the batch.
+pub(crate) fn recover_batch(
+    history: &History,
+    (partition, offset): (TopicPartition, Offset),
+    broker: BrokerId,
+    since: Time,
+    is_own: impl Fn(&BatchInfo) -> bool,
+) -> Option<BatchInfo> {
+    let committed_log = history.get(partition)?;
+    let seen = committed_log.replica_of(broker);
+    let stored = seen.and_then(|seen| holding(&seen.batches, offset)).copied();
+    if stored.as_ref().is_some_and(&is_own) {
+        return stored;
+    }
+    let recent = committed_log.drops.iter().rev().take_while(|drop| drop.at >= since);
+    let dropped = recent
+        .map(|drop| drop.batch)
+        .filter(|batch| (batch.base_offset..=batch.last_offset).contains(&offset));
+    let committed = committed_log.committed_with(offset).map(|old| old.batch);
+    let own = dropped.chain(committed).find(&is_own);
+    let truncated = seen.and_then(|seen| committed_log.cut_as_leader(seen.node, offset, since));
+    let expired = || history.cleanups.get(partition)?.expired_uncommitted_at(offset);
+    own.or(truncated).or(stored).or(committed).or_else(expired)
 }

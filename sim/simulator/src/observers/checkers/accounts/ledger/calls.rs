@@ -1,12 +1,12 @@
 //! Enters each `send()` call and its result into the [`Ledger`], and looks them up.
 
+use super::acked_batches::Stored;
 use super::attempts::ExternalSends;
 use super::send::{Order, Outcome, Send};
 use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};
 use crate::observers::checkers::accounts::FIRST_EXTERNAL;
-use crate::observers::checkers::accounts::mistaken_duplicates::MistakenDuplicates;
 use crate::observers::checkers::accounts::retried_batches::RetriedBatches;
 use crate::observers::checkers::accounts::rewritten_batches::RewrittenBatches;
 use crate::observers::checkers::accounts::transactions::Transactions;
@@ -46,9 +46,10 @@ pub struct Ledger {
     unanswered: Unanswered,
     pub(crate) retried: RetriedBatches,
     pub(crate) rewritten: RewrittenBatches,
-    pub(crate) duplicates: MistakenDuplicates,
-    /// The `send()` calls that were acknowledged with the offset of another batch, each with the CRC of its own batch.
-    pub(super) mistaken: SortedMap<SendId, u32>,
+    /// For each `send()` call without a result, and each offset with which a broker has acknowledged it: the batch there.
+    pub(super) acknowledged: SortedMap<(SendId, Offset), Stored>,
+    /// The `send()` calls that were acknowledged with the offset of another batch, each with the CRCs of its own batch.
+    pub(super) mistaken: SortedMap<SendId, Vec<u32>>,
     /// The `send()` calls with `acks=0` whose request was still in flight when the run ended.
     under_way: SortedSet<SendId>,
     /// The partitions whose leaders append `acks=0` batches exactly as the producer sent them. The producer receives no
@@ -142,18 +143,8 @@ impl Ledger {
         let acks = self.producers.get(&producer).map_or(Acks::All, |terms| terms.acks);
         let order = Order { producer, record: record.clone(), count, sends, acks };
         let alike = self.sends.iter().rev().take(LOOKBACK).find(|known| *known.order == order);
-        let entry = Send {
-            id: send,
-            partition,
-            at,
-            outcome: Outcome::Open,
-            batch: None,
-            rest: None,
-            is_deleted: false,
-            is_orphan: false,
-            orphaned_at: Time::NEVER,
-            order: alike.map_or_else(|| Arc::new(order), |known| Arc::clone(&known.order)),
-        };
+        let order = alike.map_or_else(|| Arc::new(order), |known| Arc::clone(&known.order));
+        let entry = Send::new(send, partition, at, order);
         Arc::make_mut(&mut self.open).insert(send);
         *Arc::make_mut(&mut self.alike).entry((partition.topic, record.clone())).or_default() += sends as u32;
         // Keep the list of `send()` calls sorted by id. Calls can arrive here out of order, because a busy producer may
@@ -177,22 +168,10 @@ impl Ledger {
         match delivery {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
             Delivery::Acked { send, partition, base_offset, broker } => {
-                let batch = base_offset
-                    .and_then(|offset| self.acked_batch(*send, (*partition, offset), *broker, history))
-                    .filter(|batch| self.confirm_batch(*send, batch));
-                let rest = batch.zip(*base_offset).map_or(Vec::new(), |(batch, offset)| {
-                    self.entries_after(*send, (*partition, batch), offset, *broker, history)
-                });
-                for batch in batch.iter().chain(&rest) {
-                    self.became(*partition, batch, *send);
+                if let Some(offset) = *base_offset {
+                    self.enter_batches(*send, (*partition, offset), *broker, history);
                 }
                 self.record_outcome(*send, *partition, Outcome::Acked(at, *base_offset));
-                if let Some(entry) = self.get_mut(*send)
-                    && base_offset.is_some()
-                {
-                    entry.batch = batch;
-                    entry.rest = (!rest.is_empty()).then(|| Box::new(rest));
-                }
             }
             Delivery::Failed { send, partition, error, may_have_been_appended } => {
                 let outcome = Outcome::Failed(at, *error, *may_have_been_appended);
@@ -215,6 +194,7 @@ impl Ledger {
         let longest = Arc::make_mut(&mut self.longest).entry(partition).or_default();
         *longest = waited.max(*longest);
         Arc::make_mut(&mut self.open).remove(&send);
+        self.forget_acknowledgements(send);
     }
 
     /// Starts tracking the batches of a produce request that a producer has sent with `acks=0`.

@@ -77,18 +77,7 @@ impl Ledger {
         let order = Order { producer, record, count, sends: 1, acks };
         let alike = self.external.sends.last().filter(|last| *last.order == order);
         let order = alike.map_or_else(|| Arc::new(order), |last| Arc::clone(&last.order));
-        self.external.sends.push(Send {
-            id,
-            partition,
-            at: sent_at,
-            outcome: Outcome::Open,
-            batch,
-            rest: None,
-            is_deleted: false,
-            is_orphan: false,
-            orphaned_at: Time::NEVER,
-            order,
-        });
+        self.external.sends.push(Send { batch, ..Send::new(id, partition, sent_at, order) });
         self.record_outcome(id, partition, Outcome::Acked(at, Some(offset)));
         if let Some(batch) = &batch {
             self.became(partition, batch, id);

@@ -4,18 +4,18 @@
 //! A run has one `Ledger`. It is maintained even when no property is checked, because scenario conditions, printed
 //! output and metrics also use it. In that case it holds only what the applications know.
 //!
-//! When a call is acknowledged, `acked_batches.rs` looks its batch up by offset. With `acks=0` the producer receives no
-//! offset, so `unanswered.rs` finds the batch by its CRC.
+//! When a broker acknowledges a call, `acked_batches.rs` looks its batch up by offset. With `acks=0` there is no
+//! response, so `unanswered.rs` finds the batch by its CRC.
 
 mod acked_batches;
 mod attempts;
 mod calls;
 mod external;
-mod mistaken_sends;
 mod names;
 pub(crate) mod send;
 mod waits;
 
+pub(crate) use acked_batches::recover_batch;
 pub use calls::Ledger;
 pub(crate) use external::Acknowledged;
 pub(crate) use names::Names;

@@ -85,6 +85,21 @@ impl Deref for Send {
 }
 
 impl Send {
+    pub(super) fn new(id: SendId, partition: TopicPartition, at: Time, order: Arc<Order>) -> Send {
+        Send {
+            id,
+            partition,
+            at,
+            outcome: Outcome::Open,
+            batch: None,
+            rest: None,
+            is_deleted: false,
+            is_orphan: false,
+            orphaned_at: Time::NEVER,
+            order,
+        }
+    }
+
     /// Returns the label by which reports refer to the first sent record: its value if that is short text, and
     /// otherwise its size.
     pub fn name(&self) -> Arc<str> {
