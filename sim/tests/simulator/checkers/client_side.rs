@@ -1,42 +1,27 @@
 //! Tests of `simulator::observers::checkers::accounts::client_side`.
 
-use kafka::command::Delivery;
-use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
-use simulator::base::facts::Handed;
+use super::*;
 use simulator::observers::checkers::Violation;
-use simulator::observers::checkers::accounts::client_side::{Anomaly, ClientSide, Kind};
-use simulator::observers::checkers::observation::history::History;
-
-fn polled(from: i64, position: i64) -> Delivery {
-    Delivery::Polled {
-        partition: TopicPartition::new("t", 0),
-        from: Offset(from),
-        position: Offset(position),
-        batches: Vec::new(),
-        broker: BrokerId(0),
-        high_watermark: Offset(100),
-    }
-}
-
-fn kinds(side: &ClientSide) -> Vec<Kind> {
-    side.found.iter().map(|(kind, ..)| *kind).collect()
-}
+use simulator::observers::checkers::accounts::client_side::{Anomaly, Kind};
 
 #[test]
 fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
-    let (reader, partition) = (NodeId(5), TopicPartition::new("t", 0));
-    let mut side = ClientSide::default();
-    side.on_delivery(reader, &polled(0, 3), &History::default());
-    side.on_delivery(reader, &polled(3, 5), &History::default());
-    assert_eq!((kinds(&side), side.read_to[&partition]), (vec![], Offset(5)));
-    side.on_handed(reader, &Handed::Position(partition));
-    side.on_delivery(reader, &polled(9, 10), &History::default());
-    side.on_delivery(NodeId(6), &polled(2, 3), &History::default());
-    assert_eq!(kinds(&side), [], "one consumer did a seek, and the other has just started");
-    side.on_delivery(reader, &polled(8, 9), &History::default());
-    assert_eq!(kinds(&side), [Kind::NonmonotonicPoll]);
-    side.on_delivery(reader, &polled(11, 12), &History::default());
-    assert_eq!(kinds(&side), [Kind::PollSkip, Kind::NonmonotonicPoll]);
+    let kinds =
+        |small: &Small| -> Vec<Kind> { small.positions.jumps.iter().map(|(kind, ..)| *kind).collect() };
+    let mut small = Small::new(["a0 b0 c0 d0"; 3], 0, 4).commit("a0 b0 c0 d0");
+    small.deliver(5, &polled(0, "a0", 4));
+    small.positions.on_handed(NodeId(5), &Handed::Position(partition()));
+    small.deliver(5, &polled(2, "a0 b0 c0", 4));
+    small.deliver(4, &polled(1, "a0 b0", 4));
+    assert_eq!(kinds(&small), [], "one consumer did a seek, and the other has just started");
+    small.deliver(5, &polled(1, "a0 b0", 4));
+    assert_eq!(kinds(&small), [Kind::NonmonotonicPoll]);
+    small.deliver(
+        5,
+        &Delivery::PositionReset { partition: partition(), from: Some(Offset(2)), to: Offset(3) },
+    );
+    small.deliver(5, &polled(3, "a0 b0 c0 d0", 4));
+    assert_eq!(kinds(&small), [Kind::PollSkip, Kind::NonmonotonicPoll], "`poll` does not report a reset");
 }
 
 #[test]

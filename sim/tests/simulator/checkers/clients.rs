@@ -39,7 +39,7 @@ fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
     assert_eq!(with_reset.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
     let mut seeks = small();
     seeks.deliver(5, &polled(0, "a0", 4));
-    seeks.gaps.on_handed(NodeId(5), &Handed::Position(partition));
+    seeks.positions.on_handed(NodeId(5), &Handed::Position(partition));
     assert_eq!(seeks.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
     let mut back = small();
     back.deliver(5, &polled(0, "a0 b0", 4));

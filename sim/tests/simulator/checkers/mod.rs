@@ -25,6 +25,7 @@ use simulator::base::spec::{NodeKind, WorldSpec};
 use simulator::engine::schedule::entropy::mix;
 use simulator::observers::checkers::accounts::audit::{Audit, AuditedRecord, RecordFate};
 use simulator::observers::checkers::accounts::ledger::Ledger;
+use simulator::observers::checkers::accounts::positions::Positions;
 use simulator::observers::checkers::findings::{Context, Findings, PropertyKind};
 use simulator::observers::checkers::observation::committed_log::{
     Committed, CommittedLog, Declared, Drop, Log, Seen, StateSeen, first_disagreement,
@@ -54,7 +55,6 @@ mod memory_clocks;
 mod memory_shared_index;
 mod memory_shared_list;
 mod mistaken_duplicates;
-mod properties_at_least_once;
 mod properties_bounded_poll_rate;
 mod properties_coordinator_loads;
 mod properties_group_converges;
@@ -98,8 +98,7 @@ struct Small {
     findings: Findings,
     ends: end_offset_monotone::EndOffsetMonotone,
     refused: definite_error::DefiniteError,
-    gaps: no_silent_gap::NoSilentGap,
-    resets: reset_for_cause::ResetForCause,
+    positions: Positions,
 }
 
 fn partition() -> TopicPartition {
@@ -181,8 +180,7 @@ impl Small {
             findings: Findings::default(),
             ends: Default::default(),
             refused: Default::default(),
-            gaps: Default::default(),
-            resets: Default::default(),
+            positions: Positions::default(),
         }
     }
 
@@ -202,13 +200,13 @@ impl Small {
         let kept = self.committed_log().replicas[usize::from(id) - 1].batches.len();
         let mut change = plain_change(id, kept, self.committed_log().committed.len());
         tweak(&mut change);
-        let Small { nodes, history, ledger, force, findings, resets, .. } = self;
+        let Small { nodes, history, ledger, force, findings, positions, .. } = self;
         findings.violations.clear();
         let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         let committed_log = history.committed_log_mut(partition());
         restart_keeps::on_change(&change, committed_log, &mut context);
         start_as_ordered::on_change(&change, committed_log, committed_log.deleted, &mut context);
-        resets.on_change(&change, committed_log);
+        positions.on_change(&change, committed_log);
         high_watermark_monotone::on_change(&change, committed_log, &mut context);
         min_isr_high_watermark::on_change(&change, committed_log, &mut context);
         one_leader_per_epoch::on_change(&change, committed_log, &mut context);
@@ -226,7 +224,7 @@ impl Small {
     /// Passes a result that a client has received, such as a poll or an acknowledgement, to the client checkers.
     /// Returns the violated properties.
     fn deliver(&mut self, node: u16, delivery: &Delivery) -> Vec<&'static str> {
-        let Small { nodes, history, ledger, force, findings, ends, refused, gaps, resets } = self;
+        let Small { nodes, history, ledger, force, findings, ends, refused, positions } = self;
         let node = NodeId(node);
         findings.violations.clear();
         let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
@@ -236,8 +234,10 @@ impl Small {
         ends.on_delivery(node, delivery, history, &mut context);
         start_is_told::on_delivery(node, delivery, ends, history, &mut context);
         refused.on_delivery(node, delivery, history, &mut context);
-        gaps.on_delivery(node, delivery, history, &mut context);
-        resets.on_delivery(node, delivery, history, &mut context);
+        reset_for_cause::on_delivery(node, delivery, positions, &mut context);
+        if let Some(advance) = positions.on_delivery(node, delivery, &[], history, nodes) {
+            no_silent_gap::on_poll(node, delivery, &advance, history, &mut context);
+        }
         ledger.on_delivery(node, delivery, Time(5), history);
         let mut context = Context::new(Time(5), EventId(1), nodes, ledger, force, findings);
         acked_durable::on_delivery(delivery, history, &mut context);

@@ -263,12 +263,14 @@ fn a_flaw_without_evidence_causes_no_unrelated_violation() {
 
 #[test]
 fn a_skip_by_an_offset_of_a_deleted_topic_is_attributed_to_the_kept_position() {
-    for plan in [
-        include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json"),
-        include_str!("../checkers/found_plans/offset-outlives-its-topic.json"),
+    for (plan, property) in [
+        (include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json"), "at-least-once"),
+        (include_str!("../checkers/found_plans/offset-outlives-its-topic.json"), "at-least-once"),
+        (include_str!("../checkers/found_plans/truncation-of-deleted-topic.json"), "at-least-once"),
+        (include_str!("../checkers/found_plans/start-of-deleted-topic.json"), "no-silent-gap"),
     ] {
-        let causes = causes(&found(plan), &["at-least-once"], &names_of);
-        assert_eq!(causes.to_string(), "at-least-once: KIP-516 (kept-position)");
+        let causes = causes(&found(plan), &[property], &names_of);
+        assert_eq!(causes.to_string(), format!("{property}: KIP-516 (kept-position)"));
     }
 }
 

@@ -16,7 +16,6 @@ use crate::observers::checkers::accounts::consumed::{Reader, Reads};
 use crate::observers::checkers::accounts::ledger::Send;
 use crate::observers::checkers::accounts::numbering::Number;
 use crate::observers::checkers::accounts::spans::Spans;
-use crate::observers::checkers::accounts::transactions::End;
 use crate::observers::checkers::accounts::view::Accounts;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::properties::consumers_arrive::awaited_offset;
@@ -219,8 +218,7 @@ impl RunEnd<'_> {
         let nothing_read = Reads::default();
         for AcknowledgedSend { send, at, offsets, fate, removed } in audit.records.acknowledged() {
             let Some(indexes) = behind.get(&send.partition) else { continue };
-            let is_committed =
-                self.accounts.ledger.transactions.of(send.id).is_none_or(|it| it.end == End::Committed);
+            let is_committed = self.accounts.ledger.is_committed(send);
             let log_start = match fate {
                 RecordFate::Kept | RecordFate::Waiting | RecordFate::Open => Offset::ZERO,
                 RecordFate::KeptFrom(start) => *start,

@@ -66,9 +66,7 @@ impl Progress {
         for (lost, _) in log.lost.iter_from(std::mem::replace(&mut self.losses_seen, log.lost.len())) {
             let (start, end) = (lost.batch.base_offset, lost.batch.last_offset + 1);
             self.done.remove(start, end);
-            if start < self.polled_to {
-                self.reused.add(start, end.min(self.polled_to));
-            }
+            self.reused.add(start, end.min(self.polled_to));
             self.next = self.next.min(start).max(self.start);
         }
     }
@@ -93,16 +91,10 @@ impl Progress {
         self.polled_to = self.polled_to.max(passed.end);
         let mut next = passed.start;
         for Returned { offsets, .. } in returned {
-            self.pass(next..offsets.start);
+            self.done.add(next, offsets.start);
             next = offsets.end;
         }
-        self.pass(next..passed.end);
-    }
-
-    fn pass(&mut self, without_records: Range<Offset>) {
-        if !without_records.is_empty() {
-            self.done.add(without_records.start, without_records.end);
-        }
+        self.done.add(next, passed.end);
     }
 
     /// Returns why the reader has skipped a record, unless the cause is [`SkipCause::Overtaken`].

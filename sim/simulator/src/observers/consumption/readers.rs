@@ -6,9 +6,9 @@ use super::rebalances::Joiner;
 use crate::base::facts::{Handed, LifeEvent, Observed};
 use crate::base::nodes::{Nodes, Status};
 use crate::observers::checkers::Checks;
-use crate::observers::checkers::accounts::client_side::own_seek;
 use crate::observers::checkers::accounts::consumed::{Reader, Receipt, Returned, exception_of_poll};
 use crate::observers::checkers::accounts::ledger::{Ledger, Outcome};
+use crate::observers::checkers::accounts::positions::is_retry_by_seek;
 use crate::observers::checkers::accounts::view::Accounts;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use kafka::collections::SortedMap;
@@ -53,8 +53,11 @@ impl Consumption {
             }
         }
         for ((node, delivery), receipt) in observed.deliveries.iter().zip(&checks.last_event.receipts) {
-            if let Some(seek) = own_seek(*node, delivery, nodes).filter(|_| !receipt.is_of_deleted_topic) {
-                self.on_handed(*node, &seek, nodes);
+            if let Delivery::Polled { partition, .. } = delivery
+                && !receipt.is_of_deleted_topic
+                && is_retry_by_seek(*node, delivery, nodes)
+            {
+                self.on_handed(*node, &Handed::Position(*partition), nodes);
             }
             self.on_delivery(*node, delivery, receipt, checks.accounts(), nodes);
         }

@@ -216,7 +216,7 @@ impl Diagnosis<'_> {
             let error = (self.seen.persistent_error)(&self.consumers(), None);
             return Some(joined(NONE, ". Its members keep receiving ", error));
         };
-        let Some(coordinator) = log.current_leader().map(|index| log.replicas[index].node) else {
+        let Some(coordinator) = log.leader().map(|leader| leader.node) else {
             return Some(self.with_why_leaderless(NONE, log.partition));
         };
         if nodes.slot(coordinator).status == Status::Paused {
@@ -232,7 +232,7 @@ impl Diagnosis<'_> {
         let nodes = self.seen.nodes;
         let Reader::Group(name) = &self.reader.reader else { return None };
         let log = offsets_partition(self.history, nodes, name)?;
-        let coordinator = nodes.broker(log.replicas[log.current_leader()?].node)?;
+        let coordinator = nodes.broker(log.leader()?.node)?;
         if coordinator.groups().consumer_group(name)?.state() != ConsumerGroupState::Stable {
             return None;
         }
@@ -290,7 +290,7 @@ impl Diagnosis<'_> {
     ) -> Option<String> {
         let (nodes, name) = (self.seen.nodes, self.seen.nodes.name(node));
         let application = consumer.member().map(|member| &member.application);
-        let leader = log.current_leader().map(|index| &log.replicas[index]);
+        let leader = log.leader();
         if nodes.slot(node).status == Status::Paused {
             return Some(format!("the process of {name} is paused"));
         }

@@ -9,7 +9,6 @@ use super::consumed::Reads;
 use super::ledger::{Outcome, Send};
 use super::numbering::StoredBatch;
 use super::spans::Spans;
-use super::transactions::End;
 use super::view::Accounts;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::observation::cleanup::RemovalCause;
@@ -110,7 +109,7 @@ fn acknowledged(accounts: Accounts<'_>) -> impl Iterator<Item = (&Send, Range<Of
 }
 
 fn jumps(accounts: Accounts<'_>, kind: Kind) -> Found<'_> {
-    let own = accounts.client_side.found.iter().filter(|(found, ..)| *found == kind);
+    let own = accounts.positions.jumps.iter().filter(|(found, ..)| *found == kind);
     let occurrences = own.map(|&(_, partition, offset)| Occurrence {
         partition,
         offsets: offset..offset + 1,
@@ -164,19 +163,16 @@ fn unread(accounts: Accounts<'_>) -> [Found<'_>; 2] {
     let mut lost = LostBatches { history: accounts.history, dropped: SortedMap::new() };
     for (send, offsets) in acknowledged(accounts).filter(|(send, _)| !send.is_deleted) {
         let partition = send.partition;
-        let Some(read_to) = accounts.client_side.read_to.get(&partition) else { continue };
-        let Some(reads) = accounts.consumed.of(partition) else { continue };
-        if accounts
-            .ledger
-            .transactions
-            .of(send.id)
-            .is_some_and(|transaction| transaction.end != End::Committed)
-        {
+        let Some((log, reads)) = accounts.history.get(partition).zip(accounts.consumed.of(partition)) else {
+            continue;
+        };
+        let polled_to = reads.progress.values().map(|progress| progress.polled_to).max();
+        let Some(read_to) = polled_to.filter(|polled_to| *polled_to > Offset::ZERO) else { continue };
+        if !accounts.ledger.is_committed(send) {
             continue;
         }
         // A record that was acknowledged with the offset of another batch can be in the log at its own offset.
-        let log = accounts.history.get(partition);
-        if log.is_some_and(|log| accounts.ledger.other_attempt_of_mistaken(send, log).is_some()) {
+        if accounts.ledger.other_attempt_of_mistaken(send, log).is_some() {
             continue;
         }
         let absent = reads.absent_from(&reads.once, send, offsets.clone());
@@ -186,7 +182,7 @@ fn unread(accounts: Accounts<'_>) -> [Found<'_>; 2] {
         let by_loss = lost.has(send);
         let removed = removed_by_cleanup(accounts.history, send, by_loss);
         for (from, to) in absent.into_iter().flat_map(|absent| removed.missing(absent.start, absent.end)) {
-            let passed_to = (*read_to).clamp(from, to);
+            let passed_to = read_to.clamp(from, to);
             for (found, part) in found.iter_mut().zip([from..passed_to, passed_to..to]) {
                 if !part.is_empty() {
                     let subject = Subject::Sent(send, offsets.start);
@@ -311,7 +307,7 @@ impl LostBatches<'_> {
         let (Some(batch), Some(committed_log)) = (send.batch, self.history.get(send.partition)) else {
             return false;
         };
-        if let Some(leader) = committed_log.current_leader().map(|index| &committed_log.replicas[index]) {
+        if let Some(leader) = committed_log.leader() {
             return leader.start <= batch.last_offset
                 && find(&leader.batches, batch.base_offset) != Some(&batch);
         }

@@ -274,11 +274,11 @@ impl Disks<'_> {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), batch) else {
             return fate;
         };
-        let Some(leader) = committed_log.current_leader().filter(|_| fate == RecordFate::Kept) else {
+        let Some(leader) = committed_log.leader().filter(|_| fate == RecordFate::Kept) else {
             return fate;
         };
         let read = self.read;
-        let outcomes = || decided(&read(committed_log.replicas[leader].node, send.partition));
+        let outcomes = || decided(&read(leader.node, send.partition));
         match self.decided.entry(send.partition).or_insert_with(outcomes).get(&batch.base_offset) {
             Some(Decided::Aborted(marker)) if transaction.end == End::Committed => RecordFate::Torn(*marker),
             Some(Decided::Aborted(_)) => RecordFate::Aborted,
@@ -310,7 +310,7 @@ impl Disks<'_> {
             }
             named
         });
-        let leader = committed_log.current_leader().map(|index| committed_log.replicas[index].node);
+        let leader = committed_log.leader().map(|leader| leader.node);
         // The record of a `send()` that has thrown can share its batch with acknowledged ones.
         let may_share =
             send.outcome.is_thrown_after_buffering() && ledger.is_unique(send.partition.topic, &send.record);
@@ -394,7 +394,7 @@ fn fate(
     let (Outcome::Acked(..), Some(batch)) = (&send.outcome, batch) else {
         return RecordFate::NotPromised;
     };
-    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+    let leader = committed_log.leader();
     if committed_log.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node))
     {
         return RecordFate::TopicDeleted;

@@ -61,7 +61,7 @@ pub(crate) struct Receipt {
 
 /// Consecutive records of one batch that `poll` has returned.
 #[derive(Clone, Debug)]
-pub(crate) struct Returned {
+pub struct Returned {
     pub offsets: Range<Offset>,
     pub first_number: Number,
     /// The batch as it was before compaction.
@@ -109,8 +109,7 @@ impl Consumed {
         on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
     ) {
         for (partition, reads) in Arc::make_mut(&mut self.partitions) {
-            let leader =
-                history.get(*partition).and_then(|log| Some(log.replicas[log.current_leader()?].node));
+            let leader = history.get(*partition).and_then(|log| Some(log.leader()?.node));
             let leader_log = || leader.map_or(Vec::new(), |leader| on_disk(leader, *partition));
             reads.numbering.add_unread_copies(*partition, ledger, leader_log);
         }

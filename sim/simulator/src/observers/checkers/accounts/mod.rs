@@ -8,6 +8,7 @@ pub mod external;
 pub(crate) mod last_event;
 pub mod ledger;
 pub(crate) mod numbering;
+pub mod positions;
 mod reader_progress;
 mod reported_records;
 pub(crate) mod retried_batches;

@@ -134,11 +134,8 @@ impl Numbering {
         known.returned = if known.returned.is_empty() {
             offsets.clone()
         } else {
-            for (from, to) in [(known.returned.end, offsets.start), (offsets.end, known.returned.start)] {
-                if from < to {
-                    known.gaps.add(from, to);
-                }
-            }
+            known.gaps.add(known.returned.end, offsets.start);
+            known.gaps.add(offsets.end, known.returned.start);
             known.gaps.remove(offsets.start, offsets.end);
             known.returned.start.min(offsets.start)..known.returned.end.max(offsets.end)
         };

@@ -65,7 +65,5 @@ pub(super) fn log_start(partition: TopicPartition, history: &History) -> Offset 
     else {
         return Offset::ZERO;
     };
-    committed_log
-        .current_leader()
-        .map_or(committed_log.deleted, |index| committed_log.replicas[index].start.min(committed_log.deleted))
+    committed_log.leader().map_or(committed_log.deleted, |leader| leader.start.min(committed_log.deleted))
 }

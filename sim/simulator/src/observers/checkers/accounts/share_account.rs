@@ -121,7 +121,7 @@ fn has_locks(group: &str, partition: TopicPartition, nodes: &Nodes) -> bool {
 
 fn leader<'a>(partition: TopicPartition, history: &History, nodes: &'a Nodes) -> Option<ReplicaView<'a>> {
     let log = history.get(partition)?;
-    nodes.broker(log.replicas[log.current_leader()?].node)?.replica(partition)
+    nodes.broker(log.leader()?.node)?.replica(partition)
 }
 
 /// Returns the groups that have members in some coordinator, each with a topic that they subscribe to.

@@ -36,6 +36,14 @@ impl<T: Copy + Ord + Sub<Output = i64>> Spans<T> {
 
     /// Adds the range `start..end`.
     pub fn add(&mut self, start: T, end: T) {
+        if start >= end {
+            return;
+        }
+        // Records are nearly always added in order.
+        if let Some((_, to)) = self.spans.last_mut().filter(|(_, to)| *to == start) {
+            *to = end;
+            return;
+        }
         let first = self.spans.partition_point(|(_, to)| *to < start);
         let touched = self.spans[first..].iter().take_while(|(from, _)| *from <= end).count();
         let touching = &self.spans[first..first + touched];
@@ -64,6 +72,9 @@ impl<T: Copy + Ord + Sub<Output = i64>> Spans<T> {
 
     /// Removes the range `start..end`.
     pub fn remove(&mut self, start: T, end: T) {
+        if start >= end {
+            return;
+        }
         let first = self.spans.partition_point(|(_, to)| *to <= start);
         let touched = self.spans[first..].iter().take_while(|(from, _)| *from < end).count();
         let touching = self.spans[first..first + touched].iter();

@@ -16,7 +16,6 @@ use super::consumed::Reader;
 use super::ledger::{Outcome, Send};
 use super::reader_progress::log_start;
 use super::spans::Spans;
-use super::transactions::End;
 use super::view::Accounts;
 use crate::base::nodes::{Nodes, Process};
 use crate::observers::checkers::observation::contents::key_name;
@@ -108,12 +107,7 @@ impl Accounts<'_> {
                 ) => false,
                 _ => continue,
             };
-            let is_committed = self
-                .ledger
-                .transactions
-                .of(send.id)
-                .is_none_or(|transaction| transaction.end == End::Committed);
-            if !is_committed {
+            if !self.ledger.is_committed(send) {
                 continue;
             }
             let requested =
@@ -136,9 +130,7 @@ impl Accounts<'_> {
                 // Two members can skip the same record, which counts once.
                 let mut within = |from: Offset, to: Offset| -> u64 {
                     let before = unreceived.len();
-                    if from < to {
-                        unreceived.remove(from, to);
-                    }
+                    unreceived.remove(from, to);
                     before - unreceived.len()
                 };
                 let later = &jumps[jumps.partition_point(|(offsets, _)| offsets.end <= first)..];

@@ -1,9 +1,9 @@
 //! A view of everything that a run has observed and accounted for.
 
-use super::client_side::ClientSide;
 use super::consumed::Consumed;
 use super::external::clients::External;
 use super::ledger::Ledger;
+use super::positions::Positions;
 use crate::observers::checkers::observation::groups_seen::GroupsSeen;
 use crate::observers::checkers::observation::history::History;
 use kafka::ids::{Offset, TopicPartition};
@@ -15,7 +15,7 @@ pub struct Accounts<'a> {
     pub(crate) groups: &'a GroupsSeen,
     pub(crate) ledger: &'a Ledger,
     pub(crate) consumed: &'a Consumed,
-    pub(crate) client_side: &'a ClientSide,
+    pub(crate) positions: &'a Positions,
     pub(crate) external: &'a External,
 }
 

@@ -1,8 +1,7 @@
 //! Passes each result that a client gives to its application to the accounts and the checkers.
 
 use super::state::Checks;
-use crate::observers::checkers::accounts::client_side::own_seek;
-use crate::observers::checkers::accounts::consumed::Receipt;
+use crate::observers::checkers::accounts::consumed::{Receipt, Returned};
 use crate::observers::checkers::accounts::ledger::Outcome;
 use crate::observers::checkers::judge::Moment;
 use crate::observers::checkers::observation::deleted_topics::partition_of;
@@ -27,51 +26,49 @@ impl Checks {
         if let (Some(partition), Delivery::Polled { .. }) = (recreated, delivery) {
             self.ledger.transactions.on_poll(partition, deleted.is_some());
         }
-        let returned = match deleted {
-            Some(partition) => {
-                self.check_delivery_of_deleted_topic(node, delivery, partition, moment);
-                self.consumed.on_delivery(node, delivery, true, &self.history, &self.ledger, nodes)
-            }
-            None => {
-                self.check_delivery_of_current_topic(node, delivery, received, moment);
-                self.consumed.on_delivery(node, received, false, &self.history, &self.ledger, nodes)
-            }
-        };
-        self.last_event.receipts.push(Receipt { is_of_deleted_topic: deleted.is_some(), returned });
+        let is_of_deleted_topic = deleted.is_some();
+        let returned = self.consumed.on_delivery(
+            node,
+            received,
+            is_of_deleted_topic,
+            &self.history,
+            &self.ledger,
+            nodes,
+        );
+        match deleted {
+            Some(partition) => self.check_delivery_of_deleted_topic(node, delivery, partition, moment),
+            None => self.check_delivery_of_current_topic(node, delivery, &returned, moment),
+        }
+        self.last_event.receipts.push(Receipt { is_of_deleted_topic, returned });
     }
 
     fn check_delivery_of_current_topic(
         &mut self,
         node: NodeId,
         delivery: &Delivery,
-        received: &Delivery,
+        returned: &[Returned],
         moment: Moment<'_>,
     ) {
         let nodes = moment.nodes;
-        let Checks { history, late_heartbeats, checkers, .. } = self;
-        if let Some(seek) = own_seek(node, delivery, nodes) {
-            self.client_side.on_handed(node, &seek);
-            checkers.no_silent_gap.on_handed(node, &seek);
-            checkers.reset_for_cause.on_handed(node, &seek);
-        }
+        let Checks { history, positions, late_heartbeats, checkers, .. } = self;
         late_heartbeats.on_delivery(node, delivery, nodes);
-        self.client_side.on_delivery(node, delivery, history);
 
         // These checkers compare the result with what the ledger knew before it.
         let context = &mut self.judge.context(moment, &self.ledger);
         read_below_high_watermark::on_delivery(node, delivery, history, context);
         offset_unique::on_delivery(node, delivery, history, context);
         consistent_read::on_delivery(delivery, history, context);
-        checkers.no_silent_gap.on_delivery(node, delivery, history, context);
-        checkers.complete_read.on_delivery(node, delivery, context);
-        checkers.reset_for_cause.on_delivery(node, delivery, history, context);
+        reset_for_cause::on_delivery(node, delivery, positions, context);
+        if let Some(advance) = positions.on_delivery(node, delivery, returned, history, nodes) {
+            no_silent_gap::on_poll(node, delivery, &advance, history, context);
+        }
         checkers.end_offset_monotone.on_delivery(node, delivery, history, context);
         start_is_told::on_delivery(node, delivery, &checkers.end_offset_monotone, history, context);
         checkers.definite_error.on_delivery(node, delivery, history, context);
         single_owner::on_delivery(node, delivery, late_heartbeats, history, context);
         checkers.lost_heartbeat.on_delivery(node, delivery, late_heartbeats, history, context);
         checkers.one_member_per_instance.on_delivery(node, delivery, history, context);
-        checkers.at_least_once.on_delivery(node, received, history, context);
+        checkers.at_least_once.on_delivery(node, delivery, returned, history, context);
 
         self.ledger.on_delivery(node, delivery, moment.at, history);
         let context = &mut self.judge.context(moment, &self.ledger);
@@ -93,8 +90,7 @@ impl Checks {
             self.ledger.acked_by_deleted_topic(*send, partition, Outcome::Acked(moment.at, *base_offset));
         }
         let Checks { history, checkers, .. } = self;
-        checkers.no_silent_gap.on_delivery_of_deleted_topic(node, delivery);
-        checkers.reset_for_cause.forget(node, partition);
+        self.positions.on_delivery_of_deleted_topic(node, delivery, moment.nodes);
         let context = &mut self.judge.context(moment, &self.ledger);
         read_below_high_watermark::on_delivery(node, delivery, history, context);
         checkers.definite_error.on_delivery(node, delivery, history, context);

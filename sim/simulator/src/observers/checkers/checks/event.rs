@@ -91,8 +91,8 @@ impl Checks {
             Handed::TopicDeletion(topic) => self.history.order_deletion(*topic),
             _ => {}
         }
-        self.client_side.on_handed(client, handed);
-        self.checkers.on_handed(client, handed);
+        self.positions.on_handed(client, handed);
+        self.checkers.at_least_once.on_handed(client, handed);
     }
 
     /// Discards the state of the partitions whose topic was deleted in the current event.
@@ -105,9 +105,10 @@ impl Checks {
         for &partition in &self.last_event.deleted_partitions {
             self.ledger.topic_is_deleted(partition);
             self.consumed.topic_is_deleted(partition);
-            self.client_side.topic_is_deleted(partition);
+            self.positions.topic_is_deleted(partition);
             self.external.topic_is_deleted(partition);
-            self.checkers.topic_is_deleted(partition, &self.groups);
+            self.checkers.end_offset_monotone.topic_is_deleted(partition);
+            self.checkers.at_least_once.topic_is_deleted(partition, &self.groups);
         }
     }
 
@@ -122,24 +123,19 @@ impl Checks {
         }
         for &(node, process_event) in observed.lives {
             self.history.on_process_event(node, process_event, nodes);
-            self.client_side.on_process_event(node, process_event);
             if matches!(process_event, LifeEvent::Ended | LifeEvent::LostPower) {
                 self.ledger.on_end(node, nodes.now);
             }
             if process_event != LifeEvent::DiskDamaged {
-                self.checkers.forget_positions(node);
+                self.positions.forget_all(node);
             }
         }
         let context = &mut self.judge.context(moment, &self.ledger);
         self.checkers.accepted_requests.observe(&self.history, context);
         for &(node, process_event) in observed.lives {
-            self.checkers.at_least_once.on_process_event(
-                node,
-                process_event,
-                &self.groups,
-                &self.history,
-                context,
-            );
+            if process_event != LifeEvent::DiskDamaged {
+                self.checkers.at_least_once.on_process_end(node, &self.groups, &self.history, context);
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use kafka::time::Time;
 impl Checks {
     /// Checks the properties that can be decided only at the end of the run.
     pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &Audit) {
-        let Checks { history, groups, consumed, clocks, checkers, .. } = self;
+        let Checks { history, groups, consumed, clocks, positions, .. } = self;
         let context = &mut self.judge.context(Moment { at, event, nodes }, &self.ledger);
         acked_durable::finish(audit, history, context);
         leader_completeness::finish(history, context);
@@ -34,7 +34,7 @@ impl Checks {
         whole_transaction::finish(audit, consumed, history, clocks, context);
         stable_offset_arrives::finish(history, context);
         committed_read::finish(&audit.written, context);
-        checkers.complete_read.finish(history, context);
+        complete_read::finish(positions, history, context);
         exactly_one_result::finish(&audit.written, history, context);
         audit.application.iter().for_each(|account| at_least_once::on_application(account, context));
         self.judge.record();

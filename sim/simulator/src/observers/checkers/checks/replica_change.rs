@@ -32,7 +32,7 @@ impl Checks {
         isr_shrinks::on_change(&change, &view, &self.checkers.moved_clocks, committed_log, context);
         check_change(&change, &view, committed_log, ever_deleted, context);
         self.rebuilds.on_change(partition, &change, &view, context);
-        self.checkers.reset_for_cause.on_change(&change, committed_log);
+        self.positions.on_change(&change, committed_log);
         self.checkers.stable_offset_monotone.on_change(&change, &view, committed_log, context);
     }
 }

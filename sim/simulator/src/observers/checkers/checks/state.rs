@@ -4,12 +4,12 @@ use super::checkers::Checkers;
 use super::rebuilds::Rebuilds;
 use super::share_groups::Shares;
 use crate::base::spec::WorldSpec;
-use crate::observers::checkers::accounts::client_side::ClientSide;
 use crate::observers::checkers::accounts::consumed::Consumed;
 use crate::observers::checkers::accounts::external::clients::External;
 use crate::observers::checkers::accounts::external::traffic::Traffic;
 use crate::observers::checkers::accounts::last_event::LastEvent;
 use crate::observers::checkers::accounts::ledger::Ledger;
+use crate::observers::checkers::accounts::positions::Positions;
 use crate::observers::checkers::accounts::view::Accounts;
 use crate::observers::checkers::findings::{ExceptionId, Finding, Findings, Property};
 use crate::observers::checkers::from_scratch::full::Full;
@@ -51,7 +51,7 @@ pub struct Checks {
     pub ledger: Ledger,
     /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
     pub consumed: Consumed,
-    pub(super) client_side: ClientSide,
+    pub(super) positions: Positions,
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub external: Box<External>,
@@ -167,8 +167,8 @@ impl Checks {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn accounts(&self) -> Accounts<'_> {
-        let Checks { history, groups, ledger, consumed, client_side, external, .. } = self;
-        Accounts { history, groups, ledger, consumed, client_side, external }
+        let Checks { history, groups, ledger, consumed, positions, external, .. } = self;
+        Accounts { history, groups, ledger, consumed, positions, external }
     }
 
     /// Returns the accounts that the messages of external clients change.

@@ -58,11 +58,7 @@ impl Checks {
             history.cleanups.get(committed_log.partition).is_some_and(|cleanup| !cleanup.cleaned.is_empty())
         });
         let led = cleaned.filter_map(|committed_log| {
-            Some((
-                committed_log.replicas[committed_log.current_leader()?].node,
-                committed_log.partition,
-                Task::Isr,
-            ))
+            Some((committed_log.leader()?.node, committed_log.partition, Task::Isr))
         });
         self.history.cleanups.tasks = led.collect();
     }

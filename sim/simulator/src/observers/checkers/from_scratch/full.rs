@@ -414,7 +414,7 @@ fn passed_is_committed(committed_log: &CommittedLog, leader: &Seen) {
 
 /// Returns whether the current leader lacks a committed batch at this offset, and no setting allows that loss.
 fn leader_lost(committed_log: &CommittedLog, offset: Offset) -> bool {
-    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+    let leader = committed_log.leader();
     let lost = committed_log.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
     let (Some(leader), Some((lost, None))) = (leader, lost) else { return false };
     !leader.batches.iter().any(|batch| *batch == lost.batch)

@@ -10,6 +10,7 @@ use crate::base::facts::{Handed, LifeEvent, Observed};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::accounts::ledger::{Outcome, Send};
+use crate::observers::checkers::accounts::positions::resets_to_earliest;
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::observation::deleted_topics::partition_of;
@@ -66,9 +67,8 @@ struct ReadHistory {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
-    /// The offset ranges (end exclusive) that the consumer passed over: its position advanced past them, but `poll`
-    /// returned no records from them.
-    passed: Vec<(Offset, Offset)>,
+    /// Whether the position was reset, and the consumer has not polled since.
+    is_reset: bool,
     /// Whether the topic was deleted and created again, and the consumer has kept its position from the deleted topic.
     is_of_deleted_topic: bool,
 }
@@ -88,15 +88,21 @@ impl ClientResults {
             .extend(checks.judge.recorded.places.iter().filter(|(_, of, _)| *of == partition));
     }
 
-    fn record_deleted_topic_delivery(&mut self, node: NodeId, delivery: &Delivery) {
+    fn record_deleted_topic_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let Some(partition) = partition_of(delivery) else { return };
+        if let Delivery::EndOffset { .. } = delivery {
+            return;
+        }
         self.positions.remove(&(node, partition));
-        match delivery {
-            Delivery::Polled { .. } => {
-                self.given.entry((node, partition)).or_default().is_of_deleted_topic = true
+        let was_kept = self.given.remove(&(node, partition)).is_some_and(|given| given.is_of_deleted_topic);
+        let is_kept = match delivery {
+            Delivery::PositionReset { from, .. } => {
+                resets_to_earliest(node, nodes) && (from.is_none() || was_kept)
             }
-            Delivery::EndOffset { .. } => {}
-            _ => drop(self.given.remove(&(node, partition))),
+            _ => matches!(delivery, Delivery::Polled { .. }),
+        };
+        if is_kept {
+            self.given.entry((node, partition)).or_default().is_of_deleted_topic = true;
         }
     }
 
@@ -121,18 +127,15 @@ impl ClientResults {
         }
         for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
             if checks.last_event.receipts[index].is_of_deleted_topic {
-                self.record_deleted_topic_delivery(*node, delivery);
+                self.record_deleted_topic_delivery(*node, delivery, nodes);
                 continue;
             }
             match delivery {
-                Delivery::Polled { .. } => {
-                    if let Delivery::Polled { partition, position, batches, .. } = delivery
-                        && let Some(last) = batches.last()
-                    {
+                Delivery::Polled { partition, position, batches, .. } => {
+                    if let Some(last) = batches.last() {
                         let last =
                             (last.header.base_offset, last.header.partition_leader_epoch, last.header.crc);
-                        let has_cause =
-                            reset_for_cause::has_leader_of_deleted_topic(*partition, checks.history, nodes);
+                        let has_cause = checks.history.has_leader_of_deleted_topic(*partition, nodes);
                         self.positions.insert((*node, *partition), (*position, last, has_cause));
                     }
                     if !committed_read::reads_committed(*node, nodes) {
@@ -144,6 +147,9 @@ impl ClientResults {
                 | Delivery::LogTruncated { partition, .. }
                 | Delivery::OffsetOutOfRange { partition, .. } => {
                     self.given.remove(&(*node, *partition));
+                    if let Delivery::PositionReset { .. } = delivery {
+                        self.given.entry((*node, *partition)).or_default().is_reset = true;
+                    }
                     self.check_reset(*node, delivery, *partition);
                     self.begins(*node, delivery, checks);
                 }
@@ -175,9 +181,7 @@ impl ClientResults {
             }
             _ => None,
         });
-        let Some(committed_log) =
-            checks.history.get(*partition).filter(|committed_log| !committed_log.is_made_anew)
-        else {
+        let Some(committed_log) = checks.history.get(*partition) else {
             return;
         };
         let starts = committed_log
@@ -238,8 +242,11 @@ impl ClientResults {
         let Some(committed_log) = checks.history.get(*partition) else { return };
         let begin = || ReadHistory { start: *from, position: *from, ..ReadHistory::default() };
         let given = self.given.entry((node, *partition)).or_insert_with(begin);
-        if given.is_of_deleted_topic {
+        let has_kept_position = given.is_of_deleted_topic;
+        if has_kept_position || given.is_reset {
             *given = begin();
+        }
+        if has_kept_position {
             let cleanup = checks.history.cleanups.get(*partition);
             let batches = committed_log.committed.iter().map(|old| old.batch);
             let records = batches.filter(|batch| {
@@ -251,7 +258,6 @@ impl ClientResults {
         }
         if *from < given.position {
             given.batches.retain(|(_, last, _)| last < from);
-            given.passed.retain(|(_, to)| to <= from);
             given.start = given.start.min(*from);
         }
         let first_gap = given.position;
@@ -266,7 +272,6 @@ impl ClientResults {
         // The consumer's position may be past the last batch that `poll` returned, because the consumer skips
         // transaction markers and aborted records.
         let end = batches.last().map_or(*from, |batch| batch.header.next_offset()).min(*position);
-        given.passed.push((end.max(*from), *position));
         let holes = (from.0..end.0).map(Offset).find(|offset| !covered(*offset));
         let gap = if *from > first_gap { Some(first_gap) } else { holes };
         let gap = gap.filter(|gap| *gap >= committed_log.deleted);
@@ -285,14 +290,9 @@ impl ClientResults {
         let least = given.start.max(committed_log.deleted);
         let passed = committed_log.committed.iter().map(|old| &old.batch);
         let mut passed = passed.filter(|batch| (least..*from).contains(&batch.base_offset));
-        let is_left_out = |batch: &BatchInfo| {
-            let mut passed = given.passed.iter();
-            let has_passed = passed.any(|(from, to)| *from <= batch.base_offset && batch.base_offset < *to);
-            batch.is_control || batch.is_transactional && has_passed
-        };
         let skipped = passed.find(|batch| {
             let known = (batch.base_offset, batch.last_offset, batch.crc);
-            !is_left_out(batch) && !given.batches.contains(&known) && !cleaned().any(|other| other == *batch)
+            !batch.is_control && !given.batches.contains(&known) && !cleaned().any(|other| other == *batch)
         });
         self.gaps.extend(skipped.map(|batch| (*partition, batch.base_offset)));
     }

@@ -100,7 +100,7 @@ impl History {
         let Some((log, cleanup)) = self.get(partition).zip(self.cleanups.get(partition)) else {
             return false;
         };
-        log.current_leader().is_some_and(|leader| cleanup.stores(&log.replicas[leader], batch, offset))
+        log.leader().is_some_and(|leader| cleanup.stores(leader, batch, offset))
     }
 
     /// Returns every known partition.
@@ -219,6 +219,16 @@ impl History {
             });
         }
         gone
+    }
+
+    /// Returns whether a broker still leads the partition of a deleted topic with this name.
+    pub(crate) fn has_leader_of_deleted_topic(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
+        if self.deleted.get(partition).is_none() {
+            return false;
+        }
+        let Some(current) = nodes.control_plane().topic_id(partition.topic) else { return false };
+        let mut replicas = nodes.brokers().filter_map(|(_, broker)| broker.replica(partition));
+        replicas.any(|view| view.role == Role::Leader && view.log.topic_id().is_some_and(|id| id != current))
     }
 
     /// Observes a response that the broker on `server` sends.

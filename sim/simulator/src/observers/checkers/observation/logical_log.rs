@@ -301,7 +301,7 @@ fn removed_elsewhere(
     let within = cleanup.cleaned.range(first_at(lowest_base)..first_at(gap.end));
     let removed = within.filter(|(batch, is_whole)| **is_whole && gap.contains(&batch.last_offset));
     let mut removed: Vec<BatchInfo> = removed.map(|(batch, _)| *batch).collect();
-    let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index].batches);
+    let leader = committed_log.leader().map(|leader| &leader.batches);
     let is_of_leader =
         |batch: &BatchInfo| leader.is_some_and(|log| find(log, batch.base_offset) == Some(batch));
     let is_committed = |batch: &BatchInfo| {

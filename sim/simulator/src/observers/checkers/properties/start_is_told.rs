@@ -2,12 +2,11 @@
 //!
 //! The consumer's initial position must not exceed the highest log start offset that any replica has had. Consumers
 //! that ask to start at the latest offset are not checked. The checker assumes that a consumer asked for the latest
-//! offset if its initial position equals the last end offset that it received.
+//! offset if its initial position equals the last end offset that it received. An offset that comes from a deleted
+//! topic with the same name is judged by `no-silent-gap`.
 
 use super::end_offset_monotone::EndOffsetMonotone;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
@@ -19,15 +18,8 @@ pub(crate) const INFO: Property = Property {
          replica has had",
     broken: "a consumer that requests the earliest offset receives an offset above the log start offset",
     class: PropertyClass::Cluster,
-    exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::start_is_told)
 };
-
-exceptions! {
-    /// ListOffsets has no topic id, so the offset may be that of a deleted topic. The topic must have been deleted and
-    /// created again.
-    RecreatedTopic,
-}
 
 #[inline]
 pub fn on_delivery(
@@ -42,10 +34,7 @@ pub fn on_delivery(
         return;
     };
     let start = latest_start(committed_log, history);
-    if *to <= start
-        || ends.last(node, *partition) == Some(*to)
-        || context.excuses(Exception::RecreatedTopic, committed_log.is_made_anew)
-    {
+    if *to <= start || ends.last(node, *partition) == Some(*to) {
         return;
     }
     let name = context.nodes.name(node);

@@ -120,7 +120,7 @@ impl Ending<'_> {
         let removed = Removed::of(removal, records, self.nodes);
         if records == count {
             let end = self.ledger.transactions.of(send.id).map(|transaction| transaction.end);
-            let start = self.leader().map_or(self.committed_log.deleted, |leader| leader.start);
+            let start = self.committed_log.leader().map_or(self.committed_log.deleted, |leader| leader.start);
             *fate = match (removal.cause, end) {
                 (RemovalCause::AbortedBy(marker), Some(End::Committed)) => RecordFate::Torn(marker),
                 (RemovalCause::AbortedBy(_), _) | (_, Some(End::Aborted)) => RecordFate::Aborted,
@@ -134,14 +134,10 @@ impl Ending<'_> {
         Some(removed)
     }
 
-    fn leader(&self) -> Option<&Seen> {
-        self.committed_log.current_leader().map(|index| &self.committed_log.replicas[index])
-    }
-
     /// Returns the replicas whose logs determine whether a record still exists: the leader, or all replicas if there is
     /// no leader.
     fn deciding(&self) -> impl Iterator<Item = &Seen> {
-        let leader = self.leader().map(|leader| leader.node);
+        let leader = self.committed_log.leader().map(|leader| leader.node);
         self.committed_log.replicas.iter().filter(move |seen| leader.is_none_or(|leader| leader == seen.node))
     }
 

@@ -49,7 +49,7 @@ impl Unmatched {
             let readable = unmatched.filter(|batch| cleanup.is_none() || batch.last_offset >= seen.start);
             readable.map(|batch| (batch.last_offset - batch.base_offset + 1) as u64).sum()
         };
-        let leader = committed_log.current_leader().map(|index| &committed_log.replicas[index]);
+        let leader = committed_log.leader();
         let start = leader.map_or(committed_log.deleted, |leader| leader.start);
         let expired = cleanup.into_iter().flat_map(|cleanup| {
             let below_start = cleanup.expired.iter().take_while(|old| old.base_offset < start);

@@ -9,7 +9,7 @@ use crate::base::spec::{NodeKind, WorldSpec};
 use crate::observers::checkers::accounts::FIRST_EXTERNAL;
 use crate::observers::checkers::accounts::retried_batches::RetriedBatches;
 use crate::observers::checkers::accounts::rewritten_batches::RewrittenBatches;
-use crate::observers::checkers::accounts::transactions::Transactions;
+use crate::observers::checkers::accounts::transactions::{Transaction, Transactions};
 use crate::observers::checkers::accounts::unanswered::Unanswered;
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::shared_list::SharedList;
@@ -428,6 +428,11 @@ impl Ledger {
     /// Returns whether a producer would still retry a record that it was given when the run started.
     pub(crate) fn still_retries(&self, producer: NodeId, now: Time) -> bool {
         self.producers.get(&producer).is_some_and(|terms| terms.retries_for > Some(now.since(Time::ZERO)))
+    }
+
+    /// Returns whether a `send()` call is outside any transaction, or its application knows that one as committed.
+    pub(crate) fn is_committed(&self, send: &Send) -> bool {
+        self.transactions.of(send.id).is_none_or(Transaction::is_committed)
     }
 
     pub(crate) fn is_producer(&self, node: NodeId) -> bool {

@@ -56,7 +56,7 @@ pub(crate) fn written(
     let own =
         history.committed_logs().filter(|committed_log| !is_internal(committed_log.partition.topic.name()));
     own.filter_map(|committed_log| {
-        let leader = &committed_log.replicas[committed_log.current_leader()?];
+        let leader = committed_log.leader()?;
         let mut log = on_disk(leader.node, committed_log.partition);
         log.retain(|batch| {
             batch.header.attributes & CONTROL == 0 || batch.header.base_offset < leader.high_watermark

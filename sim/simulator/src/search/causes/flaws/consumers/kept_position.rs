@@ -10,7 +10,6 @@ use crate::search::causes::flaws::shared::groups::is_about;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use kafka::log::partition_log::BatchInfo;
 use kafka::messages::{Request, Response};
 use std::sync::mpsc::channel;
 
@@ -38,10 +37,11 @@ pub const DETAILS: Details = Details {
     description: "A consumer keeps its position by the name of a topic. If the topic is deleted and created again, and \
         grows beyond that position before the consumer fetches again, the consumer continues at its old offset and \
         skips the first records without an error. A group skips them too, after a late commit of that position, or \
-        if its coordinator has not removed the deleted topic's offset in time. If the offset has a higher leader \
-        epoch than the new partition, a member of 2.2 or later ignores the partition's leader, and reads nothing until \
-        the partition reaches that epoch. A late ListOffsets response for the deleted topic has that effect once the \
-        consumer seeks, as in `consumer/listed-epoch-of-a-deleted-topic`.",
+        if its coordinator has not removed the deleted topic's offset in time. If the new topic is still shorter, \
+        the consumer may take that for a truncation, and moves back only to the end of its leader epoch. If the offset \
+        has a higher leader epoch than the new partition, a member of 2.2 or later ignores the partition's leader, and \
+        reads nothing until the partition reaches that epoch. A late ListOffsets response for the deleted topic has \
+        that effect once the consumer seeks, as in `consumer/listed-epoch-of-a-deleted-topic`.",
     source: "`SubscriptionState` keeps positions by `TopicPartition`. The topic id of KIP-516 is not part of a \
         `FetchPosition`.",
     scenarios: &["consumer/position-in-a-deleted-topic"],
@@ -63,40 +63,21 @@ fn state_of_deleted_topic(run: &Run<'_>, violation: &Finding) -> Option<String> 
     }
 }
 
-/// Searches the failing run for a poll that skipped the record, and continued after a batch of a deleted topic.
+/// Searches the failing run for a poll that skipped the record, and began at a position of a deleted topic.
 fn position_in_deleted_topic(run: &Run<'_>, violation: &Finding) -> Option<String> {
     let partition = violation.partition();
-    let mut positions = SortedMap::<NodeId, Offset>::new();
-    let mut last_batches = SortedMap::<NodeId, BatchInfo>::new();
+    let node = violation.subject.node?;
+    let mut was_kept = false;
     run.first(|world| {
-        let history = &world.checks.history;
-        for (node, delivery) in world.deliveries() {
-            let Delivery::Polled { partition: polled, from, position, batches, .. } = delivery else {
-                continue;
-            };
-            if *polled != partition {
-                continue;
-            }
-            let continues = positions.insert(*node, *position) == Some(*from);
-            let is_skip = world.now() == violation.at
-                && violation.offset() < *from
-                && violation.subject.node.is_none_or(|reported| reported == *node);
-            if continues
-                && is_skip
-                && history.deleted.get(partition).is_some()
-                && let Some(batch) = last_batches.get(node)
-                && !history.get(partition)?.was_committed(batch)
-            {
-                let name = world.nodes.name(*node);
-                return Some(format!(
-                    "{name} kept its position {from} in {partition} from a deleted topic with the same name."
-                ));
-            }
-            if let Some(batch) = batches.last() {
-                last_batches.insert(*node, BatchInfo::of(&batch.header));
-            }
-        }
-        None
+        let is_kept = world.checks.accounts().positions.is_of_deleted_topic(node, partition);
+        // The first poll in the new topic makes the position one of that topic.
+        let has_polled = std::mem::replace(&mut was_kept, is_kept) && !is_kept;
+        (has_polled && world.now() == violation.at).then(|| {
+            format!(
+                "{} kept its position in {partition} from a deleted topic with the same name.",
+                world.nodes.name(node)
+            )
+        })
     })
 }
 
@@ -228,12 +209,21 @@ fn offset_of_deleted_topic(run: &Run<'_>, violation: &Finding) -> Option<String>
         committed = latest.map(|record| record.committed.offset).or(committed);
         let log = world.checks.history.get(partition).filter(|log| log.is_made_anew)?;
         for (node, delivery) in world.deliveries() {
-            if let Delivery::Polled { partition: polled, from, position, batches, .. } = delivery
-                && *polled == partition
-                && batches.iter().any(|batch| log.has_committed(batch))
-                && positions.insert(*node, *position) != Some(*from)
-                && inherited.contains(from)
-                && *from > violation.offset()
+            let kept = match delivery {
+                Delivery::Polled { partition: polled, from, position, batches, .. }
+                    if *polled == partition =>
+                {
+                    let is_first = batches.iter().any(|batch| log.has_committed(batch))
+                        && positions.insert(*node, *position) != Some(*from);
+                    (is_first && inherited.contains(from) && *from > violation.offset()).then_some(from)
+                }
+                // The consumer takes a position beyond the end of its leader epoch for a truncation.
+                Delivery::PositionReset { partition: reset, from, to } if *reset == partition => from
+                    .as_ref()
+                    .filter(|from| positions.is_empty() && *from > to && *to > violation.offset()),
+                _ => None,
+            };
+            if let Some(from) = kept
                 && world.nodes.member(*node).is_some_and(|member| **member.membership.group() == *group)
             {
                 return Some(format!(
