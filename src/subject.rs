@@ -2,7 +2,7 @@
 //!
 //! Internal: not covered by the compatibility promise.
 
-use crate::ids::{NodeId, Offset, TopicPartition};
+use crate::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
@@ -25,6 +25,10 @@ pub struct Subject {
     pub transactional_id: Option<Arc<str>>,
     /// The broker, controller or client that has acted wrongly or is harmed.
     pub node: Option<NodeId>,
+    /// The other nodes that are involved, such as the leader of a follower that lags.
+    pub peers: Vec<NodeId>,
+    /// The broker about which that node has decided, such as one that a controller has fenced.
+    pub broker: Option<BrokerId>,
 }
 
 impl Subject {

@@ -18,7 +18,6 @@ use simulator::base::facts::EventId;
 use simulator::base::nodes::ProcessInput;
 use simulator::engine::disk::SimDisk;
 use simulator::observers::checkers::Checks;
-use simulator::observers::checkers::Violation;
 use simulator::observers::checkers::observation::steps::FinishedStep;
 use simulator::observers::checkers::properties::protocols::OF_TRIGGERS;
 use simulator::scenarios::run::Budget;
@@ -191,15 +190,7 @@ fn a_wrong_trigger_counts_only_for_the_failures_that_it_can_lead_to() {
     let case = with(&divergence("3.9"), "planted", "cut-at-high-watermark");
     let all = WrongTriggers::new(&case, Time::NEVER, Budget::default());
     let wrong = all.before("isr-refills", None).unwrap();
-    let early = Violation {
-        property: "isr-refills",
-        partition: TopicPartition::new("t", 0),
-        offset: Offset::ZERO,
-        at: Time::ZERO,
-        event: EventId(1),
-        report: Vec::new(),
-    };
-    assert_eq!(all.before("isr-refills", Some(&early)), None);
+    assert_eq!(all.before("isr-refills", Some((Time::ZERO, TopicPartition::new("t", 0)))), None);
     let [own, other] = [0, 1].map(|index| Some(TopicPartition::new("t", index)));
     assert!(wrong.can_lead_to("isr-refills", own) && wrong.can_lead_to("at-least-once", other));
     assert!(!wrong.can_lead_to("isr-refills", other) && !wrong.can_lead_to("committed-metadata", own));

@@ -167,6 +167,7 @@ pub(super) fn can_follow(
     let is_affected = Scope::of(first) == Scope::Quorum
         || partitions(name).iter().any(|partition| affected.contains(partition));
     // A bug of Trial may act only in the state that a known flaw has left.
-    let is_of_trial = || wrong.before(name, violations.iter().find(|own| own.property == name)).is_some();
+    let own = violations.iter().find(|own| own.property == name);
+    let is_of_trial = || wrong.before(name, own.map(|own| (own.at, own.partition))).is_some();
     depends_on_fix && is_affected && (fix.known.is_empty() || !is_of_trial())
 }

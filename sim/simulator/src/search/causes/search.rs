@@ -317,7 +317,7 @@ impl<'a> CauseSearch<'a> {
         let run = Run { case: self.base, world, violation: self.violation.as_ref(), budget: self.budget };
         let find = || known.evidence_in(&run);
         let evidence = self.evidence.borrow_mut().entry(known.name).or_insert_with(find).clone()?;
-        let violation = self.violation.as_ref().map(Finding::to_violation);
-        self.wrong_triggers.before(self.left[0], violation.as_ref()).is_none().then_some(evidence)
+        let first = self.violation.as_ref().map(|violation| (violation.at, violation.partition()));
+        self.wrong_triggers.before(self.left[0], first).is_none().then_some(evidence)
     }
 }

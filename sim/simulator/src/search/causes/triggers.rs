@@ -8,8 +8,9 @@
 
 use super::case::Case;
 use super::scope::Scope;
-use crate::observers::checkers::Violation;
+use crate::observers::checkers::PROPERTIES;
 use crate::observers::checkers::findings::Finding;
+use crate::observers::checkers::properties::produce_conditions;
 use crate::observers::checkers::properties::protocols::servers::{broker_registrations, replication_steps};
 use crate::observers::checkers::properties::protocols::{
     self, justified_responses, producer_sequences, rebalance_protocol,
@@ -20,20 +21,6 @@ use kafka::ids::TopicPartition;
 use kafka::rules::Subject;
 use kafka::time::Time;
 use std::cell::OnceCell;
-
-/// The properties that judge a server by its own state and are no protocols, each with the part of Kafka that acts.
-const CONTRACTS: [(&str, Subject); 10] = [
-    ("produce-conditions", Subject::Producing),
-    ("read-conditions", Subject::Answering),
-    ("member-fencing", Subject::Coordinators),
-    ("lost-heartbeat", Subject::Coordinators),
-    ("stable-offsets", Subject::Coordinators),
-    ("transaction-requests", Subject::Transactions),
-    ("isr-change-conditions", Subject::Controlling),
-    ("vote-conditions", Subject::Electing),
-    ("expected-errors", Subject::Answering),
-    ("high-watermark-monotone", Subject::Committing),
-];
 
 /// The protocols that assume no consistent logs and metadata, and so still apply after a flaw has damaged those.
 const WITH_ANY_STATE: [&str; 5] = [
@@ -47,9 +34,6 @@ const WITH_ANY_STATE: [&str; 5] = [
 /// Returns the part of Kafka that has acted wrongly, if a property judges a process by that process's own state.
 fn part_at_fault(finding: &Finding) -> Option<Subject> {
     let Finding { property, subject, .. } = finding;
-    if let Some((_, part)) = CONTRACTS.iter().find(|(name, _)| name == property) {
-        return Some(*part);
-    }
     if *property == justified_responses::INFO.name {
         return Some(match subject {
             _ if subject.group.is_some() => Subject::Coordinators,
@@ -58,16 +42,7 @@ fn part_at_fault(finding: &Finding) -> Option<Subject> {
             _ => Subject::Answering,
         });
     }
-    protocols::ALL.iter().find(|info| info.name == *property)?;
-    Some(match Scope::of(property) {
-        Scope::Quorum => Subject::Electing,
-        Scope::Replication => Subject::Committing,
-        Scope::Producers => Subject::Producing,
-        Scope::Groups => Subject::Coordinators,
-        Scope::Transactions => Subject::Transactions,
-        Scope::Shares => Subject::ShareGroups,
-        Scope::Everything => Subject::Clients,
-    })
+    PROPERTIES.iter().find(|info| info.name == *property)?.judges
 }
 
 /// An event that can start a known flaw, and for which Kafka would have had no reason.
@@ -104,11 +79,11 @@ impl<'a> WrongTriggers<'a> {
         WrongTriggers { case, until, budget, found: OnceCell::new() }
     }
 
-    /// Returns the first wrong trigger that can have led to a failure. `violation` is its first violation, if it is the
-    /// failure of a property.
-    pub fn before(&self, failure: &str, violation: Option<&Violation>) -> Option<&WrongTrigger> {
-        let failed_at = violation.map_or(Time::NEVER, |violation| violation.at);
-        let partition = violation.map(|violation| violation.partition);
+    /// Returns the first wrong trigger that can have led to a failure. `first` has the time and the partition of its
+    /// first violation, if it is the failure of a property.
+    pub fn before(&self, failure: &str, first: Option<(Time, TopicPartition)>) -> Option<&WrongTrigger> {
+        let failed_at = first.map_or(Time::NEVER, |(at, _)| at);
+        let partition = first.map(|(_, partition)| partition);
         let mut found = self.found.get_or_init(|| self.find()).iter();
         let wrong =
             found.find(|wrong| wrong.finding.at <= failed_at && wrong.can_lead_to(failure, partition))?;
@@ -125,7 +100,7 @@ impl<'a> WrongTriggers<'a> {
         let mut is_damaged = false;
         case.watched(self.budget, &mut |world: &World| {
             // The contracts are checked as long as no broker is older than 3.9.
-            if world.now() > self.until || !world.checks.in_force(CONTRACTS[0].0) {
+            if world.now() > self.until || !world.checks.in_force(produce_conditions::INFO.name) {
                 return false;
             }
             for finding in &world.checks.findings()[read..] {

@@ -1,7 +1,7 @@
 //! Runs the checkers that apply when a partition of `__consumer_offsets` changes.
 
 use super::state::Checks;
-use crate::observers::checkers::findings::{Breach, Context};
+use crate::observers::checkers::findings::{Breach, Context, report};
 use crate::observers::checkers::judge::Moment;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::consumer_groups_seen::ConsumerGroupChange;
@@ -37,11 +37,11 @@ fn check_consumer_group(
     let fallen = fallen
         .filter(|_| !context.excuses(group_epoch_monotone::Exception::LostRecords, !log.lost.is_empty()));
     let mut report = |property, breach: Option<Breach>| {
-        let Some(Breach { mut subject, sentence }) = breach else { return };
-        subject.partition.get_or_insert(log.partition);
-        let subject = subject.with_group(view.name()).with_node(coordinator);
+        let Some(Breach { subject, clause }) = breach else { return };
+        let partition = subject.partition.unwrap_or(log.partition);
         let place = (log.partition, Offset(i64::from(newest.epoch)));
-        context.report_under(place, property, subject, || vec![format!("group {}: {sentence}", view.name())]);
+        report!(context, property, { partition, group: view.name(), node: coordinator, place, ..subject },
+            "group {group}: {clause}.");
     };
     if change.has_changed {
         let previous = change.previous.as_deref();

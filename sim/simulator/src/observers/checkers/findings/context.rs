@@ -3,6 +3,7 @@
 use super::exception::ExceptionId;
 use super::finding::{Finding, Findings, Place};
 use super::property::Property;
+use super::wording::Draft;
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::ledger::Ledger;
@@ -67,7 +68,7 @@ impl<'a> Context<'a> {
         subject: Subject,
         lines: impl FnOnce() -> Vec<String>,
     ) {
-        self.add(None, property, subject, lines);
+        self.add_lines(None, property, subject, lines);
     }
 
     /// Like `report`, for a violation whose place is not the partition and the first offset of its subject.
@@ -78,13 +79,19 @@ impl<'a> Context<'a> {
         subject: Subject,
         lines: impl FnOnce() -> Vec<String>,
     ) {
-        self.add(Some(place), property, subject, lines);
+        self.add_lines(Some(place), property, subject, lines);
+    }
+
+    /// Adds a violation that `report!` has worded.
+    #[cold]
+    pub(crate) fn add(&mut self, property: &Property, draft: Draft<&Nodes>, report: Vec<String>) {
+        self.add_lines(draft.listed_under, property, draft.subject, || report);
     }
 
     /// This function is not inlined, so that the checkers' frequently executed code stays small.
     #[cold]
     #[inline(never)]
-    fn add(
+    fn add_lines(
         &mut self,
         listed_under: Option<Place>,
         property: &Property,

@@ -54,19 +54,6 @@ impl Finding {
     }
 }
 
-/// How the state of a consumer group breaks a claim. The caller adds the group and its coordinator.
-pub(crate) struct Breach {
-    pub subject: Subject,
-    pub sentence: String,
-}
-
-impl Breach {
-    /// Returns a breach that concerns a member, and possibly a partition that it consumes.
-    pub fn of(member: &str, partition: Option<TopicPartition>, sentence: String) -> Breach {
-        Breach { subject: Subject { partition, ..Subject::cluster().with_member(member) }, sentence }
-    }
-}
-
 /// What the checkers have reported for one event, before duplicates are removed.
 #[derive(Clone, Default, Debug)]
 pub struct Findings {

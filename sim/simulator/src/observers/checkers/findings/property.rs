@@ -3,6 +3,7 @@
 use super::exception::Exceptions;
 use super::index::PropertyIndex;
 use kafka::era::Release;
+use kafka::rules::Subject as Part;
 
 /// The kind of a property: a guarantee to users, a protocol invariant, or a liveness condition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -56,9 +57,13 @@ pub struct Property {
     pub scope: &'static str,
     /// The situations of a run in which the claim does not hold although Kafka behaves correctly.
     pub exceptions: Exceptions,
+    /// The part of Kafka whose processes the property judges by their own state, if it does. A violation then shows a
+    /// mistake of that part, whatever has happened elsewhere.
+    pub judges: Option<Part>,
 }
 
-/// The constructors fill in what follows from the kind of a property, and leave its texts empty.
+/// The constructors fill in what follows from the kind of a property, and leave its texts empty. The class is
+/// `Cluster` unless the property states another.
 impl Property {
     pub(crate) const fn promise(index: PropertyIndex) -> Property {
         Property { kind: PropertyKind::Promise, ..Property::mechanism(index, Release::FIRST) }
@@ -66,6 +71,16 @@ impl Property {
 
     pub(crate) const fn liveness(index: PropertyIndex) -> Property {
         Property { kind: PropertyKind::Liveness, ..Property::mechanism(index, Release::NEXT) }
+    }
+
+    /// Returns a mechanism that says what a server must answer.
+    pub(crate) const fn contract(index: PropertyIndex, judges: Part) -> Property {
+        Property { judges: Some(judges), ..Property::mechanism(index, Release::new(3, 9, 0)) }
+    }
+
+    /// Returns a mechanism that follows the steps of a process. It is checked only on request.
+    pub(crate) const fn protocol(index: PropertyIndex, judges: Part) -> Property {
+        Property { judges: Some(judges), ..Property::mechanism(index, Release::NEXT) }
     }
 
     pub(crate) const fn mechanism(index: PropertyIndex, since: Release) -> Property {
@@ -81,6 +96,7 @@ impl Property {
             source: "",
             scope: "",
             exceptions: Exceptions::NONE,
+            judges: None,
         }
     }
 }

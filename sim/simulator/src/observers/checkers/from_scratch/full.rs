@@ -209,8 +209,10 @@ impl Full {
             let shorter =
                 before.incarnation == now.incarnation && now.batches < before.batches && now.end < before.end;
             if shorter
-                && let (Role::Follower(_), Some((offset, _))) =
-                    (now.role, epoch_monotone::entry_at_log_end(&view))
+                && let (Role::Follower(_), Some(offset)) = (
+                    now.role,
+                    epoch_monotone::entry_at_log_end(&view).and_then(|breach| breach.subject.offset()),
+                )
             {
                 broken.insert((epoch_monotone::INFO.name, offset));
             }
@@ -355,8 +357,9 @@ fn broken_now(committed_log: &CommittedLog, checks: &Incremental<'_>, nodes: &No
         if view.is_some_and(is_disordered) {
             broken.insert((bounds::INFO.name, seen.high_watermark));
         }
-        if let Some((offset, _)) = view
+        if let Some(offset) = view
             .and_then(|view| epoch_monotone::problem(&view, 0, checks.history.ever_deleted(committed_log)))
+            .and_then(|breach| breach.subject.offset())
         {
             broken.insert((epoch_monotone::INFO.name, offset));
         }

@@ -10,7 +10,7 @@
 //! bug that appends a batch twice puts the two copies next to each other.
 
 use crate::base::nodes::{Process, Status};
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Log};
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -37,21 +37,13 @@ pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Co
     for index in change.kept..seen.batches.len() {
         let Some(batch) = seen.batches.get(index) else { continue };
         let near = (index.saturating_sub(LOOKBACK)..index).rev().filter_map(|other| seen.batches.get(other));
-        let Some(first) = near.into_iter().find(|other| is_same(other, batch)).copied() else { continue };
-        let batch = *batch;
-        let Some((appended, sent)) = problem(&batch, &seen.batches, committed_log, context) else { continue };
-        let partition = committed_log.partition;
-        let broker = context.nodes.name(change.node);
-        let first_offset = first.base_offset;
-        let second_offset = batch.base_offset;
-        let subject = Subject::of(partition).at(batch.base_offset).with_node(change.node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}, {broker}: the log has the same batch at offsets {first_offset} and \
-                 {second_offset}. The batch was appended {appended} times, but the producer sent it only \
-                 {sent} times."
-            )]
-        });
+        let Some(first) = near.into_iter().find(|other| is_same(other, batch)) else { continue };
+        let Some((appended, sent)) = problem(batch, &seen.batches, committed_log, context) else { continue };
+        report!(context, &INFO,
+            { partition: committed_log.partition, offset: batch.base_offset, node: change.node },
+            "{partition}, {node}: the log has the same batch at offsets {first_offset} and {offset}. The batch \
+             was appended {appended} times, but the producer sent it only {sent} times.",
+            first_offset = first.base_offset);
     }
 }
 

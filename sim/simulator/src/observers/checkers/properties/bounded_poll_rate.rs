@@ -7,7 +7,7 @@
 //! So the checker counts the iterations in which the client received nothing, not the application's calls. The
 //! simulator combines consecutive iterations of that kind into one event, and reports their number to the checker.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::groups_seen::offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
@@ -20,7 +20,6 @@ pub(crate) const INFO: Property = Property {
     claim: "the loop inside a consumer's `poll` runs at most 10000 times a second while no data arrives",
     broken: "a waiting consumer busy-loops and uses a whole CPU",
     also_called: "KAFKA-10134",
-    class: PropertyClass::Cluster,
     scope: "It is checked only for consumers with a group.",
     ..Property::promise(PropertyIndex::bounded_poll_rate)
 };
@@ -64,7 +63,6 @@ impl BoundedPollRate {
         history: &History,
         context: &mut Context<'_>,
     ) {
-        let slot = context.nodes.slot(node);
         let Some(member) = context.nodes.member(node) else { return };
         let counted = Arc::make_mut(&mut self.0).entry(node).or_default();
         if !counted.add(turns, context.at) {
@@ -75,21 +73,10 @@ impl BoundedPollRate {
         };
         let count = counted.count;
         let elapsed = context.at.since(counted.since).millis();
-        let consumer_name = slot.name.clone();
         let polls = member.application.polls;
-        let subject = Subject::cluster().with_node(node);
-        let place = (committed_log.partition, Offset(i64::from(node.0)));
-        context.report_under(place, &INFO, subject, || {
-            vec![
-                format!(
-                    "{consumer_name}: the loop inside `poll` has run {count} times in {elapsed} ms without \
-                     receiving anything."
-                ),
-                format!(
-                    "The consumer's thread is RUNNABLE in KafkaConsumer.poll. The application has \
-                         called `poll` {polls} times in total."
-                ),
-            ]
-        });
+        report!(context, &INFO, { node, place: (committed_log.partition, Offset(i64::from(node.0))) },
+            "{node}: the loop inside `poll` has run {count} times in {elapsed} ms without receiving anything.";
+            "The consumer's thread is RUNNABLE in KafkaConsumer.poll. The application has called `poll` {polls} \
+             times in total.");
     }
 }

@@ -1,8 +1,6 @@
 //! `bounds`: 0 <= log start offset <= high watermark <= log end offset, and recovery point <= log end offset.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -13,7 +11,6 @@ pub(crate) const INFO: Property = Property {
     claim: "on every replica 0 <= log start <= high watermark <= log end, and recovery point <= log end",
     broken: "a replica's log start offset, high watermark and log end offset are out of order",
     also_called: "TypeOk",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::bounds)
 };
@@ -38,11 +35,10 @@ pub(crate) fn on_change(
     {
         return;
     }
-    let partition = committed_log.partition;
     let offset = committed_log.replicas[change.index].high_watermark;
-    let broker = context.nodes.name(change.node);
-    let subject = Subject::of(partition).at(offset).with_node(change.node);
-    context.report(&INFO, subject, || vec![format!("{partition}, {broker}: {}.", describe(disorder, view))]);
+    let problem = describe(disorder, view);
+    report!(context, &INFO, { partition: committed_log.partition, offset, node: change.node },
+        "{partition}, {node}: {problem}.");
 }
 
 /// The offset of a replica that is outside its bounds.

@@ -7,9 +7,7 @@
 //! broker is not checked until it has heard from the controller. By then the controller has either fenced the broker or
 //! elected it.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{Committed, CommittedLog, Drop};
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -20,7 +18,6 @@ pub(crate) const INFO: Property = Property {
          record",
     broken: "a member of the ISR lacks a committed record",
     also_called: "StrongIsr, LeaderCandidateCompleteness",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::candidate_completeness)
 };
@@ -67,7 +64,6 @@ fn check(index: usize, committed_log: &mut CommittedLog, context: &mut Context<'
     };
     let all = committed_log.missing(index, MOST_NAMED + 1);
     let seen = &committed_log.replicas[index];
-    let name = context.nodes.name(seen.node);
     let named = &all[..all.len().min(MOST_NAMED)];
     let promise = |one: &Committed| context.ledger.promise(committed_log, one, context.nodes);
     let mut promised = named.iter().map(promise).collect::<Vec<_>>().join("; ");
@@ -103,13 +99,10 @@ fn check(index: usize, committed_log: &mut CommittedLog, context: &mut Context<'
         })
         .collect();
     let what_is_missing = fates.join(" and ");
-    let line = format!("{promised}: {name} is in the ISR and may be elected leader, but {what_is_missing}.");
-    let record = context.ledger.name(committed_log.partition, &lost.batch);
-    let subject = Subject::of(committed_log.partition)
-        .at(lost.batch.base_offset)
-        .with_record(&record)
-        .with_node(seen.node);
-    context.report(&INFO, subject, || vec![line]);
+    let partition = committed_log.partition;
+    let record = &context.ledger.name(partition, &lost.batch);
+    report!(context, &INFO, { partition, offset: lost.batch.base_offset, record, node: seen.node },
+        "{promised}: {node} is in the ISR and may be elected leader, but {what_is_missing}.");
 }
 
 /// Returns whether this replica must have every committed record.

@@ -1,7 +1,7 @@
 //! `committed-group-state`: the coordinator of Kafka 4.0 and later takes a write as committed only when the high
 //! watermark has passed it. Its responses wait for that, so none shows what a failover could lose.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use kafka::broker::replica::view::Role;
 use kafka::era::Release;
 use kafka::ids::{NodeId, TopicPartition};
@@ -11,7 +11,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a group coordinator responds only with state that is below the high watermark of __consumer_offsets",
     broken: "a group coordinator responds with state that is not committed",
     also_called: "CommittedGroupState",
-    class: PropertyClass::Cluster,
     source: "KIP-848",
     scope: "It does not apply to the JoinGroup response of a classic group, which is not written to the log.",
     ..Property::mechanism(PropertyIndex::committed_group_state, Release::new(4, 0, 0))
@@ -22,23 +21,16 @@ pub(crate) fn on_replica_changed(node: NodeId, partition: TopicPartition, contex
     let Some(broker) = context.nodes.broker(node).filter(|_| context.in_force(&INFO)) else { return };
     let groups = broker.groups();
     let shard = partition.partition;
-    let Some(view) = broker.replica(partition).filter(|view| view.high_watermark < view.log.end_offset())
-    else {
-        return;
-    };
-    if groups.has_committed_its_load(shard)
+    let Some(view) = broker.replica(partition) else { return };
+    let high_watermark = view.high_watermark;
+    let end = view.log.end_offset();
+    if high_watermark < end
+        && groups.has_committed_its_load(shard)
         && !groups.has_uncommitted_writes(shard)
         && view.role == Role::Leader
     {
-        let name = context.nodes.name(node);
-        let high_watermark = view.high_watermark;
-        let end = view.log.end_offset();
-        let subject = Subject::of(partition).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{name} takes {partition} as committed up to offset {end}, but the high watermark is \
-                 {high_watermark}."
-            )]
-        });
+        report!(context, &INFO, { partition, node },
+            "{node} takes {partition} as committed up to offset {end}, but the high watermark is \
+             {high_watermark}.");
     }
 }

@@ -6,9 +6,7 @@
 //! With a static voter set, a controller whose disk was wiped still votes. Its vote can elect a leader that lacks
 //! committed records (KAFKA-14077).
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
@@ -18,7 +16,6 @@ pub(crate) const INFO: Property = Property {
     claim: "the leader of the metadata quorum has every metadata record that was ever committed",
     broken: "committed metadata is lost",
     also_called: "Raft's LeaderCompleteness",
-    class: PropertyClass::Cluster,
     source: "KIP-595",
     scope: "It is checked only with KRaft.",
     exceptions: Exception::ALL,
@@ -41,13 +38,8 @@ pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Contex
     }
     let lost = seen.committed.get(missing).expect("`missing` is an index of the committed log").base_offset;
     let last = seen.committed.last().expect("the committed log is not empty").last_offset;
-    let controller = context.nodes.name(leading.node);
-    let epoch = leading.epoch;
-    let subject = Subject::of(MetadataLog::partition()).with_offsets(lost..=last).with_node(leading.node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{controller} leads the quorum in epoch {epoch}, but lacks the committed records from offset \
-             {lost} to {last}."
-        )]
-    });
+    report!(context, &INFO, { partition: MetadataLog::partition(), offsets: lost..=last, node: leading.node },
+        "{node} leads the quorum in epoch {epoch}, but lacks the committed records from offset {lost} to \
+         {last}.",
+        epoch = leading.epoch);
 }

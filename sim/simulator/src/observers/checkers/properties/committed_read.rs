@@ -14,7 +14,7 @@ use crate::base::nodes::{Nodes, Process};
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::accounts::ledger::{Ledger, Send};
 use crate::observers::checkers::accounts::transactions::{Decided, Written};
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, TopicPartition};
@@ -60,17 +60,11 @@ pub(crate) fn on_read<'a>(
     }
     for batch in batches {
         let Some(send) = unwanted(partition, batch, ledger) else { continue };
-        let transaction_outcome =
-            ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
-        let reader = context.nodes.name(node);
+        let outcome = ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
         let offset = batch.header.base_offset;
-        let record = send.called_at(offset);
-        let line = format!(
-            "{reader} uses read_committed and received record {record} (offset {offset} of {partition}), but \
-             {transaction_outcome}."
-        );
-        let subject = Subject::of(partition).at(offset).with_record(&record).with_node(node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, offset, record: &send.called_at(offset), node },
+            "{node} uses read_committed and received record {record} (offset {offset} of {partition}), but \
+             {outcome}.");
     }
 }
 
@@ -80,16 +74,11 @@ pub fn finish(written: &Written, context: &mut Context<'_>) {
         for (batch, decided) in batches {
             let Decided::Committed(marker) = decided else { continue };
             let Some(send) = unwanted(*partition, batch, ledger) else { continue };
-            let transaction_outcome =
-                ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
+            let outcome = ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
             let offset = batch.header.base_offset;
-            let name = send.called_at(offset);
-            let line = format!(
-                "record {name} (offset {offset} of {partition}) is committed by the transaction marker at \
-                 offset {marker}, but {transaction_outcome}."
-            );
-            let subject = Subject::of(*partition).at(offset).with_record(&name);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: *partition, offset, record: &send.called_at(offset) },
+                "record {record} (offset {offset} of {partition}) is committed by the transaction marker at \
+                 offset {marker}, but {outcome}.");
         }
     }
 }

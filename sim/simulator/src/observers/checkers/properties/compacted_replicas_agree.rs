@@ -17,7 +17,7 @@
 //! at different times.
 
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Breach, Context, Property, PropertyIndex, breach, exceptions, report,
 };
 use crate::observers::checkers::observation::cleanup::{CleanupHistory, first_at};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Seen, first_disagreement};
@@ -33,7 +33,6 @@ pub(crate) const INFO: Property = Property {
          key, the same outcome for every transaction, and the same last stable offset. This is compared with the \
          leader, at the committed offsets at which both replicas have stored the same batches",
     broken: "the in-sync replicas of a compacted topic give readers different data",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::compacted_replicas_agree)
 };
@@ -184,21 +183,11 @@ impl Pair<'_> {
                 _ => continue,
             };
             if reported.insert(missed) {
-                let broker = context.nodes.name(one.seen.node);
-                let marker_type = marker.name();
-                let difference = format!(
-                    "{broker} has the transaction of producer id {producer} at offset {first}, but not its \
-                     {marker_type} marker at offset {missed}, which compaction has removed. \
-                     {effect_on_consumers}"
-                );
-                let subject = Subject::of(self.committed_log.partition).at(missed);
-                self.report(
-                    subject.with_record(&record).with_producer(producer),
-                    form,
-                    [one, other],
-                    &difference,
-                    context,
-                );
+                let difference = breach!({ offset: missed, record: &record, producer },
+                    "has the transaction of producer id {producer} at offset {first}, but not its {kind} marker \
+                     at offset {offset}, which compaction has removed. {effect_on_consumers}",
+                    kind = marker.name());
+                self.report(form, [one, other], difference, context);
             }
         }
         !reported.is_empty()
@@ -262,40 +251,23 @@ impl Pair<'_> {
                             ),
                         ),
                     };
-                let broker = context.nodes.name(replicas[0].seen.node);
-                let difference = format!(
-                    "{broker} has the value of key {key_text} at offset {offset}. {how_replicas_differ}"
+                let difference = breach!(
+                    { offset },
+                    "has the value of key {key_text} at offset {offset}. {how_replicas_differ}"
                 );
-                self.report(
-                    Subject::of(self.committed_log.partition).at(offset),
-                    form,
-                    replicas,
-                    &difference,
-                    context,
-                );
+                self.report(form, replicas, difference, context);
             }
         }
     }
 
     /// Reports how the first of two replicas differs from the second.
-    fn report(
-        &self,
-        subject: Subject,
-        kind_of_difference: &str,
-        replicas: [&Replica<'_>; 2],
-        difference: &str,
-        context: &mut Context<'_>,
-    ) {
+    fn report(&self, form: &str, replicas: [&Replica<'_>; 2], difference: Breach, context: &mut Context<'_>) {
         if context.excuses(Exception::LostRecords, exception(self.committed_log).is_some()) {
             return;
         }
-        let [broker, other_broker] = replicas.map(|replica| context.nodes.name(replica.seen.node));
-        let partition = self.committed_log.partition;
-        let line = format!(
-            "{partition}: the in-sync replicas on {broker} and {other_broker} differ ({kind_of_difference}): \
-             {difference}."
-        );
-        let subject = subject.with_node(replicas[0].seen.node);
-        context.report(&INFO, subject, || vec![line]);
+        let [node, peer] = replicas.map(|replica| replica.seen.node);
+        let Breach { subject, clause } = difference;
+        report!(context, &INFO, { partition: self.committed_log.partition, node, peer, ..subject },
+            "{partition}: the in-sync replicas on {node} and {peer} differ ({form}): {node} {clause}.");
     }
 }

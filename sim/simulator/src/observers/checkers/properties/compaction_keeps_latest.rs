@@ -12,9 +12,7 @@
 //! checker reports that removal only if the replica then truncates the later record. It reports nothing if another
 //! committed record has replaced the removed one.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::cleanup::{AtRisk, CleanupHistory, Removal, RemovalCause};
 use crate::observers::checkers::observation::clocks::Clock;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Log, find};
@@ -30,7 +28,6 @@ pub(crate) const INFO: Property = Property {
     claim: "compaction keeps the value of every key that is the latest committed one at that time, changes no \
          record's order, offset or contents, and keeps tombstones and transaction markers for delete.retention.ms",
     broken: "compaction removes or changes a record that it must keep",
-    class: PropertyClass::Cluster,
     source: "KIP-534",
     scope: "It does not apply to records without a key.",
     exceptions: Exception::ALL,
@@ -180,11 +177,8 @@ impl<'a> Check<'a> {
     }
 
     pub fn report(&self, offset: Offset, what: &str, context: &mut Context<'_>) {
-        let partition = self.committed_log.partition;
-        let broker = context.nodes.name(self.cleaning.node);
-        let line = format!("{partition}, offset {offset}: the cleaner of {broker} {what}.");
-        let subject = Subject::of(partition).at(offset).with_node(self.cleaning.node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition: self.committed_log.partition, offset, node: self.cleaning.node },
+            "{partition}, offset {offset}: the cleaner of {node} {what}.");
     }
 
     /// Compares a batch from before the compaction with what the log cleaner has kept of it.
@@ -366,15 +360,11 @@ pub(crate) fn on_truncation(
                 }
                 continue;
             }
-            let line = format!(
-                "{}, offset {offset}: the cleaner of {} removed the latest committed value of key {}, because the \
-                 uncommitted record at offset {later_offset} had the same key. The broker has now truncated that record.",
-                committed_log.partition,
-                context.nodes.name(node),
-                key_name(&risk.key)
-            );
-            let subject = Subject::of(committed_log.partition).at(offset).with_node(node);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: committed_log.partition, offset, node },
+                "{partition}, offset {offset}: the cleaner of {node} removed the latest committed value of key \
+                 {key}, because the uncommitted record at offset {later_offset} had the same key. The broker has \
+                 now truncated that record.",
+                key = key_name(&risk.key));
             if let Some(removal) = cleanup.compacted.get_mut(&(offset, batch.crc)) {
                 removal.cause = RemovalCause::LatestValue;
             }

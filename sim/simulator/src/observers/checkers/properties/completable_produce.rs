@@ -4,7 +4,7 @@
 //! the high watermark or changes the ISR must try to complete the waiting requests. If it does not, the request times
 //! out and the producer retries records that are already committed.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -14,28 +14,18 @@ pub(crate) const INFO: Property = Property {
     claim: "a produce request that waits for the high watermark completes as soon as the high watermark \
          has passed all its batches",
     broken: "a produce request keeps waiting although its records are committed",
-    class: PropertyClass::Cluster,
     ..Property::promise(PropertyIndex::completable_produce)
 };
 
 #[inline]
 pub(crate) fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Context<'_>) {
     let seen = &committed_log.replicas[change.index];
-    if seen.role != Role::Leader {
-        return;
+    let partition = committed_log.partition;
+    if seen.role == Role::Leader
+        && context.nodes.broker(change.node).is_some_and(|broker| broker.has_completable_produce(partition))
+    {
+        report!(context, &INFO, { partition, offset: seen.high_watermark, node: change.node },
+            "{partition}: a produce request still waits on {node}, although the high watermark ({offset}) has \
+             passed its records.");
     }
-    let broker = context.nodes.broker(change.node);
-    if !broker.is_some_and(|broker| broker.has_completable_produce(committed_log.partition)) {
-        return;
-    }
-    let leader = context.nodes.name(change.node);
-    let high_watermark = seen.high_watermark;
-    let subject = Subject::of(committed_log.partition).at(high_watermark).with_node(change.node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: a produce request still waits on {leader}, although the high watermark \
-             ({high_watermark}) has passed its records.",
-            partition = committed_log.partition
-        )]
-    });
 }

@@ -1,7 +1,7 @@
 //! `complete-target`: the target assignment of a consumer group fits what its members subscribe to.
 
 use crate::base::groups::GroupView;
-use crate::observers::checkers::findings::{Breach, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Breach, Property, PropertyIndex, breach};
 use crate::observers::checkers::observation::consumer_groups_seen::{MemberChange, member_changes};
 use kafka::collections::{Collect, SortedMap};
 use kafka::era::Release;
@@ -15,7 +15,6 @@ pub(crate) const INFO: Property = Property {
          topic that it has unsubscribed from",
     broken: "the assignment of a consumer group does not fit its subscriptions",
     also_called: "CompleteTarget",
-    class: PropertyClass::Cluster,
     source: "KIP-848",
     ..Property::mechanism(PropertyIndex::complete_target, Release::new(4, 0, 0))
 };
@@ -54,9 +53,9 @@ fn unsubscribed(view: GroupView<'_>, group: &ConsumerGroup) -> Option<Breach> {
         let assigned = view.coordinator.topics().named(member.assignment.assigned.keys());
         let kept = assigned.into_iter().find(|of| !member.subscription.topics.contains(of.topic.name()))?;
         let client = &member.subscription.client;
-        let sentence =
-            format!("{client} has unsubscribed from {}, but is not told to revoke {kept}.", kept.topic);
-        Some(Breach::of(id, Some(kept), sentence))
+        Some(breach!({ partition: kept, member: id },
+            "{client} has unsubscribed from {topic}, but is not told to revoke {partition}",
+            topic = kept.topic))
     })
 }
 
@@ -75,8 +74,8 @@ fn in_target(view: GroupView<'_>, group: &ConsumerGroup) -> Option<Breach> {
             } else {
                 continue;
             };
-            let sentence = format!("the target for epoch {epoch} gives {partition} to {recipient}.");
-            return Some(Breach::of(id, Some(partition), sentence));
+            return Some(breach!({ partition, member: id },
+                "the target for epoch {epoch} gives {partition} to {recipient}"));
         }
     }
     let subscribed =
@@ -84,8 +83,9 @@ fn in_target(view: GroupView<'_>, group: &ConsumerGroup) -> Option<Breach> {
     let mut all = subscribed.into_iter().filter_map(|name| topics.get(name)).flat_map(|info| {
         (0..info.partitions).map(|partition| TopicPartition { topic: info.topic, partition })
     });
-    let missing = all.find(|partition| !owners.contains_key(partition))?;
-    let sentence =
-        format!("the target for epoch {epoch} gives {missing} to no member, and no other target is due.");
-    Some(Breach { subject: Subject::of(missing), sentence })
+    let partition = all.find(|partition| !owners.contains_key(partition))?;
+    Some(breach!(
+        { partition },
+        "the target for epoch {epoch} gives {partition} to no member, and no other target is due"
+    ))
 }

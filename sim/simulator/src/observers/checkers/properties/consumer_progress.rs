@@ -2,9 +2,7 @@
 
 use super::excuse::{is_blocked_group, readable_end};
 use crate::base::nodes::{Nodes, Process};
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::groups_seen::{GroupsSeen, members};
 use crate::observers::checkers::observation::history::History;
@@ -23,7 +21,6 @@ pub(crate) const INFO: Property = Property {
          that has a leader",
     broken: "a consumer group keeps running but makes no progress",
     also_called: "Liveness: consumer groups make progress",
-    class: PropertyClass::Cluster,
     scope: "It assumes that processing a record takes less than 30 seconds.",
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::consumer_progress)
@@ -66,9 +63,10 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
             {
                 continue;
             }
-            let line = line(name, partition, offset, context.at.since(since));
-            let subject = Subject::of(partition).at(offset).with_group(name);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition, offset, group: name },
+                "group {group} has been stuck at offset {offset} of {partition} for {seconds} s, although there \
+                 are records to read.",
+                seconds = context.at.since(since).millis() / 1000);
         }
     }
 }
@@ -89,12 +87,4 @@ fn has_processed_all(node: NodeId, member: &Member, committed_log: &CommittedLog
 fn first_commit_time_from(committed_log: &CommittedLog, offset: Offset) -> Option<Time> {
     let index = committed_log.committed.partition_point(|old| old.batch.last_offset < offset);
     committed_log.committed.get(index).map(|committed| committed.at)
-}
-
-fn line(group: &str, partition: TopicPartition, offset: Offset, stored: Micros) -> String {
-    let seconds = stored.millis() / 1000;
-    format!(
-        "group {group} has been stuck at offset {offset} of {partition} for {seconds} s, although \
-             there are records to read."
-    )
 }

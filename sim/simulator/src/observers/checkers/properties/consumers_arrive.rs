@@ -3,7 +3,7 @@
 use super::excuse::{is_blocked_group, knows_nobody, readable_end};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Breach, Context, Property, PropertyIndex, breach, exceptions, report,
 };
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
@@ -18,7 +18,6 @@ pub(crate) const INFO: Property = Property {
          the leader",
     broken: "a consumer never reaches the high watermark",
     also_called: "Liveness: consumers make progress",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::consumers_arrive)
 };
@@ -47,39 +46,31 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
             continue;
         }
         for committed_log in history.committed_logs() {
-            let Some((offset, line)) = lag(consumer, &slot.name, committed_log, nodes) else { continue };
+            let Some(Breach { subject, clause }) = lag(consumer, committed_log, nodes) else { continue };
             let is_blocked = consumer
                 .member()
                 .is_some_and(|member| is_blocked_group(member.membership.group(), history, context));
             if !context.excuses(Exception::NoKnownBroker, knows_nobody(node, nodes))
                 && !context.excuses(Exception::BlockedGroup, is_blocked)
             {
-                let subject = Subject::of(committed_log.partition).at(offset).with_node(node);
-                context.report(&INFO, subject, || vec![line]);
+                report!(context, &INFO, { node, ..subject }, "{node} {clause}.");
             }
         }
     }
 }
 
-/// Returns the first offset of a partition that a consumer has yet to read, and a sentence about it.
-fn lag(
-    consumer: &Consumer,
-    name: &str,
-    committed_log: &CommittedLog,
-    nodes: &Nodes,
-) -> Option<(Offset, String)> {
+/// Returns how a consumer is behind in a partition, with the first offset that it has yet to read.
+fn lag(consumer: &Consumer, committed_log: &CommittedLog, nodes: &Nodes) -> Option<Breach> {
     let partition = committed_log.partition;
     let leader = committed_log.leader()?;
     let end = readable_end(consumer, committed_log, nodes)?;
     // A consumer that seeks to the end is not behind, unless it cannot even ask for that offset.
     let is_behind = |to: End| to == End::Earliest || consumer.metadata().doubts(partition);
     if leader.start < end && awaited_offset(consumer, partition).is_some_and(is_behind) {
-        return Some((leader.start, format!("{name} still has no position in {partition}.")));
+        return Some(breach!({ partition, offset: leader.start }, "still has no position in {partition}"));
     }
-    let position = consumer.position(partition).filter(|position| *position < end)?;
+    let offset = consumer.position(partition).filter(|position| *position < end)?;
     let limit = if end < leader.high_watermark { "last stable offset" } else { "high watermark" };
-    Some((
-        position,
-        format!("{name} has read {partition} only up to offset {position}, but the {limit} is {end}."),
-    ))
+    Some(breach!({ partition, offset },
+        "has read {partition} only up to offset {offset}, but the {limit} is {end}"))
 }

@@ -4,7 +4,7 @@
 //! commit that is in its log, the group loses that commit and processes the records again.
 
 use crate::observers::checkers::findings::{
-    Breach, Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Breach, Context, Property, PropertyClass, PropertyIndex, breach, exceptions, report,
 };
 use crate::observers::checkers::observation::groups_seen::GroupsSeen;
 use crate::observers::checkers::observation::history::History;
@@ -49,12 +49,8 @@ pub(crate) fn on_replica_changed(
     if let Some(reason) = inconsistency
         && !context.excuses(Exception::DamagedLog, is_damaged())
     {
-        let line = format!(
-            "{} cannot load {partition}, and serves none of its groups: {reason}.",
-            context.nodes.name(node)
-        );
-        let subject = Subject::of(partition).with_node(node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, node },
+            "{node} cannot load {partition}, and serves none of its groups: {reason}.");
     }
     let Some(taken_over) = groups.taken_over(node, partition, context.nodes) else { return };
     let (Some(committed_log), Some(broker)) = (history.get(partition), context.nodes.broker(node)) else {
@@ -94,18 +90,11 @@ pub(crate) fn on_replica_changed(
             {
                 continue;
             }
-            let broker_name = context.nodes.name(node);
-            let offset = stored.offset;
-            let line = format!(
-                "{broker_name} has become the coordinator of group {name}, but has not loaded the group's committed \
-                 offset {offset} for partition {consumed_partition}."
-            );
-            let explanation = format!(
-                "The offset commit is in the coordinator's log, at offset {log_offset} of {partition}.",
-                log_offset = stored.appended_at
-            );
-            let subject = Subject::of(partition).at(stored.appended_at).with_group(name).with_node(node);
-            context.report(&INFO, subject, || vec![line, explanation]);
+            report!(context, &INFO, { partition, offset: stored.appended_at, group: name, node },
+                "{node} has become the coordinator of group {group}, but has not loaded the group's committed \
+                 offset {committed} for partition {consumed_partition}.",
+                committed = stored.offset;
+                "The offset commit is in the coordinator's log, at offset {offset} of {partition}.");
         }
     }
 }
@@ -118,9 +107,8 @@ pub(crate) fn other_targets(before: &ConsumerGroup, loaded: &ConsumerGroup) -> O
     let (id, member) = common.find(|(id, _)| before.target(id) != loaded.target(id))?;
     let client = &member.subscription.client;
     let epoch = loaded.assignment_epoch;
-    let sentence =
-        format!("the new coordinator has not loaded the target assignment of {client} for epoch {epoch}.");
-    Some(Breach::of(id, None, sentence))
+    Some(breach!({ member: id },
+        "the new coordinator has not loaded the target assignment of {client} for epoch {epoch}"))
 }
 
 /// Returns whether a coordinator has missed an offset commit that is in its log. A commit is missed if neither it nor a

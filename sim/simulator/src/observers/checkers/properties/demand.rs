@@ -1,7 +1,7 @@
 //! What a contract requires of the response to a request.
 
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::Property;
+use crate::observers::checkers::findings::{Breach, Context, Property, report};
 use crate::observers::checkers::observation::exchange::Exchange;
 use kafka::error::ErrorCode;
 use kafka::group::metadata::CommittedRecord;
@@ -65,16 +65,18 @@ impl Required {
     }
 }
 
-/// Returns the start of a sentence that says what a server has answered.
-pub(crate) fn describe(
+/// Reports what a server has answered. `entry` is the partition of the response that has the answer, if any.
+pub(crate) fn report_answer(
+    property: &Property,
     exchange: Exchange,
     response: &Response,
     entry: Option<TopicPartition>,
-    answer: &str,
-    nodes: &Nodes,
-) -> String {
-    let server = nodes.slot(exchange.server);
-    let api = response.api().map_or("a", |api| api.name_in(&server.era));
+    answer: Breach,
+    context: &mut Context<'_>,
+) {
+    let api = response.api().map_or("a", |api| api.name_in(&context.nodes.slot(exchange.server).era));
     let of = entry.map(|partition| format!(" for {partition}")).unwrap_or_default();
-    format!("{} answers the {api} request of {}{of} with {answer}", server.name, nodes.name(exchange.client))
+    let Breach { subject, clause } = answer;
+    report!(context, property, { node: exchange.server, peer: exchange.client, ..subject },
+        "{node} answers the {api} request of {peer}{of} with {clause}.");
 }

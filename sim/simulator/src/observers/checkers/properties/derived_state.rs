@@ -5,9 +5,7 @@
 //! comparisons are in the core's files `invariants.rs`.
 
 use crate::engine::disk::SimDisk;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::quorum_seen::QuorumSeen;
 use kafka::era::Release;
@@ -22,7 +20,6 @@ pub(crate) const INFO: Property = Property {
          truncations, elections and other changes before then. State that also depends on deleted or uncommitted \
          records does not follow from the log",
     broken: "a node's state does not follow from its log",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::derived_state, Release::new(4, 0, 0))
 };
@@ -87,9 +84,9 @@ pub(crate) fn check_controller(node: NodeId, quorum: &QuorumSeen, disk: &SimDisk
     let metadata = MetadataLog::partition();
     report(node, metadata, raft.check_derived_state(&mut disk.clone()), context);
     if let Err(difference) = controller.check_derived_state() {
-        let line = format!("{metadata} on {}: {difference}.", context.nodes.name(node));
-        let subject = Subject::of(controller.invalid_partition().unwrap_or(metadata)).with_node(node);
-        context.report_under((metadata, Offset::ZERO), &INFO, subject, || vec![line]);
+        let partition = controller.invalid_partition().unwrap_or(metadata);
+        report!(context, &INFO, { partition, node, place: (metadata, Offset::ZERO) },
+            "{metadata} on {node}: {difference}.");
     }
     let elections = controller.check_elections();
     let has_failure =
@@ -101,8 +98,6 @@ pub(crate) fn check_controller(node: NodeId, quorum: &QuorumSeen, disk: &SimDisk
 
 fn report(node: NodeId, partition: TopicPartition, checked: Result<(), String>, context: &mut Context<'_>) {
     if let Err(difference) = checked {
-        let line = format!("{partition} on {}: {difference}.", context.nodes.name(node));
-        let subject = Subject::of(partition).with_node(node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, node }, "{partition} on {node}: {difference}.");
     }
 }

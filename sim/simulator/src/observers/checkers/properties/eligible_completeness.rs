@@ -4,9 +4,7 @@
 //! not advance while the ISR is smaller than `min.insync.replicas`, and because a broker leaves the set when it
 //! registers after an unclean shutdown.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::{Change, may_be_unclean};
 use kafka::broker::replica::view::Role;
@@ -16,7 +14,6 @@ pub(crate) const INFO: Property = Property {
     name: "eligible-completeness",
     claim: "every running eligible leader replica (ELR) that no reassignment is removing has every committed record",
     broken: "an eligible leader replica lacks a committed record",
-    class: PropertyClass::Cluster,
     source: "KIP-966",
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::eligible_completeness, Release::NEXT)
@@ -55,7 +52,6 @@ pub(crate) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'
             continue;
         }
         let node = seen.node;
-        let name = nodes.name(node);
         let Some(missing) = committed_log.first_missing(index) else { continue };
         if context.excuses(Exception::RestartedBroker, committed_log.replicas[index].role == Role::Idle) {
             continue;
@@ -67,11 +63,7 @@ pub(crate) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'
             context.count(Exception::PermittedLoss);
             continue;
         };
-        let subject = Subject::of(partition).at(offset).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: {name} is an eligible leader replica, but lacks the committed offset {offset}."
-            )]
-        });
+        report!(context, &INFO, { partition, offset, node },
+            "{partition}: {node} is an eligible leader replica, but lacks the committed offset {offset}.");
     }
 }

@@ -7,7 +7,7 @@
 //! The checker uses what the controller knows when the partition state is written. It does not check whether a follower
 //! has restarted since its fetch. The broker epochs of KIP-903 are checked only in KRaft mode.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, StateChange};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
@@ -17,7 +17,6 @@ pub(crate) const INFO: Property = Property {
     claim: "no broker enters the ISR if the controller knows that it is down or shutting down",
     broken: "a broker that is down or shutting down joins the ISR",
     also_called: "EligibleIsr",
-    class: PropertyClass::Cluster,
     source: "KIP-841",
     ..Property::mechanism(PropertyIndex::eligible_isr, Release::new(3, 3, 0))
 };
@@ -34,15 +33,9 @@ pub(crate) fn on_state(change: &StateChange, committed_log: &CommittedLog, conte
     let Some(member) = ineligible(&change.entered, |member| controller.controller_knows(member)) else {
         return;
     };
-    let broker = context.broker_name(member);
-    let subject = context.replica(committed_log.partition, member);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!(
-            "{partition}: {broker} joins the ISR although the controller knows that it is down or shutting down.",
-            partition = change.partition
-        )]
-    });
+    let partition = committed_log.partition;
+    report!(context, &INFO, { partition, node: member, place: (partition, committed_log.committed_end()) },
+        "{partition}: {node} joins the ISR although the controller knows that it is down or shutting down.");
 }
 
 /// Returns the first broker in `entered` that is down or shutting down. `entered` lists the brokers that have just

@@ -2,9 +2,7 @@
 //!
 //! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{Committed, CommittedLog, Declared, Seen};
 use crate::observers::checkers::observation::history::History;
 use kafka::broker::replica::view::Role;
@@ -19,7 +17,6 @@ pub(crate) const INFO: Property = Property {
          of the committed records",
     broken: "the end offset that a client receives decreases",
     also_called: "AppliedHwMonotone",
-    class: PropertyClass::Cluster,
     source: "KIP-207",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::end_offset_monotone)
@@ -94,13 +91,8 @@ pub(crate) fn check(
     };
     let end = committed_end(committed_log);
     if offset > end && !context.excuses(Exception::PermittedLoss, is_from_deposed_leader()) {
-        let client = context.nodes.name(node);
-        let subject = Subject::of(partition).at(offset).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: {client} received end offset {offset}, but the committed records end at {end}."
-            )]
-        });
+        report!(context, &INFO, { partition, offset, node },
+            "{partition}: {node} received end offset {offset}, but the committed records end at {end}.");
     }
     let Some((earlier_offset, earlier_broker)) = before.filter(|(earlier, _)| offset < *earlier) else {
         return;
@@ -120,14 +112,7 @@ pub(crate) fn check(
     {
         return;
     }
-    let client = context.nodes.name(node);
-    let first_broker = context.broker_name(earlier_broker);
-    let second_broker = context.broker_name(broker);
-    let subject = Subject::of(partition).at(offset).with_node(node);
-    context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: {client} received end offset {earlier_offset} from {first_broker}, and then the lower \
-                     end offset {offset} from {second_broker}."
-            )]
-        });
+    report!(context, &INFO, { partition, offset, node, peer: earlier_broker, second_peer: broker },
+        "{partition}: {node} received end offset {earlier_offset} from {peer}, and then the lower end offset \
+         {offset} from {second_peer}.");
 }

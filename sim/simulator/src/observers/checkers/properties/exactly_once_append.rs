@@ -11,7 +11,7 @@
 
 use crate::observers::checkers::accounts::ledger::Ledger;
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
@@ -45,14 +45,9 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
         return;
     }
     for index in change.committed_from..committed_log.committed.len() {
-        let Some((first, second)) = problem(committed_log, index, context) else { continue };
-        let partition = committed_log.partition;
-        let subject = Subject::of(partition).at(second);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: the batch at offset {first} is committed a second time at offset {second}."
-            )]
-        });
+        let Some((first, offset)) = problem(committed_log, index, context) else { continue };
+        report!(context, &INFO, { partition: committed_log.partition, offset },
+            "{partition}: the batch at offset {first} is committed a second time at offset {offset}.");
     }
 }
 

@@ -3,10 +3,8 @@
 //! No fault of a machine or of the network explains such an error. Unusual settings can, so the property is checked
 //! only on request.
 
-use super::demand::describe;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use super::demand::report_answer;
+use crate::observers::checkers::findings::{Context, Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::exchange::Exchange;
 use kafka::consumer::protocol::read_assignment;
 use kafka::era::Release;
@@ -20,9 +18,9 @@ pub(crate) const INFO: Property = Property {
     claim: "no request of a producer, a consumer or a follower fails as malformed or unsupported, or with \
          UNKNOWN_SERVER_ERROR",
     broken: "a correct request fails with an error that only a bug explains",
-    class: PropertyClass::Cluster,
     scope: "The requests of operators are not checked.",
     exceptions: Exception::ALL,
+    judges: Some(Part::Answering),
     ..Property::mechanism(PropertyIndex::expected_errors, Release::NEXT)
 };
 
@@ -58,10 +56,8 @@ pub(crate) fn on_response(exchange: Exchange, response: &Response, context: &mut
     {
         return;
     }
-    let line = describe(exchange, response, None, &format!("{error:?}"), context.nodes);
     // Many of these responses name no partition, so the violation belongs to the cluster as a whole.
-    let subject = Subject::cluster().with_node(exchange.server);
-    context.report(&INFO, subject, || vec![format!("{line}.")]);
+    report_answer(&INFO, exchange, response, None, breach!("{error:?}"), context);
 }
 
 /// Returns whether the server has a classic group that has not chosen its assignor, or that owns a partition which its

@@ -4,7 +4,9 @@
 //! another producer returns. Every send of the first producer after that must fail. The coordinator aborts the
 //! transaction that contains its earlier sends.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{
+    Context, Property, PropertyClass, PropertyIndex, Subject, report,
+};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
 use kafka::ids::Offset;
@@ -24,14 +26,16 @@ pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context
     let Delivery::Acked { send, partition, base_offset, .. } = delivery else { return };
     let Some(successor) = context.ledger.transactions.successor_at(*send) else { return };
     let Some(entry) = context.ledger.get(*send).filter(|_| history.get(*partition).is_some()) else { return };
-    let producer = context.nodes.name(entry.producer);
-    let successor = context.nodes.name(successor);
-    let line = format!(
-        "{producer} sent {record} to {partition} after {successor} took over its transactional.id, and \
-             the record was acknowledged.",
-        record = entry.name()
-    );
-    let mut subject = Subject::of(*partition).with_record(&entry.name()).with_node(entry.producer);
-    subject.offsets = base_offset.map(|offset| offset..=offset);
-    context.report_under((*partition, base_offset.unwrap_or(Offset::NONE)), &INFO, subject, || vec![line]);
+    let subject = Subject { offsets: base_offset.map(|offset| offset..=offset), ..Subject::cluster() };
+    let place = (*partition, base_offset.unwrap_or(Offset::NONE));
+    report!(context, &INFO, {
+            partition: *partition,
+            record: &entry.name(),
+            node: entry.producer,
+            peer: successor,
+            place,
+            ..subject
+        },
+        "{node} sent {record} to {partition} after {peer} took over its transactional.id, and the record was \
+         acknowledged.");
 }

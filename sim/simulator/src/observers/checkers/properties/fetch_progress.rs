@@ -6,7 +6,7 @@
 
 use super::excuse::readable_end;
 use crate::base::nodes::{Process, Status};
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::ids::NodeId;
 
@@ -16,7 +16,6 @@ pub(crate) const INFO: Property = Property {
          consumer's last three fetches of a readable offset all failed because of a disconnect",
     broken: "a consumer fetches the same offset forever",
     also_called: "Liveness: fetches make progress",
-    class: PropertyClass::Cluster,
     ..Property::liveness(PropertyIndex::fetch_progress)
 };
 
@@ -35,14 +34,10 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
             if failed_fetches >= STUCK_AFTER_FETCHES
                 && Some(position) < readable_end(consumer, committed_log, nodes)
             {
-                let line = format!(
-                    "{consumer} has sent {failed_fetches} fetches for offset {position} of {partition} \
-                         without getting a response; the high watermark is {high_watermark}.",
-                    consumer = slot.name,
-                    high_watermark = leader.high_watermark
-                );
-                let subject = Subject::of(partition).at(position).with_node(node);
-                context.report(&INFO, subject, || vec![line]);
+                report!(context, &INFO, { partition, offset: position, node },
+                    "{node} has sent {failed_fetches} fetches for offset {offset} of {partition} without getting \
+                     a response; the high watermark is {high_watermark}.",
+                    high_watermark = leader.high_watermark);
             }
         }
     }

@@ -1,9 +1,7 @@
 //! `group-converges`: a consumer group becomes stable once no member joins or leaves.
 
 use super::excuse::is_blocked_group;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::{GroupsSeen, current, led_offsets_partition};
 use crate::observers::checkers::observation::history::History;
 use kafka::group::metadata::GroupState;
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run every group with members is stable, and has had the same generation or epoch for 15 seconds",
     broken: "a consumer group never stops rebalancing",
     also_called: "GroupConverges",
-    class: PropertyClass::Cluster,
     scope: "It assumes that no step changes the members of a group in the last 15 seconds of the run.",
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::group_converges)
@@ -51,14 +48,12 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
         } else {
             String::new()
         };
-        let line = format!(
-            "group {group_id} was not stable in the last {seconds} s of the run: it is {group_state} in \
+        let partition = committed_log.partition;
+        let place = (partition, Offset(i64::from(group.generation())));
+        report!(context, &INFO, { partition, group: group_id, place },
+            "group {group} was not stable in the last {seconds} s of the run: it is {group_state} in \
              {generation}{began}.",
-            seconds = MIN_STABLE_TIME.millis() / 1000
-        );
-        let subject = Subject::of(committed_log.partition).with_group(group_id);
-        let place = (committed_log.partition, Offset(i64::from(group.generation())));
-        context.report_under(place, &INFO, subject, || vec![line]);
+            seconds = MIN_STABLE_TIME.millis() / 1000);
     }
 }
 

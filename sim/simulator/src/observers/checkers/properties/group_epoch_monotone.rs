@@ -1,8 +1,6 @@
 //! `group-epoch-monotone`: the three epochs of a consumer group are in order, and none that is committed falls.
 
-use crate::observers::checkers::findings::{
-    Breach, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Breach, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::consumer_groups_seen::member_changes;
 use kafka::era::Release;
 use kafka::group::consumer::ConsumerGroup;
@@ -13,7 +11,6 @@ pub(crate) const INFO: Property = Property {
          None of them falls once it is committed, as long as a member stays in the group",
     broken: "an epoch of a consumer group falls or is out of order",
     also_called: "GroupEpochMonotone",
-    class: PropertyClass::Cluster,
     source: "KIP-848",
     scope: "A static member's own epoch may fall, as it does when the member leaves or is replaced.",
     exceptions: Exception::ALL,
@@ -30,17 +27,12 @@ pub(crate) fn out_of_order(group: &ConsumerGroup) -> Option<Breach> {
     let epoch = group.epoch;
     let assigned = group.assignment_epoch;
     if assigned > epoch {
-        let sentence = format!("the assignment epoch is {assigned}, but the group epoch only {epoch}.");
-        return Some(Breach { subject: Subject::cluster(), sentence });
+        return Some(breach!("the assignment epoch is {assigned}, but the group epoch only {epoch}"));
     }
     let (id, member) = group.members.iter().find(|(_, member)| member.assignment.epoch > assigned)?;
     let client = &member.subscription.client;
     let own = member.assignment.epoch;
-    Some(Breach::of(
-        id,
-        None,
-        format!("{client} is in epoch {own}, but the assignment epoch is only {assigned}."),
-    ))
+    Some(breach!({ member: id }, "{client} is in epoch {own}, but the assignment epoch is only {assigned}"))
 }
 
 /// Returns which epoch has fallen between two committed states of a group.
@@ -54,17 +46,13 @@ pub(crate) fn fallen(before: &ConsumerGroup, now: &ConsumerGroup) -> Option<Brea
         ("the assignment epoch", before.assignment_epoch, now.assignment_epoch),
     ];
     if let Some((what, was, is)) = of_group.into_iter().find(|(_, was, is)| is < was) {
-        return Some(Breach {
-            subject: Subject::cluster(),
-            sentence: format!("{what} falls from {was} to {is}."),
-        });
+        return Some(breach!("{what} falls from {was} to {is}"));
     }
     member_changes(&before.members, &now.members).into_iter().find_map(|change| {
         let member = change.now.filter(|member| member.subscription.instance.is_none())?;
         let was = change.before?.assignment.epoch;
         let is = member.assignment.epoch;
         let client = &member.subscription.client;
-        (is < was)
-            .then(|| Breach::of(change.id, None, format!("the epoch of {client} falls from {was} to {is}.")))
+        (is < was).then(|| breach!({ member: change.id }, "the epoch of {client} falls from {was} to {is}"))
     })
 }

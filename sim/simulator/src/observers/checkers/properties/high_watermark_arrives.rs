@@ -5,9 +5,7 @@
 
 use super::excuse::is_below_minimum;
 use super::min_isr_high_watermark;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::observation::history::History;
 use kafka::group::OFFSETS_TOPIC;
@@ -21,7 +19,6 @@ pub(crate) const INFO: Property = Property {
          in the ISR",
     broken: "the high watermark stays behind, although every ISR member has the records",
     also_called: "HwEventuallyAdvances",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::high_watermark_arrives)
 };
@@ -48,16 +45,15 @@ pub fn finish(history: &History, context: &mut Context<'_>) {
         if committed_log.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
             continue;
         }
-        if let Some((leader, follower)) = lagging_follower(committed_log) {
-            let line = format!(
-                "{partition}: {follower} is in the ISR, but its high watermark stays at \
-                 {follower_high_watermark}, while its leader's is {leader_high_watermark}.",
-                follower = context.nodes.name(follower.node),
-                follower_high_watermark = follower.high_watermark,
-                leader_high_watermark = leader.high_watermark
-            );
-            let subject = Subject::of(partition).at(follower.high_watermark).with_node(follower.node);
-            context.report(&INFO, subject, || vec![line]);
+        let lags = |seen: &Seen, leader: &Seen| {
+            seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
+        };
+        if let Some((leader, follower)) = committed_log.follower_behind(lags) {
+            report!(context, &INFO,
+                { partition, offset: follower.high_watermark, node: follower.node, peer: leader.node },
+                "{partition}: {node} is in the ISR, but its high watermark stays at {offset}, while its leader's \
+                 is {of_leader}.",
+                of_leader = leader.high_watermark);
         }
         let Some((leader, end)) = stalled_leader(committed_log) else { continue };
         let is_too_small = is_below_minimum(committed_log, context.nodes);
@@ -66,23 +62,10 @@ pub fn finish(history: &History, context: &mut Context<'_>) {
         {
             continue;
         }
-        let line = format!(
-            "{partition}: every member of the ISR has reached offset {end}, but {leader}'s high watermark \
-             stays at {high_watermark}.",
-            leader = context.nodes.name(leader.node),
-            high_watermark = leader.high_watermark
-        );
-        let subject = Subject::of(partition).at(leader.high_watermark).with_node(leader.node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, offset: leader.high_watermark, node: leader.node },
+            "{partition}: every member of the ISR has reached offset {end}, but {node}'s high watermark stays at \
+             {offset}.");
     }
-}
-
-/// Looks for a follower in the ISR that has all committed records, but has a lower high watermark than the current
-/// leader. If there is one, returns the leader and that follower.
-fn lagging_follower(committed_log: &CommittedLog) -> Option<(&Seen, &Seen)> {
-    committed_log.follower_behind(|seen, leader| {
-        seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
-    })
 }
 
 /// Returns the current leader and the lowest log end offset in the ISR, if the leader's high watermark is below that

@@ -4,7 +4,7 @@
 //! fetch late. `leader-completeness` checks that the new leader still has the records, and `end-offset-monotone` checks
 //! what clients see.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Part, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -14,7 +14,7 @@ pub(crate) const INFO: Property = Property {
     claim: "a leader's high watermark never decreases within one leader epoch",
     broken: "a leader's high watermark decreases",
     also_called: "TrueHwMonotone",
-    class: PropertyClass::Cluster,
+    judges: Some(Part::Committing),
     ..Property::promise(PropertyIndex::high_watermark_monotone)
 };
 
@@ -23,16 +23,10 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
     let seen = &committed_log.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };
     if seen.role == Role::Leader && !change.role_changed && seen.high_watermark < before {
-        let now = seen.high_watermark;
-        let epoch = seen.leader_epoch;
-        let broker = context.nodes.name(change.node);
-        let subject = Subject::of(committed_log.partition).at(now).with_node(change.node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: the high watermark of the leader {broker} decreased from {before} to {now} \
-                 within leader epoch {epoch}.",
-                partition = committed_log.partition
-            )]
-        });
+        report!(context, &INFO,
+            { partition: committed_log.partition, offset: seen.high_watermark, node: change.node },
+            "{partition}: the high watermark of the leader {node} decreased from {before} to {offset} within \
+             leader epoch {epoch}.",
+            epoch = seen.leader_epoch);
     }
 }

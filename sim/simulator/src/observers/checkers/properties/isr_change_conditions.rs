@@ -2,8 +2,7 @@
 //! eligible members.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
-use kafka::era::Release;
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::error::ErrorCode;
 use kafka::ids::TopicPartition;
 use kafka::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse, IsrChange};
@@ -15,10 +14,9 @@ pub(crate) const INFO: Property = Property {
     claim: "a KRaft controller refuses an AlterPartition request with an outdated broker, leader or partition epoch, \
          and one whose ISR has a broker that is fenced, is shutting down or has restarted",
     broken: "a controller accepts an ISR change that it must refuse",
-    class: PropertyClass::Cluster,
     source: "KIP-497, KIP-841, KIP-903",
     scope: "It is checked only with KRaft.",
-    ..Property::mechanism(PropertyIndex::isr_change_conditions, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::isr_change_conditions, Part::Controlling)
 };
 
 pub(crate) fn on_request(

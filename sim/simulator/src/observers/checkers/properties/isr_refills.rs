@@ -8,9 +8,7 @@
 
 use super::excuse::excuse;
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, Subject, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::observation::history::History;
 
@@ -19,7 +17,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run every replica on a running broker is in the ISR",
     broken: "a running replica never rejoins the ISR",
     also_called: "IsrRefills",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::isr_refills)
 };
@@ -45,16 +42,11 @@ pub fn finish(history: &History, context: &mut Context<'_>) {
         {
             continue;
         }
-        let names: Vec<&str> = outside.iter().map(|seen| nodes.name(seen.node)).collect();
-        let line = match names.as_slice() {
-            [broker] => format!("{partition}: {broker} is running, but never rejoined the ISR."),
-            _ => format!(
-                "{partition}: {brokers} are running, but never rejoined the ISR.",
-                brokers = names.join(", ")
-            ),
-        };
-        let subject = Subject::of(partition).with_node(outside[0].node);
-        context.report(&INFO, subject, || vec![line]);
+        let peers = outside[1..].iter().map(|seen| seen.node).collect();
+        let others: String = outside[1..].iter().map(|seen| format!(", {}", nodes.name(seen.node))).collect();
+        let verb = if others.is_empty() { "is" } else { "are" };
+        report!(context, &INFO, { partition, node: outside[0].node, ..Subject { peers, ..Subject::cluster() } },
+            "{partition}: {node}{others} {verb} running, but never rejoined the ISR.");
     }
 }
 

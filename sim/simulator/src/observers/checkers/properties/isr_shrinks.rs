@@ -8,7 +8,7 @@
 //!
 //! While an ISR change is pending, the leader cannot propose another.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, exceptions};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::behind::Behind;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
@@ -23,7 +23,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a leader that has no ISR change pending requests the removal of a member that has lagged for longer than \
          replica.lag.time.max.ms",
     broken: "a lagging replica stays in the ISR",
-    class: PropertyClass::Cluster,
     source: "KIP-497; before Kafka 2.7 the leader blocks on ZooKeeper while it shrinks the ISR",
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::isr_shrinks, Release::new(2, 7, 0))
@@ -63,25 +62,25 @@ pub(crate) fn on_change(
         let reached = remote.log_end >= end;
         let now =
             Behind { leader, member: remote.broker, incarnation, epoch, end, since: context.at, reached };
-        let known = committed_log
-            .behind
-            .iter()
-            .position(|behind| (behind.leader, behind.member) == (leader, remote.broker));
-        match known {
-            None => committed_log.behind.push(now),
-            Some(index)
-                if committed_log.behind[index].reached
-                    || remote.log_end >= committed_log.behind[index].end =>
-            {
-                committed_log.behind[index] = now;
+        let is_of_member = |behind: &&mut Behind| (behind.leader, behind.member) == (leader, remote.broker);
+        let Some(known) = committed_log.behind.iter_mut().find(is_of_member) else {
+            committed_log.behind.push(now);
+            continue;
+        };
+        let since = known.since;
+        if known.reached || remote.log_end >= known.end {
+            *known = now;
+        } else if checked_at > since + allowed(most) {
+            *known = now;
+            if !context.excuses(Exception::ChangedClock, moved.contains(&leader)) {
+                let partition = committed_log.partition;
+                let place = (partition, committed_log.committed_end());
+                report!(context, &INFO, { partition, node: remote.broker, peer: leader, place },
+                    "{partition}: follower {node} still lacks records that leader {peer} had at {since} ms. The \
+                     leader checked for lagging followers at {checked_at} ms, but kept the follower in the \
+                     ISR.",
+                    since = since.millis(), checked_at = checked_at.millis());
             }
-            Some(index) if checked_at > committed_log.behind[index].since + allowed(most) => {
-                let since = std::mem::replace(&mut committed_log.behind[index], now).since;
-                if !context.excuses(Exception::ChangedClock, moved.contains(&leader)) {
-                    report(remote.broker, leader, (since, checked_at), committed_log, context);
-                }
-            }
-            Some(_) => {}
         }
     }
 }
@@ -90,27 +89,4 @@ pub(crate) fn on_change(
 /// between the leader's lag checks, plus a margin for rounding to milliseconds.
 pub(crate) fn allowed(most: Micros) -> Micros {
     Micros(most.0 + most.0 / 2 + 2_000)
-}
-
-fn report(
-    member: BrokerId,
-    leader: NodeId,
-    (since, checked_at): (Time, Time),
-    committed_log: &CommittedLog,
-    context: &mut Context<'_>,
-) {
-    let leader = context.nodes.name(leader);
-    let follower = context.broker_name(member);
-    let subject = context.replica(committed_log.partition, member);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!(
-            "{partition}: follower {follower} still lacks records that leader {leader} had at \
-             {lagging_since} ms. The leader checked for lagging followers at {check_time} ms, but kept the \
-             follower in the ISR.",
-            partition = committed_log.partition,
-            lagging_since = since.millis(),
-            check_time = checked_at.millis()
-        )]
-    });
 }

@@ -11,7 +11,7 @@
 //! the ISR members from a replica assignment. Its write succeeds only if the partition state still has the version that
 //! came with that assignment. The unit tests therefore use hand-made partition states to test the checker.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, StateSeen};
 use kafka::ids::BrokerId;
 
@@ -21,23 +21,17 @@ pub(crate) const INFO: Property = Property {
          includes the leader if the partition has one",
     broken: "the ISR contains a broker that is not a replica, or lacks the leader",
     also_called: "IsrSubset, LeaderInIsr",
-    class: PropertyClass::Cluster,
     ..Property::promise(PropertyIndex::isr_subset)
 };
 
 /// Checks that the ISR of a new partition state has only assigned replicas and includes the leader. `added` lists the
 /// replicas that a reassignment is adding, including those of a reassignment that has since been cancelled.
 pub fn on_state(committed_log: &CommittedLog, added: &[BrokerId], context: &mut Context<'_>) {
-    let Some((broker, isr_violation)) = committed_log.state.as_ref().and_then(|state| problem(state, added))
-    else {
-        return;
-    };
-    let broker_name = context.broker_name(broker);
-    let subject = context.replica(committed_log.partition, broker);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!("{partition}, {broker_name}: {isr_violation}.", partition = committed_log.partition)]
-    });
+    if let Some((node, problem)) = committed_log.state.as_ref().and_then(|state| problem(state, added)) {
+        let partition = committed_log.partition;
+        report!(context, &INFO, { partition, node, place: (partition, committed_log.committed_end()) },
+            "{partition}, {node}: {problem}.");
+    }
 }
 
 /// Returns a broker that violates `isr-subset`, and the reason. Either the broker is in the ISR but is not an assigned

@@ -1,7 +1,7 @@
 //! `leader-arrives`: once the cluster is stable, every partition has an elected leader that acts as leader.
 
 use super::excuse::excuse;
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, exceptions};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::ids::BrokerId;
 
@@ -10,7 +10,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run every partition has an elected leader that acts as leader in the current leader epoch",
     broken: "a partition never gets an active leader",
     also_called: "LeaderEventuallyElected",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::leader_arrives)
 };
@@ -32,14 +31,9 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
         }
         let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
         let store = if context.nodes.has_zookeeper() { "ZooKeeper" } else { "the metadata log" };
-        let line = format!(
+        report!(context, &INFO, { partition, node: state.leader },
             "{partition}: the partition state in {store} is leader {leader}, leader epoch {epoch}, ISR [{isr}], \
              but no broker acts as leader in that epoch.",
-            leader = state.leader,
-            epoch = state.leader_epoch,
-            isr = isr.join(",")
-        );
-        let subject = context.replica(partition, state.leader);
-        context.report(&INFO, subject, || vec![line]);
+            leader = state.leader, epoch = state.leader_epoch, isr = isr.join(","));
     }
 }

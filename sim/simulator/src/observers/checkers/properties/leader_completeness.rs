@@ -4,9 +4,7 @@
 //! not yet know of its successor may lack records that the successor committed. The checker removes each missing record
 //! from its own list of committed records, so that each loss is reported only once.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{Committed, CommittedLog};
 use crate::observers::checkers::observation::history::{Change, History};
 
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "the current leader's log has every committed record at its offset",
     broken: "the leader lacks a committed record",
     also_called: "LeaderCompleteness",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::leader_completeness)
 };
@@ -53,35 +50,20 @@ pub(crate) fn on_state(committed_log: &mut CommittedLog, context: &mut Context<'
     let Some(missing) = committed_log.first_missing(leader) else { return Vec::new() };
     let gone = committed_log.follow(leader, missing, None, context.at);
     let seen = &committed_log.replicas[leader];
-    let leader_name = context.nodes.name(seen.node);
+    let partition = committed_log.partition;
     for lost in &gone {
-        let record = context.ledger.name(committed_log.partition, &lost.batch);
-        let committed_record = context.ledger.promise(committed_log, lost, context.nodes);
-        let reason = match committed_log
-            .drops
-            .iter()
-            .rev()
-            .find(|drop| drop.batch == lost.batch && drop.node == seen.node)
-        {
+        let record = &context.ledger.name(partition, &lost.batch);
+        let promised = context.ledger.promise(committed_log, lost, context.nodes);
+        let mut drops = committed_log.drops.iter().rev();
+        let reason = match drops.find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
             Some(drop) => {
-                format!(
-                    "the leader dropped the record at {time} ms due to {cause}",
-                    time = drop.at.millis(),
-                    cause = drop.why
-                )
+                format!("the leader dropped the record at {} ms due to {}", drop.at.millis(), drop.why)
             }
             None => "the leader never had the record's batch".to_owned(),
         };
-        let line = format!(
-            "{committed_record}: {leader_name} is the leader in epoch {epoch}, but lacks the record; \
-             {reason}.",
-            epoch = seen.leader_epoch
-        );
-        let subject = Subject::of(committed_log.partition)
-            .at(lost.batch.base_offset)
-            .with_record(&record)
-            .with_node(seen.node);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, offset: lost.batch.base_offset, record, node: seen.node },
+            "{promised}: {node} is the leader in epoch {epoch}, but lacks the record; {reason}.",
+            epoch = seen.leader_epoch);
     }
     gone
 }

@@ -1,8 +1,6 @@
 //! `log-matching`: any two replicas hold the same records at every offset below both their high watermarks.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, find, first_disagreement};
 use crate::observers::checkers::observation::history::Change;
 use kafka::ids::{NodeId, Offset};
@@ -12,7 +10,6 @@ pub(crate) const INFO: Property = Property {
     claim: "two replicas have the same records at every offset below both their high watermarks",
     broken: "two replicas have different committed records at the same offset",
     also_called: "LogMatching",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::log_matching)
 };
@@ -69,10 +66,11 @@ fn check(index: usize, committed_log: &mut CommittedLog, context: &mut Context<'
         // An excused difference is compared again, because the replica may rejoin the ISR with it.
         committed_log.matched.set(pair, differs.filter(|_| is_excused).unwrap_or(limit));
         if let Some(offset) = differs.filter(|_| !is_excused) {
-            let lines = report(committed_log, pair, offset, context);
-            let subject =
-                Subject::of(committed_log.partition).at(offset).with_node(committed_log.replicas[index].node);
-            context.report(&INFO, subject, || lines);
+            let [node, peer] = [index, other].map(|index| committed_log.replicas[index].node);
+            report!(context, &INFO, { partition: committed_log.partition, offset, node, peer },
+                "{partition}: two replicas differ at offset {offset}, which is below both high watermarks: \
+                 {difference}.",
+                difference = describe(committed_log, pair, offset, context));
         }
     }
 }
@@ -85,12 +83,13 @@ pub(crate) fn comparable(committed_log: &CommittedLog, index: usize) -> bool {
     seen.alive && (!committed_log.has_declared_loss() || committed_log.in_controller_isr(seen))
 }
 
-fn report(
+/// Says what each of two replicas has at an offset.
+fn describe(
     committed_log: &CommittedLog,
     pair: (NodeId, NodeId),
     offset: Offset,
     context: &Context<'_>,
-) -> Vec<String> {
+) -> String {
     let Context { nodes, ledger, .. } = *context;
     let batch_of = |node| committed_log.replica(node).and_then(|seen| find(&seen.batches, offset));
     let name_of = |node| batch_of(node).map(|batch| ledger.name(committed_log.partition, batch));
@@ -101,15 +100,7 @@ fn report(
             format!("{} has {record} in leader epoch {}", nodes.name(node), batch.epoch.0)
         }
         Some((_, record)) => format!("{} has {record}", nodes.name(node)),
-        None => {
-            format!("{broker} has a different record batch at that offset", broker = nodes.name(node))
-        }
+        None => format!("{} has a different record batch at that offset", nodes.name(node)),
     };
-    vec![format!(
-        "{partition}: two replicas differ at offset {offset}, which is below both high watermarks: \
-         {first_replica_has}, but {second_replica_has}.",
-        partition = committed_log.partition,
-        first_replica_has = side(pair.0),
-        second_replica_has = side(pair.1)
-    )]
+    format!("{}, but {}", side(pair.0), side(pair.1))
 }

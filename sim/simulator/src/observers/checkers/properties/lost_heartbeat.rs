@@ -2,9 +2,7 @@
 //!
 //! The lost response may have had a new epoch. So the coordinator also accepts the member's previous epoch.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Part, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::{current, offsets_partition};
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::late_heartbeats::LateHeartbeats;
@@ -20,9 +18,9 @@ pub(crate) const INFO: Property = Property {
          response",
     broken: "one lost heartbeat fences a member of a consumer group",
     also_called: "LostHeartbeat",
-    class: PropertyClass::Cluster,
     source: "KIP-848",
     exceptions: Exception::ALL,
+    judges: Some(Part::Coordinators),
     ..Property::mechanism(PropertyIndex::lost_heartbeat, Release::new(4, 0, 0))
 };
 
@@ -75,18 +73,12 @@ impl LostHeartbeat {
         {
             return;
         }
-        let name = context.nodes.name(node);
-        let group = own.group();
         let epoch = fenced.epoch;
         let at = fenced.at.millis();
-        let subject =
-            Subject::of(log.partition).with_group(group).with_member(own.generation().0).with_node(node);
         let place = (log.partition, Offset(at as i64));
-        context.report_under(place, &INFO, subject, || {
-            vec![format!(
-                "group {group}: {name} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single \
-                 heartbeat had failed."
-            )]
-        });
+        report!(context, &INFO,
+            { partition: log.partition, group: own.group(), member: own.generation().0, node, place },
+            "group {group}: {node} got FENCED_MEMBER_EPOCH for epoch {epoch} at {at} ms, after a single \
+             heartbeat had failed.");
     }
 }

@@ -1,8 +1,7 @@
 //! `member-fencing`: a group coordinator serves the current members of a group, and nobody else.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
-use kafka::era::Release;
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::error::ErrorCode;
 use kafka::group::consumer::ConsumerMember;
 use kafka::group::coordinator::GroupCoordinator;
@@ -21,9 +20,8 @@ pub(crate) const INFO: Property = Property {
          the coordinator has no uncommitted writes. A member's previous epoch is valid in a heartbeat, and an older \
          one in a commit if the member has owned its partitions since then (KIP-1251)",
     broken: "a group coordinator serves a fenced member, or fences or ignores a current one",
-    class: PropertyClass::Cluster,
     source: "KIP-345, KIP-447, KIP-848, KIP-932",
-    ..Property::mechanism(PropertyIndex::member_fencing, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::member_fencing, Part::Coordinators)
 };
 
 /// The errors that tell a client that it is not a member, or that it has asked the wrong broker.

@@ -4,9 +4,7 @@
 
 use super::excuse::{can_write, is_blocked_transform, knows_nobody};
 use crate::base::nodes::{Nodes, Process, Status};
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::{GroupsSeen, current, offsets_partition};
 use crate::observers::checkers::observation::history::History;
 use kafka::consumer::application::Doing;
@@ -21,7 +19,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run, every consumer or share consumer that has subscribed and polls is a member of its \
          group",
     broken: "a consumer never joins its group",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::members_join)
 };
@@ -78,10 +75,8 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
             Absence::Refused(error) => format!("{error:?} has ended its membership in"),
             Absence::NotJoined => "is not a member of".to_owned(),
         };
-        let subject = Subject::of(log.partition).with_group(group).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!("{} has subscribed, but {problem} group {group}.", slot.name)]
-        });
+        report!(context, &INFO, { partition: log.partition, group, node },
+            "{node} has subscribed, but {problem} group {group}.");
     }
 }
 

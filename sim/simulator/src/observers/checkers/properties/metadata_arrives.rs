@@ -1,9 +1,7 @@
 //! `metadata-arrives`: once the cluster is stable, a controller is active and every broker has the committed metadata.
 
 use crate::base::nodes::Status;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use kafka::ids::Topic;
 use kafka::metadata::fields::ConfigResourceType;
 use kafka::metadata::image::MetadataImage;
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run the quorum has an active controller, and every broker has read all metadata that \
          was committed 2 seconds before",
     broken: "the metadata quorum has no leader, or a broker's metadata stays out of date",
-    class: PropertyClass::Cluster,
     scope: "It is checked only with KRaft.",
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::metadata_arrives)
@@ -39,13 +36,16 @@ pub(crate) fn finish(context: &mut Context<'_>) {
     let runs = |node| nodes.slot(node).status == Status::Up;
     let running = nodes.controllers().filter(|(node, _)| runs(*node)).count();
     let lacks_majority = running <= nodes.controllers().count() / 2;
-    let subject = Subject::of(MetadataLog::partition());
+    let partition = MetadataLog::partition();
     let active = nodes.active_controller().and_then(|(node, _)| nodes.quorum_controller(node));
     let Some(committed) = active.map(|(controller, _)| controller.committed()) else {
         if !context.excuses(Exception::NoMajority, lacks_majority) {
-            context.report(&INFO, subject, || {
-                vec!["A majority of the controllers is running, but none is active.".to_owned()]
-            });
+            report!(
+                context,
+                &INFO,
+                { partition },
+                "A majority of the controllers is running, but none is active."
+            );
         }
         return;
     };
@@ -67,9 +67,7 @@ pub(crate) fn finish(context: &mut Context<'_>) {
             }
             _ => "has not read all the metadata that the controller has committed",
         };
-        context.report(&INFO, subject.clone().with_node(node), || {
-            vec![format!("{} {problem}.", nodes.name(node))]
-        });
+        report!(context, &INFO, { partition, node }, "{node} {problem}.");
     }
 }
 

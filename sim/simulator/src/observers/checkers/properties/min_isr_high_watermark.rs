@@ -2,7 +2,7 @@
 //!
 //! Up to 3.6 it did advance, so a record whose send had an unknown outcome could be read and then lost (KAFKA-15583).
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -13,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "the high watermark does not advance while the ISR is smaller than min.insync.replicas",
     broken: "the high watermark advances while the ISR is smaller than min.insync.replicas",
     also_called: "HwMinIsr",
-    class: PropertyClass::Cluster,
     source: "KIP-966, KAFKA-15583",
     ..Property::mechanism(PropertyIndex::min_isr_high_watermark, Release::new(3, 7, 0))
 };
@@ -29,14 +28,8 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
     let minimum = committed_log.min_insync_replicas;
     let now = seen.high_watermark;
     if size < minimum {
-        let leader = context.nodes.name(change.node);
-        let subject = Subject::of(committed_log.partition).at(before).with_node(change.node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: {leader} moved its high watermark from {before} to {now} with an ISR of size \
-                 {size}; min.insync.replicas is {minimum}.",
-                partition = committed_log.partition
-            )]
-        });
+        report!(context, &INFO, { partition: committed_log.partition, offset: before, node: change.node },
+            "{partition}: {node} moved its high watermark from {offset} to {now} with an ISR of size {size}; \
+             min.insync.replicas is {minimum}.");
     }
 }

@@ -1,7 +1,7 @@
 //! `needed-revocation`: a member of a consumer group never has to revoke a partition that stays in its target.
 
 use crate::base::groups::GroupView;
-use crate::observers::checkers::findings::{Breach, Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Breach, Property, PropertyIndex, breach};
 use crate::observers::checkers::observation::consumer_groups_seen::{MemberChange, member_changes};
 use kafka::era::Release;
 use kafka::group::consumer::{ConsumerGroup, MemberState};
@@ -12,7 +12,6 @@ pub(crate) const INFO: Property = Property {
          and never makes a member wait for a partition that it has revoked itself",
     broken: "a member of a consumer group has to pause a partition that it keeps",
     also_called: "NoPause",
-    class: PropertyClass::Cluster,
     source: "KIP-848",
     scope: "It does not apply to a classic member with an eager assignor, which revokes all its partitions by \
          itself.",
@@ -43,11 +42,8 @@ pub(crate) fn check(view: GroupView<'_>, before: &ConsumerGroup, now: &ConsumerG
         if let Some(partition) =
             view.coordinator.topics().named(own).into_iter().find(|of| is_subscribed(of.topic.name()))
         {
-            return Some(Breach::of(
-                id,
-                Some(partition),
-                format!("{client} must wait for {partition}, which only it has owned."),
-            ));
+            return Some(breach!({ partition, member: id },
+                "{client} must wait for {partition}, which only it has owned"));
         }
         let stays = member.assignment.revoking.keys().filter(|partition| {
             former.assignment.assigned.contains_key(partition)
@@ -57,10 +53,7 @@ pub(crate) fn check(view: GroupView<'_>, before: &ConsumerGroup, now: &ConsumerG
         });
         let named = view.coordinator.topics().named(stays);
         let partition = named.into_iter().find(|of| is_subscribed(of.topic.name()))?;
-        Some(Breach::of(
-            id,
-            Some(partition),
-            format!("{client} must revoke {partition}, which stays in its target."),
-        ))
+        Some(breach!({ partition, member: id },
+            "{client} must revoke {partition}, which stays in its target"))
     })
 }

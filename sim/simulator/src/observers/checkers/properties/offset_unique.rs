@@ -2,7 +2,7 @@
 
 use crate::observers::checkers::accounts::ledger::Outcome;
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Read, find};
 use crate::observers::checkers::observation::history::History;
@@ -80,16 +80,9 @@ fn acked_twice(
     else {
         return;
     };
-    let first_record = other.name();
-    let second_record = context.ledger.get(send).map(|entry| entry.name());
-    let subject = Subject::of(partition).at(offset).with_record(&first_record).with_node(seen.node);
-    context.report(&INFO, subject, || {
-        let second_record = second_record.map_or_else(String::new, |name| name.to_string());
-        vec![format!(
-            "{partition}: two different records, {first_record} and {second_record}, were both acknowledged \
-             at offset {offset}."
-        )]
-    });
+    let second = context.ledger.get(send).map_or_else(String::new, |entry| entry.name().to_string());
+    report!(context, &INFO, { partition, offset, record: &other.name(), node: seen.node },
+        "{partition}: two different records, {record} and {second}, were both acknowledged at offset {offset}.");
 }
 
 fn report(node: NodeId, old: Read, read: Read, committed_log: &CommittedLog, context: &mut Context<'_>) {
@@ -109,12 +102,6 @@ fn report(node: NodeId, old: Read, read: Read, committed_log: &CommittedLog, con
     {
         return;
     }
-    let consumer = context.nodes.name(node);
-    let partition = committed_log.partition;
-    let subject = Subject::of(partition).at(offset).with_node(node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: {consumer} read a different record at offset {offset} than an earlier read returned."
-        )]
-    });
+    report!(context, &INFO, { partition: committed_log.partition, offset, node },
+        "{partition}: {node} read a different record at offset {offset} than an earlier read returned.");
 }

@@ -9,7 +9,7 @@
 //! a partition leader writes its ISR, neither the leader epoch nor the controller epoch changes.
 
 use super::own_orders;
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, StateChange};
 use crate::observers::checkers::observation::history::History;
 use kafka::ids::{ControllerEpoch, NodeId};
@@ -21,24 +21,17 @@ pub(crate) const INFO: Property = Property {
          epoch. A broker that knows the new controller accepts no request from an earlier controller",
     broken: "a deposed controller still changes partition state",
     also_called: "SingleController",
-    class: PropertyClass::Cluster,
     source: "KAFKA-6082",
     ..Property::promise(PropertyIndex::one_active_controller)
 };
 
 pub fn on_state(change: &StateChange, committed_log: &CommittedLog, context: &mut Context<'_>) {
-    if !is_broken(change) {
-        return;
+    let StateChange { partition, controller_epoch, newest_controller, .. } = *change;
+    if change.by_controller && controller_epoch < newest_controller {
+        report!(context, &INFO, { partition, place: (partition, committed_log.committed_end()) },
+            "{partition}: the controller of epoch {controller_epoch} wrote the partition state after the \
+             controller of epoch {newest_controller} was elected.");
     }
-    let StateChange { partition, controller_epoch, newest_controller, .. } = change;
-    let subject = Subject::of(committed_log.partition);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!(
-            "{partition}: the controller of epoch {controller_epoch} wrote the partition state \
-                 after the controller of epoch {newest_controller} was elected."
-        )]
-    });
 }
 
 /// The last controller request that a broker has accepted.
@@ -80,23 +73,12 @@ impl AcceptedRequests {
                 own_orders::on_order(node, broker, committed_log, context);
             }
             if before.incarnation == now.incarnation && now.to < before.to {
-                let broker_name = context.nodes.name(node);
-                let subject = Subject::cluster().with_node(node);
-                let place = (committed_log.partition, committed_log.committed_end());
-                context.report_under(place, &INFO, subject, || {
-                    vec![format!(
-                        "{broker_name} accepts a request with controller epoch {old_epoch}, although it has \
-                         already accepted a request with the newer controller epoch {new_epoch}.",
-                        old_epoch = now.to,
-                        new_epoch = before.to
-                    )]
-                });
+                report!(context, &INFO,
+                    { node, place: (committed_log.partition, committed_log.committed_end()) },
+                    "{node} accepts a request with controller epoch {old}, although it has already accepted a \
+                     request with the newer controller epoch {new}.",
+                    old = now.to, new = before.to);
             }
         }
     }
-}
-
-/// Returns whether this change of a partition's state was written by a controller after a newer controller was elected.
-pub(crate) fn is_broken(change: &StateChange) -> bool {
-    change.by_controller && change.controller_epoch < change.newest_controller
 }

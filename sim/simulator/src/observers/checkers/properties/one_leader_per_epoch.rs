@@ -1,6 +1,6 @@
 //! `one-leader-per-epoch`: at most one broker ever appends as leader of one partition in one epoch.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::Role;
@@ -10,7 +10,6 @@ pub(crate) const INFO: Property = Property {
     claim: "in one leader epoch at most one broker appends to a partition as its leader",
     broken: "two brokers append as leader in the same leader epoch",
     also_called: "OneLeaderPerEpoch, ElectionSafety",
-    class: PropertyClass::Cluster,
     ..Property::promise(PropertyIndex::one_leader_per_epoch)
 };
 
@@ -24,21 +23,17 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
     }
     let Some(first) = seen.batches.get(change.kept) else { return };
     let epoch = seen.leader_epoch;
-    let base = first.base_offset;
     match committed_log.appenders.iter().rev().find(|(known, _)| *known == epoch) {
         None => committed_log.appenders.push((epoch, change.node)),
         Some((_, node)) if *node == change.node => {}
         Some((_, other)) => {
-            let first_broker = context.nodes.name(*other);
-            let second_broker = context.nodes.name(change.node);
-            let subject = Subject::of(committed_log.partition).at(base).with_node(change.node);
-            context.report(&INFO, subject, || {
-                vec![format!(
-                    "{partition}: both {first_broker} and {second_broker} have appended as leader in epoch \
-                     {epoch}.",
-                    partition = committed_log.partition
-                )]
-            });
+            report!(context, &INFO, {
+                    partition: committed_log.partition,
+                    offset: first.base_offset,
+                    node: change.node,
+                    peer: *other,
+                },
+                "{partition}: both {peer} and {node} have appended as leader in epoch {epoch}.");
         }
     }
 }

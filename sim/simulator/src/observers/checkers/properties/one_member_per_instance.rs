@@ -5,9 +5,7 @@
 //! if the newest process is fenced in favour of an earlier one.
 
 use crate::base::nodes::Process;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::{current, members, offsets_partition};
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
@@ -23,7 +21,6 @@ pub(crate) const INFO: Property = Property {
          member",
     broken: "the coordinator accepts the wrong process as a static member",
     also_called: "FenceExactlyOne",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::one_member_per_instance)
 };
@@ -102,29 +99,17 @@ impl OneMemberPerInstance {
         ) {
             return;
         }
-        let consumer_name = nodes.name(node);
-        let other_consumer = nodes.name(other);
-        let line = match consumer_name == other_consumer {
-            true => format!(
-                "{consumer_name} is fenced as static member {instance} of group {group_id}, although no \
-                 newer process has joined with that group.instance.id. The coordinator still has an outdated \
-                 member id.",
-                group_id = group.name
-            ),
-            false => {
-                format!(
-                    "{consumer_name} and {other_consumer} are both members of group {group_id} with \
-                     group.instance.id {instance}.",
-                    group_id = group.name
-                )
-            }
-        };
-        let subject = Subject::of(committed_log.partition)
-            .with_group(&group.name)
-            .with_member(own.latest_id())
-            .with_node(node);
-        let place = (committed_log.partition, Offset(i64::from(node.0)));
-        context.report_under(place, &INFO, subject, || vec![line]);
+        let partition = committed_log.partition;
+        let place = (partition, Offset(i64::from(node.0)));
+        let member = own.latest_id();
+        if other == node {
+            report!(context, &INFO, { partition, group: &group.name, member, node, place },
+                "{node} is fenced as static member {instance} of group {group}, although no newer process has \
+                 joined with that group.instance.id. The coordinator still has an outdated member id.");
+        } else {
+            report!(context, &INFO, { partition, group: &group.name, member, node, peer: other, place },
+                "{node} and {peer} are both members of group {group} with group.instance.id {instance}.");
+        }
     }
 }
 

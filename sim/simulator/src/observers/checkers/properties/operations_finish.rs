@@ -2,9 +2,7 @@
 
 use super::excuse::can_write;
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::broker::Broker;
@@ -19,7 +17,6 @@ pub(crate) const INFO: Property = Property {
          loaded their partitions, and every transaction whose commit or abort began a second before is complete. With \
          KRaft, no broker has a replica that was removed or whose topic was deleted",
     broken: "an accepted operation never finishes",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::operations_finish)
 };
@@ -48,12 +45,9 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
     }
 }
 
-/// Reports an unfinished operation, unless it lacks something that it needs.
-fn report(subject: Subject, what: &str, has_all_needs: bool, context: &mut Context<'_>) {
-    let partition = subject.partition.expect("each operation belongs to a partition");
-    if !context.excuses(Exception::Blocked, !has_all_needs || context.nodes.active_controller().is_none()) {
-        context.report(&INFO, subject, || vec![format!("{partition}: {what}.")]);
-    }
+/// Returns whether an unfinished operation is a violation. It is none if it lacks something that it needs.
+fn is_overdue(has_all_needs: bool, context: &mut Context<'_>) -> bool {
+    !context.excuses(Exception::Blocked, !has_all_needs || context.nodes.active_controller().is_none())
 }
 
 fn check_reassignment(committed_log: &CommittedLog, context: &mut Context<'_>) {
@@ -72,8 +66,14 @@ fn check_reassignment(committed_log: &CommittedLog, context: &mut Context<'_>) {
     };
     let can_finish =
         can_write(committed_log, nodes) && control_plane.assigned(partition).iter().all(can_catch_up);
-    let what = "the reassignment has not finished, although all replicas are running";
-    report(Subject::of(partition), what, can_finish, context);
+    if is_overdue(can_finish, context) {
+        report!(
+            context,
+            &INFO,
+            { partition },
+            "{partition}: the reassignment has not finished, although all replicas are running."
+        );
+    }
 }
 
 fn check_coordinator(committed_log: &CommittedLog, history: &History, context: &mut Context<'_>) {
@@ -81,11 +81,14 @@ fn check_coordinator(committed_log: &CommittedLog, history: &History, context: &
     let partition = committed_log.partition;
     let Some(leader) = committed_log.leader().filter(|_| is_internal(partition.topic.name())) else { return };
     let Some(broker) = nodes.broker(leader.node) else { return };
-    let subject = Subject::of(partition).with_node(leader.node);
+    let node = leader.node;
     let is_writable = can_write(committed_log, nodes);
     if !broker.coordinates(partition) {
-        let what = format!("{} leads the partition, but has not loaded it", nodes.name(leader.node));
-        return report(subject, &what, is_writable, context);
+        if is_overdue(is_writable, context) {
+            report!(context, &INFO, { partition, node },
+                "{partition}: {node} leads the partition, but has not loaded it.");
+        }
+        return;
     }
     let Some(coordinator) = broker.transactions() else { return };
     let takes_markers = |of: &TopicPartition| history.get(*of).is_none_or(|log| can_write(log, nodes));
@@ -95,10 +98,11 @@ fn check_coordinator(committed_log: &CommittedLog, history: &History, context: &
         let state = metadata.now.state;
         if matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort)
             && !is_recent(metadata.now.last_update, committed_log, nodes)
+            && is_overdue(is_writable && metadata.now.partitions.iter().all(takes_markers), context)
         {
-            let what = format!("the transaction of {id} is still in the state {}", state.name());
-            let can_finish = is_writable && metadata.now.partitions.iter().all(takes_markers);
-            report(subject.clone().with_transactional_id(id), &what, can_finish, context);
+            report!(context, &INFO, { partition, transactional_id: id, node },
+                "{partition}: the transaction of {transactional_id} is still in the state {state}.",
+                state = state.name());
         }
     }
 }
@@ -126,17 +130,12 @@ fn check_replica(
     let follows_metadata = !nodes.has_zookeeper() && control_plane.is_registered(broker.id());
     let is_removed = nodes.replica(broker, partition).is_none()
         || !control_plane.assigned(partition).contains(&broker.id());
-    let subject = Subject::of(partition).with_node(node);
-    let name = nodes.name(node);
-    if is_removed && follows_metadata {
-        report(subject, &format!("{name} still has a replica that was removed"), true, context);
-    } else if !is_removed && broker.future_log(partition).is_some() {
-        let has_leader = history.get(partition).is_some_and(|log| log.leader().is_some());
-        report(
-            subject,
-            &format!("{name} is still moving its replica to another log directory"),
-            has_leader,
-            context,
-        );
+    let has_leader = history.get(partition).is_some_and(|log| log.leader().is_some());
+    if is_removed && follows_metadata && is_overdue(true, context) {
+        report!(context, &INFO, { partition, node },
+            "{partition}: {node} still has a replica that was removed.");
+    } else if !is_removed && broker.future_log(partition).is_some() && is_overdue(has_leader, context) {
+        report!(context, &INFO, { partition, node },
+            "{partition}: {node} is still moving its replica to another log directory.");
     }
 }

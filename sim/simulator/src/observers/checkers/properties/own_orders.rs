@@ -4,7 +4,7 @@
 //! follow or delete replicas based on outdated state. Since 2.2 each request carries the broker epoch that it is meant
 //! for (KIP-380).
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use kafka::broker::Broker;
 use kafka::broker::control::CarriedOut;
@@ -15,7 +15,6 @@ pub(crate) const INFO: Property = Property {
     name: "own-orders",
     claim: "a broker does not apply a controller request that was meant for an earlier incarnation of the broker",
     broken: "a broker applies a controller request that was meant for its previous incarnation",
-    class: PropertyClass::Cluster,
     source: "KIP-380",
     ..Property::mechanism(PropertyIndex::own_orders, Release::new(2, 2, 0))
 };
@@ -28,17 +27,10 @@ pub(crate) fn on_order(
     committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    let order = broker.carried_out();
-    let Some((earlier_epoch, current_epoch)) = problem(&order) else { return };
-    let broker_name = context.nodes.name(node);
-    let subject = Subject::cluster().with_node(node);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!(
-            "{broker_name} has broker epoch {current_epoch}, but applies a controller request that was meant \
-             for its earlier broker epoch {earlier_epoch}."
-        )]
-    });
+    let Some((earlier_epoch, current_epoch)) = problem(&broker.carried_out()) else { return };
+    report!(context, &INFO, { node, place: (committed_log.partition, committed_log.committed_end()) },
+        "{node} has broker epoch {current_epoch}, but applies a controller request that was meant for its \
+         earlier broker epoch {earlier_epoch}.");
 }
 
 /// Detects a controller request that was meant for an earlier incarnation of the broker. For such a request, returns

@@ -5,9 +5,7 @@
 //! on every replica, and that the batch just before it is also the same. By induction, all earlier batches are then the
 //! same too.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Link, Log};
 use crate::observers::checkers::observation::history::Change;
 use kafka::era::Release;
@@ -20,7 +18,6 @@ pub(crate) const INFO: Property = Property {
          records up to that offset",
     broken: "two replicas have the same leader epoch at an offset, but their logs differ at or below that offset",
     also_called: "the property is also called PrefixPerEpoch; Raft calls it Log Matching",
-    class: PropertyClass::Cluster,
     source: "KIP-101",
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::prefix_per_epoch, Release::new_0(11, 0, 0))
@@ -67,24 +64,17 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
                 }
             }
             Some(known) => {
-                let broker = context.nodes.name(known.node);
-                let other_broker = context.nodes.name(change.node);
                 let (offset, epoch) = key(&link.batch);
-                let subject = Subject::of(committed_log.partition).at(offset).with_node(change.node);
-                context.report(&INFO, subject, || {
-                    if broker == other_broker {
-                        return vec![format!(
-                            "{partition}: {broker} has stored offset {offset} a second time in leader epoch {epoch}. \
-                             The batch at that offset, or the batch before it, differs from the first time.",
-                            partition = committed_log.partition
-                        )];
-                    }
-                    vec![format!(
-                        "{partition}: {broker} and {other_broker} both have offset {offset} in leader epoch {epoch}, \
-                         but their logs differ at that offset or in the preceding batch.",
-                        partition = committed_log.partition
-                    )]
-                });
+                let partition = committed_log.partition;
+                if known.node == change.node {
+                    report!(context, &INFO, { partition, offset, node: change.node },
+                        "{partition}: {node} has stored offset {offset} a second time in leader epoch {epoch}. \
+                         The batch at that offset, or the batch before it, differs from the first time.");
+                } else {
+                    report!(context, &INFO, { partition, offset, node: change.node, peer: known.node },
+                        "{partition}: {peer} and {node} both have offset {offset} in leader epoch {epoch}, but \
+                         their logs differ at that offset or in the preceding batch.");
+                }
             }
         }
     }

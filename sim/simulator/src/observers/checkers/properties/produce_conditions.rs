@@ -1,11 +1,10 @@
 //! `produce-conditions`: a broker appends or deletes records only if it may, and refuses only for a reason that holds.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::coordinator::is_internal;
-use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::BatchHeader;
@@ -23,9 +22,8 @@ pub(crate) const INFO: Property = Property {
          committed and cleanup.policy includes delete, and reports success only with a low watermark at or above that \
          offset",
     broken: "a broker accepts a batch or a deletion that it must refuse, or refuses a valid one",
-    class: PropertyClass::Cluster,
     source: "KIP-98, KIP-107",
-    ..Property::mechanism(PropertyIndex::produce_conditions, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::produce_conditions, Part::Producing)
 };
 
 const SEQUENCE_ERRORS: Required = Required::NoneOf(&[

@@ -4,7 +4,7 @@
 //! offset.
 
 use crate::observers::checkers::accounts::ledger::Ledger;
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Log, find};
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::{Collect, SortedMap};
@@ -49,23 +49,14 @@ pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &mut History, con
         if in_order || !are_in_one_log(other, *send, committed_log, context) {
             continue;
         }
-        let earlier = (other, at);
-        let later = (*send, *offset);
-        let (earlier, later) = if is_earlier { (earlier, later) } else { (later, earlier) };
-        let name = |(send, offset)| {
+        let name = |send, offset| {
             context.ledger.get(send).map_or("a record".into(), |entry| entry.called_at(offset))
         };
-        let earlier_record = name(earlier);
-        let later_record = name(later);
-        let producer = context.nodes.name(node);
-        let subject =
-            Subject::of(*partition).at(*offset).with_record(&name((*send, *offset))).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: {producer} sent {earlier_record} before {later_record}, but the log has them \
-                 in reverse order."
-            )]
-        });
+        let own = name(*send, *offset);
+        let other = name(other, at);
+        let (earlier, later) = if is_earlier { (&other, &own) } else { (&own, &other) };
+        report!(context, &INFO, { partition: *partition, offset: *offset, record: &own, node },
+            "{partition}: {node} sent {earlier} before {later}, but the log has them in reverse order.");
     }
 }
 
@@ -79,17 +70,10 @@ pub(crate) fn on_external_batches(
     if earlier.base_offset <= later.base_offset || !has_both(committed_log, &earlier, &later) {
         return;
     }
-    let partition = committed_log.partition;
-    let producer = context.nodes.name(node);
-    let earlier_offset = earlier.base_offset;
-    let later_offset = later.base_offset;
-    let subject = Subject::of(partition).with_offsets(later_offset..=earlier_offset).with_node(node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: {producer} sent the batch at offset {earlier_offset} before the batch at offset \
-             {later_offset}."
-        )]
-    });
+    let earlier = earlier.base_offset;
+    let later = later.base_offset;
+    report!(context, &INFO, { partition: committed_log.partition, offsets: later..=earlier, node },
+        "{partition}: {node} sent the batch at offset {earlier} before the batch at offset {later}.");
 }
 
 /// Limits the memory that the `producer-order` check uses. The list of acknowledged records, `CommittedLog::sent`, is

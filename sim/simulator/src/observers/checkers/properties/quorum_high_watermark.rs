@@ -3,9 +3,7 @@
 //! A new leader has no high watermark at first. Its first one is higher than that of every earlier leader, because a
 //! record of its own epoch is committed by then.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "the high watermark of the metadata quorum never decreases, even across a leader change",
     broken: "the high watermark of the metadata quorum decreases",
     also_called: "Kafka's Raft simulation test calls this property MonotonicHighWatermark",
-    class: PropertyClass::Cluster,
     source: "KIP-595",
     scope: "It is checked only with KRaft.",
     exceptions: Exception::ALL,
@@ -33,14 +30,8 @@ pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Contex
     if !leading.is_newest || context.excuses(Exception::MajorityLostData, seen.is_excused(context.nodes)) {
         return;
     }
-    let controller = context.nodes.name(leading.node);
-    let subject = Subject::of(MetadataLog::partition()).at(now).with_node(leading.node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{controller} leads the quorum in epoch {epoch} with high watermark {now}, but the high \
-             watermark had already reached {earlier_high_watermark}.",
-            epoch = leading.epoch,
-            earlier_high_watermark = seen.high_watermark
-        )]
-    });
+    report!(context, &INFO, { partition: MetadataLog::partition(), offset: now, node: leading.node },
+        "{node} leads the quorum in epoch {epoch} with high watermark {offset}, but the high watermark had \
+         already reached {before}.",
+        epoch = leading.epoch, before = seen.high_watermark);
 }

@@ -3,7 +3,7 @@
 //! This is the purpose of the maximal ISR of KIP-497. The leader waits for both its current ISR and its proposed ISR.
 //! Together they contain the controller's ISR, so every candidate for leader has every committed record.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::ReplicaView;
@@ -16,7 +16,6 @@ pub(crate) const INFO: Property = Property {
          proposed. This is checked only while the leader's ISR has at least min.insync.replicas members",
     broken: "a leader commits records without waiting for a replica that the controller may elect",
     also_called: "ReplicationQuorumSuperset",
-    class: PropertyClass::Cluster,
     source: "KIP-497",
     ..Property::mechanism(PropertyIndex::quorum_superset, Release::new(2, 7, 0))
 };
@@ -66,13 +65,12 @@ fn problem_of(
 fn report(problem: Option<(usize, NodeId)>, committed_log: &CommittedLog, context: &mut Context<'_>) {
     let Some((index, candidate)) = problem else { return };
     let leader = &committed_log.replicas[index];
-    let partition = committed_log.partition;
-    let line = format!(
-        "{partition}: {} is in the controller's ISR and may be elected, but leader {} commits records without waiting \
-         for that replica.",
-        context.nodes.name(candidate),
-        context.nodes.name(leader.node)
-    );
-    let subject = Subject::of(partition).at(leader.high_watermark).with_node(leader.node);
-    context.report(&INFO, subject, || vec![line]);
+    report!(context, &INFO, {
+            partition: committed_log.partition,
+            offset: leader.high_watermark,
+            node: leader.node,
+            peer: candidate,
+        },
+        "{partition}: {peer} is in the controller's ISR and may be elected, but leader {node} commits records \
+         without waiting for that replica.");
 }

@@ -1,6 +1,6 @@
 //! `read-below-high-watermark`: a consumer receives only records below the high watermark of the serving replica.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
 use kafka::ids::NodeId;
@@ -17,20 +17,12 @@ pub(crate) const INFO: Property = Property {
 #[inline]
 pub fn on_delivery(node: NodeId, delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, batches, high_watermark, broker, .. } = delivery else { return };
-    if history.get(*partition).is_none() {
-        return;
+    if let Some(last) = batches.last().filter(|last| last.header.last_offset() >= *high_watermark)
+        && history.get(*partition).is_some()
+    {
+        report!(context, &INFO,
+            { partition: *partition, offset: last.header.base_offset, node: *broker, peer: node },
+            "{partition}: {node} returned offset {offset} to {peer} while its high watermark was \
+             {high_watermark}.");
     }
-    let Some(last) = batches.last().filter(|last| last.header.last_offset() >= *high_watermark) else {
-        return;
-    };
-    let offset = last.header.base_offset;
-    let broker_name = context.broker_name(*broker);
-    let consumer = context.nodes.name(node);
-    let subject = context.replica(*partition, *broker).at(offset);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: {broker_name} returned offset {offset} to {consumer} while its high watermark was \
-             {high_watermark}."
-        )]
-    });
 }

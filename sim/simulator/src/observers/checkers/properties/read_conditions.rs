@@ -1,11 +1,10 @@
 //! `read-conditions`: a broker serves a read only in the right role and leader epoch, and only within its log.
 
-use super::demand::{Demand, Required, describe};
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use super::demand::{Demand, Required, report_answer};
+use crate::observers::checkers::findings::{Context, Part, Property, PropertyIndex, breach};
 use crate::observers::checkers::observation::exchange::Exchange;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
-use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use kafka::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition, IsolationLevel};
@@ -22,9 +21,8 @@ pub(crate) const INFO: Property = Property {
          as a refusal, and an incarnation is a former one once the leader's metadata shows its successor as \
          unfenced",
     broken: "a broker serves a read that it must refuse, or gives a wrong offset",
-    class: PropertyClass::Cluster,
     source: "KIP-207, KIP-320, KIP-392, KIP-516, KIP-595, KAFKA-15221",
-    ..Property::mechanism(PropertyIndex::read_conditions, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::read_conditions, Part::Answering)
 };
 
 /// UNKNOWN_LEADER_EPOCH is not among these errors, because a leader also gives it to a follower that it does not know.
@@ -157,23 +155,16 @@ pub(crate) fn listed_offset(response: &Response, partition: TopicPartition) -> O
 pub(crate) fn on_response(exchange: Exchange, response: &Response, context: &mut Context<'_>) {
     let Response::Fetch(fetch) = response else { return };
     for fetched in fetch.partitions.iter().filter(|fetched| !fetched.records.is_empty()) {
-        if let Some(answer) = contradiction(fetched) {
-            let line = describe(exchange, response, Some(fetched.partition), answer, context.nodes);
-            let subject = Subject::of(fetched.partition).with_node(exchange.server);
-            context.report(&INFO, subject, || vec![format!("{line}.")]);
-        }
-    }
-}
-
-/// Returns what an entry of a Fetch response has that rules out its records.
-fn contradiction(fetched: &FetchedPartition) -> Option<&'static str> {
-    if fetched.error.is_some() {
-        Some("both records and an error")
-    } else if fetched.diverging_epoch.is_some() {
-        Some("both records and a diverging epoch")
-    } else if fetched.preferred_replica.is_some() {
-        Some("both records and a preferred read replica")
-    } else {
-        None
+        let objection = if fetched.error.is_some() {
+            "an error"
+        } else if fetched.diverging_epoch.is_some() {
+            "a diverging epoch"
+        } else if fetched.preferred_replica.is_some() {
+            "a preferred read replica"
+        } else {
+            continue;
+        };
+        let answer = breach!({ partition: fetched.partition }, "both records and {objection}");
+        report_answer(&INFO, exchange, response, Some(fetched.partition), answer, context);
     }
 }

@@ -8,9 +8,7 @@
 //!
 //! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use crate::observers::checkers::observation::restarts;
@@ -21,7 +19,6 @@ pub(crate) const INFO: Property = Property {
     claim: "after a restart a log still has all its records, except those that the broker was truncating or deleting; \
          if the machine lost power, the log still has all its flushed records",
     broken: "a restart loses records that were safely on disk",
-    class: PropertyClass::Cluster,
     source: "KAFKA-3968",
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::restart_keeps, Release::new(3, 0, 0))
@@ -46,14 +43,9 @@ pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Co
     {
         return;
     }
-    let broker = context.nodes.name(change.node);
-    let subject = Subject::of(committed_log.partition).at(lost.base_offset).with_node(change.node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: the record at offset {offset} was safely on the disk of {broker}, but is missing \
-             after the broker's restart.",
-            partition = committed_log.partition,
-            offset = lost.base_offset
-        )]
-    });
+    let record = 1;
+    report!(context, &INFO, { node: change.node }, "{record}");
+    report!(context, &INFO, { partition: committed_log.partition, offset: lost.base_offset, node: change.node },
+        "{partition}: the record at offset {offset} was safely on the disk of {node}, but is missing after the \
+         broker's restart.");
 }

@@ -5,7 +5,7 @@
 //!
 //! Up to Kafka 0.11.0.0, retention can also delete records at or above the high watermark (KAFKA-5634).
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use kafka::config::TopicConfig;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
@@ -16,7 +16,6 @@ pub(crate) const INFO: Property = Property {
     claim: "retention deletes a record at or above the log start offset only if the record is committed, and \
          retention.ms (by the broker's clock) or retention.bytes allows it",
     broken: "retention deletes a record that it must keep",
-    class: PropertyClass::Cluster,
     source: "KAFKA-5634",
     scope: "The age of a record without a timestamp is not checked.",
     ..Property::promise(PropertyIndex::retention_allows)
@@ -80,9 +79,7 @@ pub fn on_deletion(
     context: &mut Context<'_>,
 ) {
     let Some((batch, reason_to_keep)) = deletion.problem() else { return };
-    let broker = context.nodes.name(node);
-    let record = context.ledger.name(partition, batch);
-    let line = format!("{partition}: retention on {broker} deleted {record}, but {reason_to_keep}.");
-    let subject = Subject::of(partition).at(batch.base_offset).with_record(&record).with_node(node);
-    context.report(&INFO, subject, || vec![line]);
+    let record = &context.ledger.name(partition, batch);
+    report!(context, &INFO, { partition, offset: batch.base_offset, record, node },
+        "{partition}: retention on {node} deleted {record}, but {reason_to_keep}.");
 }

@@ -4,22 +4,18 @@ use super::excuse::{coordinators_can_write, is_below_minimum, knows_nobody};
 use super::writes_succeed;
 use crate::base::nodes::Status;
 use crate::observers::checkers::accounts::ledger::Outcome;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedSet;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::messages::produce::Acks;
-use kafka::time::Micros;
 
 pub(crate) const INFO: Property = Property {
     name: "sends-are-answered",
     claim: "at the end of the run every send() call of a running producer is acknowledged or has failed",
     broken: "a producer's send() is never acknowledged and never fails",
     also_called: "Liveness: producers make progress",
-    class: PropertyClass::Cluster,
     scope: "A producer that never gives up is left to `writes-succeed`, if the run checks that.",
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::sends_are_answered)
@@ -79,15 +75,9 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
         {
             continue;
         }
-        let waited = Micros(context.at.0 - send.at.0).millis();
-        let line = format!(
-            "the record {record} was sent to {partition} by {producer}. After {waited} ms, the send() call has neither \
-             succeeded nor failed.",
-            record = send.name(),
-            partition = send.partition,
-            producer = nodes.name(send.producer)
-        );
-        let subject = Subject::of(send.partition).with_record(&send.name()).with_node(send.producer);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition: send.partition, record: &send.name(), node: send.producer },
+            "the record {record} was sent to {partition} by {node}. After {waited} ms, the send() call has \
+             neither succeeded nor failed.",
+            waited = context.at.since(send.at).millis());
     }
 }

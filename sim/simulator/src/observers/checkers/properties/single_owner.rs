@@ -6,7 +6,7 @@
 
 use crate::base::groups::GroupView;
 use crate::observers::checkers::findings::{
-    Breach, Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Breach, Context, Property, PropertyIndex, breach, exceptions, report,
 };
 use crate::observers::checkers::observation::consumer_groups_seen::{Members, member_changes};
 use crate::observers::checkers::observation::groups_seen::{current, members, offsets_partition};
@@ -25,7 +25,6 @@ pub(crate) const INFO: Property = Property {
          epochs of a consumer group",
     broken: "two consumers of one group own the same partition",
     also_called: "SingleOwner",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::single_owner)
 };
@@ -78,18 +77,17 @@ pub(crate) fn on_delivery(
         {
             continue;
         }
-        let consumer_name = nodes.name(node);
-        let other_consumer = nodes.name(*other);
-        let line = format!(
-            "{partition}: both {consumer_name} and {other_consumer} own the partition in \
-             {generation} of group {group_id}.",
-            generation = group.generation_in_words(),
-            group_id = group.name()
-        );
-        let subject =
-            Subject::of(*partition).with_group(group.name()).with_member(own.generation().0).with_node(node);
+        let generation = group.generation_in_words();
         let place = (*partition, Offset(i64::from(group.generation())));
-        context.report_under(place, &INFO, subject, || vec![line]);
+        report!(context, &INFO, {
+                partition: *partition,
+                group: group.name(),
+                member: own.generation().0,
+                node,
+                peer: *other,
+                place,
+            },
+            "{partition}: both {node} and {peer} own the partition in {generation} of group {group}.");
     }
 }
 
@@ -122,8 +120,8 @@ pub(crate) fn at_coordinator(
             if let Some(other) = owners.insert(partition, client)
                 && let Some(named) = view.coordinator.topics().named([partition]).pop()
             {
-                let sentence = format!("the coordinator lets both {other} and {client} own {named}.");
-                return Some(Breach::of(id, Some(named), sentence));
+                return Some(breach!({ partition: named, member: id },
+                    "the coordinator lets both {other} and {client} own {partition}"));
             }
         }
     }

@@ -5,9 +5,7 @@
 
 use super::excuse::{coordinators_can_write, is_below_minimum, leader_view};
 use crate::base::nodes::Status;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
 
 pub(crate) const INFO: Property = Property {
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run every leader's last stable offset equals its high watermark",
     broken: "a hanging transaction blocks read_committed consumers",
     also_called: "Hanging transaction",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::stable_offset_arrives)
 };
@@ -48,14 +45,9 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
         {
             continue;
         }
-        let line = format!(
-            "{partition}: a transaction that starts at offset {last_stable_offset} has not ended. \
-             read_committed consumers stop there, although the high watermark is {high_watermark}.",
-            partition = committed_log.partition,
-            last_stable_offset = stable,
-            high_watermark = leader.high_watermark
-        );
-        let subject = Subject::of(committed_log.partition).at(stable);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition: committed_log.partition, offset: stable },
+            "{partition}: a transaction that starts at offset {offset} has not ended. read_committed consumers \
+             stop there, although the high watermark is {high_watermark}.",
+            high_watermark = leader.high_watermark);
     }
 }

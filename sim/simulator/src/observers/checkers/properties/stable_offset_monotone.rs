@@ -3,7 +3,7 @@
 //! Every transaction below the last stable offset is complete. If that offset decreased, a `read_committed` consumer
 //! could have received records of an open transaction.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -16,7 +16,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a leader's last stable offset never decreases within one leader epoch",
     broken: "a leader's last stable offset decreases",
     also_called: "LsoMonotone",
-    class: PropertyClass::Cluster,
     source: "KIP-98",
     ..Property::promise(PropertyIndex::stable_offset_monotone)
 };
@@ -59,15 +58,10 @@ impl StableOffsetMonotone {
         };
         let Some(before) = before.or(change.high_watermark_before) else { return };
         if seen.role == Role::Leader && !change.role_changed && now < before {
-            let broker = context.nodes.name(change.node);
-            let line = format!(
-                "{partition}: the last stable offset of the leader {broker} decreased from {before} to {now} \
-                 in leader epoch {epoch}.",
-                partition = committed_log.partition,
-                epoch = seen.leader_epoch
-            );
-            let subject = Subject::of(committed_log.partition).at(now).with_node(change.node);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: committed_log.partition, offset: now, node: change.node },
+                "{partition}: the last stable offset of the leader {node} decreased from {before} to {offset} in \
+                 leader epoch {epoch}.",
+                epoch = seen.leader_epoch);
         }
     }
 }

@@ -3,8 +3,7 @@
 //! A new owner of a partition that started at such an offset would process the transaction's input again.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
-use kafka::era::Release;
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::Response;
@@ -16,9 +15,8 @@ pub(crate) const INFO: Property = Property {
          while the request waits. If the request requires stable offsets, it returns none for which an open \
          transaction has a pending commit",
     broken: "a consumer gets an offset that is not the stable committed one",
-    class: PropertyClass::Cluster,
     source: "KIP-447",
-    ..Property::mechanism(PropertyIndex::stable_offsets, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::stable_offsets, Part::Coordinators)
 };
 
 pub(crate) fn on_request(groups: &GroupCoordinator, request: &OffsetFetchRequest, demands: &mut Vec<Demand>) {

@@ -3,9 +3,7 @@
 //! A log start offset rises only through DeleteRecords, through retention, or when a follower adopts its leader's log
 //! start offset. A separate property, `retention-allows`, checks that retention was allowed to delete the records.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::ids::Offset;
@@ -15,7 +13,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a log start offset advances only as far as an operator has requested with DeleteRecords, or as far as \
          retention has deleted segments",
     broken: "a log start offset exceeds the offset that DeleteRecords requested",
-    class: PropertyClass::Cluster,
     source: "KIP-107",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::start_as_ordered)
@@ -39,19 +36,10 @@ pub fn on_change(
     if !change.start_rose || start <= requested_offset.max(ever_deleted) {
         return;
     }
-    if context.excuses(
-        Exception::LostSegments,
-        !committed_log.lossy.is_empty() || !committed_log.damaged.is_empty(),
-    ) {
-        return;
+    let has_lost_data = !committed_log.lossy.is_empty() || !committed_log.damaged.is_empty();
+    if !context.excuses(Exception::LostSegments, has_lost_data) {
+        report!(context, &INFO, { partition: committed_log.partition, offset: start, node: change.node },
+            "{partition}: the log of {node} starts at offset {offset}, but the operator only requested the \
+             deletion of records below offset {requested_offset}.");
     }
-    let broker = context.nodes.name(change.node);
-    let subject = Subject::of(committed_log.partition).at(start).with_node(change.node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: the log of {broker} starts at offset {start}, but the operator only requested the \
-             deletion of records below offset {requested_offset}.",
-            partition = committed_log.partition
-        )]
-    });
 }

@@ -7,7 +7,7 @@
 //! When a replica is deleted, the checker finds the last epoch in which the replica was unassigned or being removed.
 //! The deletion is a violation if the replica's own leader epoch is newer.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::stale_stops::Untimely;
 use kafka::era::Release;
@@ -17,21 +17,14 @@ pub(crate) const INFO: Property = Property {
     claim: "no replica of a topic that stays is deleted by a StopReplica request that is older than the replica's \
          current assignment",
     broken: "a replica is deleted by a stale StopReplica request",
-    class: PropertyClass::Cluster,
     source: "KIP-570",
     ..Property::mechanism(PropertyIndex::stopped_in_turn, Release::new(2, 6, 0))
 };
 
 pub(crate) fn on_deletion(committed_log: &mut CommittedLog, context: &mut Context<'_>) {
     let Some(Untimely { node, epoch }) = committed_log.untimely.take() else { return };
-    let broker = context.nodes.name(node);
-    let subject = Subject::of(committed_log.partition).with_node(node);
-    let place = (committed_log.partition, committed_log.committed_end());
-    context.report_under(place, &INFO, subject, || {
-        vec![format!(
-            "{partition}: a stale StopReplica request deleted the replica on {broker}. The replica was in leader \
-             epoch {epoch}, and the request was sent in an earlier epoch.",
-            partition = committed_log.partition
-        )]
-    });
+    let partition = committed_log.partition;
+    report!(context, &INFO, { partition, node, place: (partition, committed_log.committed_end()) },
+        "{partition}: a stale StopReplica request deleted the replica on {node}. The replica was in leader epoch \
+         {epoch}, and the request was sent in an earlier epoch.");
 }

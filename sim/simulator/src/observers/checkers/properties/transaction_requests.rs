@@ -2,9 +2,8 @@
 //! changes the outcome of a transaction.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::broker::Broker;
-use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::ids::ProducerIdAndEpoch;
 use kafka::messages::Request;
@@ -22,9 +21,8 @@ pub(crate) const INFO: Property = Property {
          retried EndTxn request, and gives a new producer a higher epoch. For EndTxn and InitProducerId, this is the \
          contract of a producer id that has epochs left",
     broken: "a transaction coordinator serves a fenced producer, or refuses the current one",
-    class: PropertyClass::Cluster,
     source: "KIP-98, KIP-360, KIP-890",
-    ..Property::mechanism(PropertyIndex::transaction_requests, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::transaction_requests, Part::Transactions)
 };
 
 /// The errors that end a transaction or a producer.

@@ -9,7 +9,7 @@
 
 use crate::base::control_plane::ControlPlane;
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::{Collect, SortedSet};
 use kafka::era::Release;
@@ -21,7 +21,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a broker that the KRaft controller has fenced is in no ISR, unless the broker is the last \
          member of that ISR and the partition has no leader",
     broken: "a fenced broker stays in the ISR",
-    class: PropertyClass::Cluster,
     source: "KAFKA-18106",
     scope: "It is checked only with KRaft.",
     ..Property::mechanism(PropertyIndex::unfenced_isr, Release::new(4, 0, 0))
@@ -64,18 +63,14 @@ impl UnfencedIsr {
         if violations == *self.violations {
             return;
         }
-        for (partition, member) in violations.difference(&self.violations) {
-            if history.get(*partition).is_none() {
+        for &(partition, member) in violations.difference(&self.violations) {
+            if history.get(partition).is_none() {
                 continue;
             }
-            let broker = context.broker_name(*member);
-            let epoch = agreed.partition_state(*partition).map_or(0, |(state, _)| state.leader_epoch.0);
+            let epoch = agreed.partition_state(partition).map_or(0, |(state, _)| state.leader_epoch.0);
             // One violation is listed for each leader epoch.
-            let subject = context.replica(*partition, *member);
-            let place = (*partition, Offset(i64::from(epoch)));
-            context.report_under(place, &INFO, subject, || {
-                vec![format!("{partition}: {broker} is fenced, but is still in the ISR.")]
-            });
+            report!(context, &INFO, { partition, node: member, place: (partition, Offset(i64::from(epoch))) },
+                "{partition}: {node} is fenced, but is still in the ISR.");
         }
         self.violations = Arc::new(violations);
     }

@@ -1,8 +1,7 @@
 //! `vote-conditions`: a voter of the metadata quorum grants a vote only as Raft allows.
 
 use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex};
-use kafka::era::Release;
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::messages::vote::VoteRequest;
 use kafka::raft::client::RaftClient;
 use kafka::raft::metadata_log::MetadataLog;
@@ -13,9 +12,8 @@ pub(crate) const INFO: Property = Property {
     claim: "a voter grants no new vote to a candidate with an older epoch or a shorter log, and none to a second \
          candidate in one epoch. A leader, and a follower that has fetched from it, grant no pre-vote",
     broken: "a voter of the metadata quorum grants a vote that it must refuse",
-    class: PropertyClass::Cluster,
     source: "KIP-595, KIP-996",
-    ..Property::mechanism(PropertyIndex::vote_conditions, Release::new(3, 9, 0))
+    ..Property::contract(PropertyIndex::vote_conditions, Part::Electing)
 };
 
 pub(crate) fn on_request(raft: &RaftClient, request: &VoteRequest, demands: &mut Vec<Demand>) {

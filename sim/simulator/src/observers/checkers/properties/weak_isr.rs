@@ -1,9 +1,7 @@
 //! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every ISR member. The ISR
 //! in question is that broker's own view of the ISR.
 
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{
     CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike,
 };
@@ -18,7 +16,6 @@ pub(crate) const INFO: Property = Property {
          same records as the leader. This applies to every broker that believes it is the leader",
     broken: "a leader's ISR contains a follower whose records differ from the leader's",
     also_called: "WeakIsr",
-    class: PropertyClass::Cluster,
     source: "KIP-320",
     exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::weak_isr, Release::new(2, 1, 0))
@@ -90,17 +87,10 @@ fn check(leader: usize, member: usize, committed_log: &mut CommittedLog, context
     if is_excused {
         return;
     }
-    let leader_name = context.nodes.name(pair.0);
-    let member_name = context.nodes.name(pair.1);
     let epoch = committed_log.replicas[leader].leader_epoch;
-    let subject = Subject::of(committed_log.partition).at(offset).with_node(pair.1);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: {leader_name} is the leader in epoch {epoch}, with high watermark {limit}. {member_name} is \
-             in that leader's ISR, but does not have the leader's record at offset {offset}.",
-            partition = committed_log.partition
-        )]
-    });
+    report!(context, &INFO, { partition: committed_log.partition, offset, node: pair.1, peer: pair.0 },
+        "{partition}: {peer} is the leader in epoch {epoch}, with high watermark {limit}. {node} is in that \
+         leader's ISR, but does not have the leader's record at offset {offset}.");
 }
 
 /// Returns whether the Kafka settings allow other replicas to have lost the batch that `leader` has at `offset`. A

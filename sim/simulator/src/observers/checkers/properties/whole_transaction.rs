@@ -14,7 +14,7 @@ use crate::observers::checkers::accounts::audit::{Audit, RecordFate};
 use crate::observers::checkers::accounts::consumed::Consumed;
 use crate::observers::checkers::accounts::transactions::{End, Transaction};
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::clocks::Clocks;
 use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
@@ -61,15 +61,10 @@ pub fn finish(
     for record in audit.records.all() {
         let RecordFate::Torn(marker) = record.fate else { continue };
         let Some(batch) = record.batch.filter(|_| history.get(record.partition).is_some()) else { continue };
-        let line = format!(
-            "the record {name} (offset {offset} of {partition}) was reported to the application as committed, but its \
-             transaction has an abort marker at offset {marker}.",
-            name = record.name,
-            offset = batch.base_offset,
-            partition = record.partition
-        );
-        let subject = Subject::of(record.partition).at(batch.base_offset).with_record(&record.name);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO,
+            { partition: record.partition, offset: batch.base_offset, record: &record.name },
+            "the record {record} (offset {offset} of {partition}) was reported to the application as committed, \
+             but its transaction has an abort marker at offset {marker}.");
     }
     offsets(consumed, history, clocks, context);
 }
@@ -129,20 +124,17 @@ fn offsets(consumed: &Consumed, history: &History, clocks: &Clocks, context: &mu
         {
             continue;
         }
-        let stored = stored.map_or("none".to_owned(), |stored| stored.to_string());
-        let line = if wanted.is_some() {
-            format!(
-                "group {name}: a transaction that was reported as committed set the offset of {partition} to {offset}, \
-                 but the group's committed offset is {stored}."
-            )
+        let place = (offsets_partition.partition, offset);
+        if wanted.is_some() {
+            let stored = stored.map_or("none".to_owned(), |stored| stored.to_string());
+            report!(context, &INFO, { partition: *partition, offset, group: name, place },
+                "group {group}: a transaction that was reported as committed set the offset of {partition} to \
+                 {offset}, but the group's committed offset is {stored}.");
         } else {
-            format!(
-                "group {name}: the committed offset of {partition} is {stored}, but the transaction that sent this \
-                 offset was never committed."
-            )
-        };
-        let subject = Subject::of(*partition).at(offset).with_group(name);
-        context.report_under((offsets_partition.partition, offset), &INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: *partition, offset, group: name, place },
+                "group {group}: the committed offset of {partition} is {offset}, but the transaction that sent \
+                 this offset was never committed.");
+        }
     }
 }
 

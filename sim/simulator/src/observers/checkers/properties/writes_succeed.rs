@@ -6,9 +6,7 @@ use super::excuse::{can_write, coordinators_can_write, knows_nobody};
 use crate::base::nodes::Status;
 use crate::observers::checkers::accounts::ledger::{Outcome, Send};
 use crate::observers::checkers::accounts::transactions::End;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::ClientError;
 use kafka::error::KafkaError;
@@ -18,7 +16,6 @@ pub(crate) const INFO: Property = Property {
     claim: "at the end of the run, a running producer with unlimited retries, whose delivery.timeout.ms is longer \
          than the run, has written all its records, and has committed the transactions that it tried to commit",
     broken: "a producer that never gives up cannot write",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::liveness(PropertyIndex::writes_succeed)
 };
@@ -55,14 +52,8 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
         {
             continue;
         }
-        let line = format!(
-            "{} sent {} to {}, but {problem}.",
-            nodes.name(send.producer),
-            send.name(),
-            send.partition
-        );
-        let subject = Subject::of(committed_log.partition).with_record(&send.name()).with_node(send.producer);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition: send.partition, record: &send.name(), node: send.producer },
+            "{node} sent {record} to {partition}, but {problem}.");
     }
 }
 

@@ -2,9 +2,9 @@
 
 use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Process};
-use crate::observers::checkers::findings::{Context, Subject};
+use crate::observers::checkers::findings::{Context, breach};
 use crate::observers::checkers::observation::exchange::Exchange;
-use crate::observers::checkers::properties::demand::{Demand, Required, describe};
+use crate::observers::checkers::properties::demand::{Demand, Required, report_answer};
 use crate::observers::checkers::properties::{
     isr_change_conditions, member_fencing, produce_conditions, read_conditions, stable_offsets,
     transaction_requests, vote_conditions,
@@ -188,10 +188,9 @@ fn judge_waiting(waiting: &Waiting, response: &Response, context: &mut Context<'
 
 #[inline]
 fn judge(demand: &Demand, exchange: Exchange, response: &Response, context: &mut Context<'_>) {
-    if let Some(breach) = demand.breach(response) {
-        let line = describe(exchange, response, demand.entry, &breach, context.nodes);
-        let because = demand.because;
-        let subject = Subject::of(demand.partition).with_node(exchange.server);
-        context.report(demand.property, subject, || vec![format!("{line}, although {because}.")]);
+    if let Some(answer) = demand.breach(response) {
+        let Demand { property, partition, entry, because, .. } = *demand;
+        let answer = breach!({ partition }, "{answer}, although {because}");
+        report_answer(property, exchange, response, entry, answer, context);
     }
 }

@@ -6,7 +6,7 @@
 //! JoinGroup and SyncGroup are not checked, because they also wait for other members.
 
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{Context, Subject};
+use crate::observers::checkers::findings::{Context, report};
 use crate::observers::checkers::observation::exchange::Exchange;
 use crate::observers::checkers::properties::member_fencing;
 use kafka::ids::{NodeId, TopicPartition};
@@ -94,15 +94,11 @@ impl OwedResponses {
             if broker.groups().has_uncommitted_writes(owed.partition.partition) {
                 return true;
             }
-            let line = format!(
-                "{} has not answered the {:?} request of {}, although it waits for no write to {}.",
-                nodes.name(node),
-                owed.api,
-                nodes.name(owed.exchange.client),
-                owed.partition
-            );
-            let subject = Subject::of(owed.partition).with_group(&owed.group).with_node(node);
-            context.report(&member_fencing::INFO, subject, || vec![line]);
+            report!(context, &member_fencing::INFO,
+                { partition: owed.partition, group: &owed.group, node, peer: owed.exchange.client },
+                "{node} has not answered the {api:?} request of {peer}, although it waits for no write to \
+                 {partition}.",
+                api = owed.api);
             false
         });
     }

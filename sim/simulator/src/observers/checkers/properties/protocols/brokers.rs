@@ -10,6 +10,7 @@ use super::requests::subject_of;
 use super::share_sessions::{self, ShareSessions};
 use super::transaction_markers::Markers;
 use crate::base::nodes::ProcessInput;
+use crate::observers::checkers::findings::{Breach};
 use crate::observers::checkers::observation::steps::FinishedStep;
 
 use crate::observers::checkers::observation::history::History;
@@ -167,14 +168,15 @@ impl Waiting {
         if matches!(self.request, Request::SyncGroup(_))
             && let Some(objection) = self.objection.take()
         {
-            let deed = format!("lets a SyncGroup request wait, although {}", objection.because);
-            report.add(objection.property, subject_of(&self.request), &deed);
+            let Objection { property, because, .. } = objection;
+            let clause = format!("lets a SyncGroup request wait, although {because}");
+report.add(property, Breach { subject: subject_of(&self.request), clause });
         }
     }
 
     fn check_objection(&self, response: &Response, report: &mut Report<'_>) {
         let api = self.request.api();
-        let (property, deed) = match (response.first_error(None), self.objection, self.misleading_error) {
+        let (property, clause) = match (response.first_error(None), self.objection, self.misleading_error) {
             (None, Some(Objection { exception: Some(exception), .. }), _)
                 if report.excuses(exception, true) =>
             {
@@ -188,10 +190,10 @@ impl Waiting {
             }
             _ => return,
         };
-        let subject = subject_of(&self.request);
+        let deed = Breach { subject: subject_of(&self.request), clause };
         match self.arrivals.first() {
-            Some(arrival) => report.add_under(arrival.partition, property, subject, &deed),
-            None => report.add(property, subject, &deed),
+            Some(arrival) => report.add_under(arrival.partition, property, deed),
+            None => report.add(property, deed),
         }
     }
 }

@@ -1,27 +1,19 @@
 //! `client-leader-epochs`: no response sends a client back to an earlier leader of a partition.
 
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Exceptions, Property, PropertyClass, PropertyIndex, PropertyKind, Subject,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach};
 use kafka::client::Metadata;
-use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, TopicPartition};
 use kafka::messages::Response;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::client_leader_epochs as usize,
     name: "client-leader-epochs",
     claim: "a client uses no leader of a partition whose epoch is older than one that it has learned since its \
          latest bootstrap, unless the topic has a new id. In that case it accepts any epoch",
     broken: "a client returns to an earlier leader, or ignores the leader of a new topic",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-320, KIP-516, KIP-951",
     scope: "Clients before 4.0 are not checked.",
-    exceptions: Exceptions::NONE,
+    ..Property::protocol(PropertyIndex::client_leader_epochs, Part::Clients)
 };
 
 /// What a client's metadata must say about a partition after a response.
@@ -83,16 +75,20 @@ impl LeaderEpochs {
         while let Some((partition, expected)) = self.0.pop() {
             let deed = match (expected, leader_epoch(metadata, partition)) {
                 (Expected::AtLeast(known), Some(used)) if used < known => {
-                    format!(
+                    breach!(
+                        { partition },
                         "uses the leader of epoch {used} for {partition}, although it knows of epoch {known}"
                     )
                 }
                 (Expected::Accepted, _) if metadata.doubts(partition) => {
-                    format!("ignores the leader of {partition} as stale, although the topic has a new id")
+                    breach!(
+                        { partition },
+                        "ignores the leader of {partition} as stale, although the topic has a new id"
+                    )
                 }
                 _ => continue,
             };
-            report.add(&INFO, Subject::of(partition), &deed);
+            report.add(&INFO, deed);
         }
     }
 }

@@ -3,15 +3,12 @@
 
 use super::in_flight::Call;
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::collections::SortedMap;
 use kafka::command::{Delivery, NodeCommand};
 use kafka::consumer::Consumer;
 use kafka::consumer::membership::RebalanceEvent;
-use kafka::era::Release;
 use kafka::ids::{CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::records::CONTROL;
 use kafka::messages::fetch::FetchPartition;
@@ -19,19 +16,15 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::Effect;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::consumer_positions as usize,
     name: "consumer-positions",
     claim: "a consumer whose position has a leader epoch fetches in a new one only after that leader has \
          validated the position. A response does not move a position that has changed since the request. The \
          application gets no transaction markers and no corrupt batches",
     broken: "a consumer reads from an unvalidated or outdated position, or returns a batch that it must not",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-320",
     scope: "Consumers before 4.0 are not checked, nor are fetches from a broker before 2.3, which validates nothing.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::consumer_positions, Part::Clients)
 };
 
 exceptions! {
@@ -189,9 +182,9 @@ impl Positions {
                         } else {
                             continue;
                         };
-                        let offset = batch.header.base_offset;
-                        let deed = format!("returns the {what} at offset {offset} of {partition}");
-                        report.add(&INFO, Subject::of(*partition).at(offset), &deed);
+                        let deed = breach!({ partition: *partition, offset: batch.header.base_offset },
+                            "returns the {what} at offset {offset} of {partition}");
+                        report.add(&INFO, deed);
                     }
                 }
                 _ => {}
@@ -231,10 +224,11 @@ impl Positions {
                 let has_other_cause =
                     consumer.member().is_some() && step.effects.iter().any(is_of_application);
                 if after != before && !report.excuses(Exception::ChangeByApplication, has_other_cause) {
-                    let deed = format!(
+                    let deed = breach!(
+                        { partition },
                         "changes its position in {partition} because of an outdated {api:?} response"
                     );
-                    report.add(&INFO, Subject::of(partition), &deed);
+                    report.add(&INFO, deed);
                 }
             }
         }
@@ -254,11 +248,10 @@ impl Positions {
             && !reading.valid_in.is_empty()
             && !reading.valid_in.contains(&epoch)
         {
-            let deed = format!(
-                "fetches {partition} from offset {fetch_offset} in leader epoch {epoch}, although the leader of that \
-                 epoch has not confirmed that position"
-            );
-            report.add(&INFO, Subject::of(partition).at(fetch_offset), &deed);
+            let deed = breach!({ partition, offset: fetch_offset },
+                "fetches {partition} from offset {offset} in leader epoch {epoch}, although the leader of that \
+                 epoch has not confirmed that position");
+            report.add(&INFO, deed);
         }
         reading.valid_in.clear();
         reading.valid_in.extend(current_leader_epoch.filter(|_| has_leader_epoch(consumer, partition)));

@@ -10,13 +10,10 @@ use super::report::Report;
 use super::requests::{subject_of, transactional_id};
 use super::share_log::ShareLog;
 use super::transaction_log::{Commitment, TransactionLog};
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use kafka::broker::Broker;
 
 use kafka::coordinator::partition_for;
-use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
@@ -34,20 +31,16 @@ use kafka::transaction::records::TransactionState::{
 };
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::coordinator_responses as usize,
     name: "coordinator-responses",
     claim: "a group, transaction or share coordinator serves a request only if it leads the request's partition \
          and, except for Heartbeat, has loaded it, and only for partitions that exist. What it confirms or returns \
          is in that partition's log, below the high watermark, if the log is readable. A share coordinator stores \
          the epoch of a new leader, and refuses older epochs. A leader confirms only committed markers",
     broken: "a coordinator confirms something that is not committed in its log",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-447, KIP-848, KIP-932",
     scope: "Brokers before 4.0, and brokers with quotas or an authorizer, are not checked.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::coordinator_responses, Part::Answering)
 };
 
 exceptions! {
@@ -212,13 +205,13 @@ pub(super) fn check(
     for (index, arrival) in waiting.arrivals.iter().enumerate() {
         let api = waiting.request.api();
         let partition = arrival.partition;
-        let subject = || Subject { partition: Some(partition), ..subject_of(&waiting.request) };
         if let Some(error) = error_at(response, index) {
             if let Some(objection) = arrival.misdirection
                 && is_about_state(error, &waiting.request)
             {
-                let deed = format!("answers {api:?} for {partition} with {error:?}, although {objection}");
-                report.add(&INFO, subject(), &deed);
+                let deed = breach!({ partition, ..subject_of(&waiting.request) },
+                    "answers {api:?} for {partition} with {error:?}, although {objection}");
+                report.add(&INFO, deed);
             }
             continue;
         }
@@ -248,8 +241,9 @@ pub(super) fn check(
             }
         });
         if let Some(objection) = objection {
-            let deed = format!("answers {api:?} for {partition} without an error, although {objection}");
-            report.add(&INFO, subject(), &deed);
+            let deed = breach!({ partition, ..subject_of(&waiting.request) },
+                "answers {api:?} for {partition} without an error, although {objection}");
+            report.add(&INFO, deed);
         }
     }
 }

@@ -9,9 +9,7 @@ use super::report::Report;
 use super::requests::{Sender, subject_of, transactional_id};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{NodeSlot, Process, ProcessInput};
-use crate::observers::checkers::findings::{
-    Exceptions, Property, PropertyClass, PropertyIndex, PropertyKind, Subject,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, Subject, breach};
 use crate::observers::checkers::observation::steps::FinishedStep;
 use crate::observers::checkers::properties::contracts::exchanges::add_demands;
 use crate::observers::checkers::properties::demand::Required;
@@ -31,19 +29,14 @@ use kafka::time::Micros;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::justified_responses as usize,
     name: "justified-responses",
     claim: "a leader or a coordinator whose log directory is online gives an error only if its state has a reason \
          for it, when the request arrives or when the response leaves. A leader reports the end of a leader epoch \
          as its epoch cache has it, and knows the producer of each batch in its log until that producer expires",
     broken: "a broker refuses a request without a reason, or has lost the state by which it must judge one",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-279, KIP-320",
     scope: "Brokers before 3.9, and the requests of real clients and of share consumers, are not checked.",
-    exceptions: Exceptions::NONE,
+    ..Property::protocol(PropertyIndex::justified_responses, Part::Answering)
 };
 
 /// The number of requests that are kept until their responses. Some never get one, so the oldest are dropped.
@@ -121,8 +114,9 @@ impl Responses {
                 let producer = batch.header.producer_id;
                 self.authors.insert((*partition, batch.header.crc), (producer, batch.header.producer_epoch));
                 if let Some(offset) = self.forgotten_batch(producer, *partition, before) {
-                    let deed = format!("lacks the unexpired batch at offset {offset} in its producer state");
-                    report.add_in(&INFO, Subject::of(*partition).at(offset).with_producer(producer), &deed);
+                    let deed = breach!({ offset, producer },
+                        "lacks the unexpired batch at offset {offset} in its producer state");
+                    report.add_in(*partition, &INFO, deed);
                 }
             }
         }
@@ -193,8 +187,10 @@ impl Arrival {
             let Some((answer, because)) = self.objection(response, entry, step) else { continue };
             let api = self.request.api().name_in(step.era);
             let of = entry.map(|partition| format!(" for {partition}")).unwrap_or_default();
-            let deed = format!("answers the {api} request of {client}{of} with {answer}, although {because}");
-            report.add(&INFO, Subject { partition: entry, ..subject_of(&self.request) }, &deed);
+            let subject = Subject { peers: vec![self.client], ..subject_of(&self.request) };
+            let deed = breach!({ partition: entry, ..subject },
+                "answers the {api} request of {client}{of} with {answer}, although {because}");
+            report.add(&INFO, deed);
         }
     }
 

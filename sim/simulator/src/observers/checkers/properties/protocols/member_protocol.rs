@@ -2,7 +2,7 @@
 
 use super::report::Report;
 use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
+    Breach, Part, Property, PropertyIndex, Subject, breach, exceptions,
 };
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::collections::{SortedMap, SortedSet};
@@ -24,7 +24,6 @@ use kafka::time::Time;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::member_protocol as usize,
     name: "member-protocol",
     claim: "a group member returns records only of partitions that it owns, and takes only partitions that it \
          subscribes to. It gives up its generation when it is fenced or leaves, and joins without partitions \
@@ -32,14 +31,11 @@ pub(crate) const INFO: Property = Property {
          commits only with a generation. With enable.auto.commit, a member commits what it has returned before \
          it revokes a partition. The cooperative sticky assignor moves no partition that a member still owns",
     broken: "a group member does not follow the rebalance protocol",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-345, KIP-429, KIP-848",
     scope: "Consumers before 4.0 are not checked. The commit before a revocation is not required of a cooperative \
          classic member.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::member_protocol, Part::Members)
 };
 
 exceptions! {
@@ -79,10 +75,11 @@ pub(super) struct MemberSeen {
     joined: (i32, Vec<JoinedMember>),
 }
 
-/// Returns the subject that concerns a consumer as a member of its group, and one of its partitions if there is one.
-fn subject(consumer: &Consumer, partition: Option<TopicPartition>) -> Subject {
+/// Reports what a consumer has done as a member of its group.
+fn add(deed: Breach, consumer: &Consumer, report: &mut Report<'_>) {
     let member = consumer.member().map(|member| member.membership.generation().0.clone());
-    Subject { partition, group: consumer.config().group.id.clone(), member, ..Subject::cluster() }
+    let subject = Subject { group: consumer.config().group.id.clone(), member, ..deed.subject };
+    report.add(&INFO, Breach { subject, ..deed });
 }
 
 impl MemberSeen {
@@ -113,8 +110,8 @@ impl MemberSeen {
             && membership.generation() == (&id, generation)
         {
             let deed =
-                format!("keeps generation {generation}, although its coordinator has fenced or removed it");
-            report.add(&INFO, subject(consumer, None), &deed);
+                breach!("keeps generation {generation}, although its coordinator has fenced or removed it");
+            add(deed, consumer, report);
         }
         for effect in step.effects {
             if let Effect::Deliver(delivery) = effect {
@@ -156,8 +153,9 @@ impl MemberSeen {
         match delivery {
             Delivery::Polled { partition, position, .. } => {
                 if !self.owned.contains(partition) {
-                    let deed = format!("returns records of {partition}, which it does not own");
-                    report.add(&INFO, subject(consumer, Some(*partition)), &deed);
+                    let deed = breach!({ partition: *partition },
+                        "returns records of {partition}, which it does not own");
+                    add(deed, consumer, report);
                 }
                 if config.auto_commit && (config.has_consumer_protocol || member.membership.is_eager()) {
                     self.uncommitted.insert(*partition, (*position, now));
@@ -173,8 +171,9 @@ impl MemberSeen {
                         partitions.iter().find(|it| !member.membership.topics().contains(&it.topic))
                     && !report.excuses(Exception::ClosedMember, member.is_closed())
                 {
-                    let deed = format!("takes {partition}, to which it does not subscribe");
-                    report.add(&INFO, subject(consumer, Some(*partition)), &deed);
+                    let deed = breach!({ partition: *partition },
+                        "takes {partition}, to which it does not subscribe");
+                    add(deed, consumer, report);
                 }
             }
             Delivery::Rebalanced(RebalanceEvent::Lost(partitions)) => {
@@ -190,10 +189,9 @@ impl MemberSeen {
                         && !report.excuses(Exception::InvalidatedPosition, self.may_invalidate)
                         && !report.excuses(Exception::UnreachableCoordinator, is_unreachable)
                     {
-                        let deed = format!(
-                            "revokes {partition} without having tried to commit its position {offset}"
-                        );
-                        report.add(&INFO, subject(consumer, Some(*partition)).at(offset), &deed);
+                        let deed = breach!({ partition: *partition, offset },
+                            "revokes {partition} without having tried to commit its position {offset}");
+                        add(deed, consumer, report);
                     }
                 }
             }
@@ -214,16 +212,15 @@ impl MemberSeen {
             Request::OffsetCommit(commit) => {
                 for partition in commit.partitions.iter().map(|it| it.partition) {
                     if self.unvalidated.contains(&partition) {
-                        let deed = format!("commits a position in {partition} that awaits validation");
-                        report.add(&INFO, subject(consumer, Some(partition)), &deed);
+                        let deed = breach!(
+                            { partition },
+                            "commits a position in {partition} that awaits validation"
+                        );
+                        add(deed, consumer, report);
                     }
                 }
                 if commit.generation < 0 && membership.member_state().is_none() {
-                    report.add(
-                        &INFO,
-                        subject(consumer, None),
-                        "commits offsets of its group without a generation",
-                    );
+                    add(breach!("commits offsets of its group without a generation"), consumer, report);
                 }
                 self.uncommitted.retain(|partition, (offset, _)| {
                     !commit.partitions.iter().any(|it| it.partition == *partition && it.offset == *offset)
@@ -239,20 +236,19 @@ impl MemberSeen {
             }
             Request::ConsumerGroupHeartbeat(heartbeat) => {
                 if self.has_left && heartbeat.epoch > JOIN {
-                    let deed = format!(
-                        "sends a heartbeat with epoch {}, although it has left its group",
-                        heartbeat.epoch
-                    );
-                    report.add(&INFO, subject(consumer, None), &deed);
+                    let epoch = heartbeat.epoch;
+                    let deed =
+                        breach!("sends a heartbeat with epoch {epoch}, although it has left its group");
+                    add(deed, consumer, report);
                 }
                 self.has_left = heartbeat.epoch < JOIN;
                 joins_anew = heartbeat.epoch == JOIN;
             }
             _ => {}
         }
-        if joins_anew && let Some(partition) = self.owned.first() {
-            let deed = format!("joins its group again without having given up {partition}");
-            report.add(&INFO, subject(consumer, Some(*partition)), &deed);
+        if joins_anew && let Some(&partition) = self.owned.first() {
+            let deed = breach!({ partition }, "joins its group again without having given up {partition}");
+            add(deed, consumer, report);
         }
     }
 
@@ -280,13 +276,9 @@ impl MemberSeen {
                     && !report
                         .excuses(Exception::ClaimOfOlderGeneration, subscriptions_differ && is_claimed())
                 {
-                    let deed =
-                        format!("assigns {partition} to {member}, although {owner} has not revoked it");
-                    report.add(
-                        &INFO,
-                        Subject::of(partition).with_group(&sync.group).with_member(member),
-                        &deed,
-                    );
+                    let deed = breach!({ partition, group: &sync.group, member },
+                        "assigns {partition} to {member}, although {owner} has not revoked it");
+                    report.add(&INFO, deed);
                 }
             }
         }

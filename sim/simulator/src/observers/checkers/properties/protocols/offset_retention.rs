@@ -4,9 +4,7 @@
 
 use super::broker_step::Append;
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::SortedMap;
 use kafka::consumer::protocol::read_topics;
@@ -21,20 +19,16 @@ use kafka::messages::Request;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::offset_retention as usize,
     name: "offset-retention",
     claim: "in a readable log, an offset expires only after offsets.retention.minutes, counted from its commit or \
          from when its classic group became empty, and not while a member subscribes to its topic or a transaction \
          has a newer one. A group expires only without members and offsets",
     broken: "a group coordinator deletes an offset or a group that is in use",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-211, KIP-496",
     scope: "Brokers before 4.0 are not checked. In 4.0.0, a group's offsets in an open transaction do not count \
          (KAFKA-19163).",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::offset_retention, Part::Coordinators)
 };
 
 exceptions! {
@@ -133,15 +127,9 @@ impl OffsetsLog {
                         && let Some(objection) = group.objection_to_expiry(&name, partition, append, report)
                         && !report.excuses(Exception::Deletion, is_deleted())
                     {
-                        let deed = format!(
-                            "deletes the offset of group {name} for {partition}, although {objection}"
-                        );
-                        report.add_under(
-                            append.partition,
-                            &INFO,
-                            Subject::of(partition).with_group(&name),
-                            &deed,
-                        );
+                        let deed = breach!({ partition, group: &name },
+                            "deletes the offset of group {group} for {partition}, although {objection}");
+                        report.add_under(append.partition, &INFO, deed);
                     }
                     group.offsets.remove(&partition);
                     group.pending.retain(|(of, _), _| *of != partition);
@@ -291,7 +279,7 @@ impl LoggedGroup {
         } else {
             return;
         };
-        let deed = format!("deletes group {name}, although it has {objection}");
-        report.add_under(append.partition, &INFO, Subject::cluster().with_group(name), &deed);
+        let deed = breach!({ group: name }, "deletes group {group}, although it has {objection}");
+        report.add_under(append.partition, &INFO, deed);
     }
 }

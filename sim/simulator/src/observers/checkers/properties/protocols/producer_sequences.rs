@@ -2,11 +2,8 @@
 
 use super::in_flight::Call;
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use kafka::collections::SortedMap;
-use kafka::era::Release;
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, ProducerIdAndEpoch, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -15,20 +12,16 @@ use kafka::messages::{Request, Response};
 use kafka::producer::Producer;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::producer_sequences as usize,
     name: "producer-sequences",
     claim: "an idempotent producer numbers the batches of a partition without gaps, from 0 in each epoch, and \
          retries them in order, before later batches and with the same numbers. It bumps its epoch after it has \
          given up a batch, and otherwise only if a leader has lost its state. With \
          max.in.flight.requests.per.connection=1, a partition has one batch in flight",
     broken: "a producer sends a batch with a wrong sequence number or epoch, or too early",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-360",
     scope: "Producers before 3.9 are not checked.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::producer_sequences, Part::Producing)
 };
 
 exceptions! {
@@ -71,9 +64,10 @@ pub(super) struct Sequences {
     partitions: SortedMap<TopicPartition, Numbering>,
 }
 
-/// Returns the subject that concerns a producer, and one of its partitions if there is one.
-pub(super) fn subject(producer: &Producer, partition: Option<TopicPartition>) -> Subject {
-    Subject { partition, transactional_id: producer.config().transactional_id.clone(), ..Subject::cluster() }
+/// Reports what a producer has done, with its transactional id.
+pub(super) fn add(property: &Property, mut deed: Breach, producer: &Producer, report: &mut Report<'_>) {
+    deed.subject.transactional_id = producer.config().transactional_id.clone();
+    report.add(property, deed);
 }
 
 pub(super) fn sender_of(batch: &RecordBatch) -> ProducerIdAndEpoch {
@@ -137,9 +131,9 @@ impl Sequences {
                     if it.partitions.iter().any(|(of, _)| of == partition))
             };
             if producer.config().max_in_flight == 1 && in_flight.iter().any(has_partition) {
-                let deed =
-                    format!("has two batches for {partition} in flight, although it may have only one");
-                report.add(&INFO, subject(producer, Some(*partition)), &deed);
+                let deed = breach!({ partition: *partition },
+                    "has two batches for {partition} in flight, although it may have only one");
+                add(&INFO, deed, producer, report);
             }
             let Some(batch) = records.entries().first().filter(|it| it.header.producer_id >= 0) else {
                 continue;
@@ -167,15 +161,11 @@ impl Sequences {
                 }),
             };
             if let Some(objection) = objection {
-                let deed = format!(
-                    "sends a batch to {partition} with epoch {} and sequence number {}, although {objection}",
-                    batch.header.producer_epoch, batch.header.base_sequence
-                );
-                report.add(
-                    &INFO,
-                    subject(producer, Some(*partition)).with_producer(batch.header.producer_id),
-                    &deed,
-                );
+                let deed = breach!({ partition: *partition, producer: batch.header.producer_id },
+                    "sends a batch to {partition} with epoch {epoch} and sequence number {sequence}, although \
+                     {objection}",
+                    epoch = batch.header.producer_epoch, sequence = batch.header.base_sequence);
+                add(&INFO, deed, producer, report);
             }
             numbering.add(call, batch);
         }

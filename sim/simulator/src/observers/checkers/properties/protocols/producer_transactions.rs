@@ -1,13 +1,10 @@
 //! `producer-transactions`: the requests and results of a transactional producer follow the transaction protocol.
 
-use super::producer_sequences::{Sequences, sender_of, subject};
+use super::producer_sequences::{Sequences, add, sender_of};
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use kafka::collections::SortedSet;
 use kafka::command::{ClientError, Delivery, NodeCommand, TransactionCall, TransactionCommand};
-use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::produce::{ADDS_PARTITIONS, ProduceRequest};
@@ -15,20 +12,16 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::producer::Producer;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::producer_transactions as usize,
     name: "producer-transactions",
     claim: "a transactional producer writes only to partitions that are added to its transaction, and sends EndTxn \
          only when all its batches are complete. After a failed send, it sends no new batch, does not commit, \
          and goes on in a new epoch. It begins no transaction before the previous one has ended. A fenced \
          producer does nothing more",
     broken: "a producer does not follow the transaction protocol",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-360, KIP-890",
     scope: "Producers before 4.0 are not checked. With transaction.version 2, leaders add the partitions.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::producer_transactions, Part::Transactions)
 };
 
 exceptions! {
@@ -120,28 +113,24 @@ impl Transactions {
         if self.is_fenced
             && (is_for_coordinator(api) || matches!(api, ApiKey::Produce | ApiKey::TxnOffsetCommit))
         {
-            report.add(
-                &INFO,
-                subject(producer, None),
-                &format!("sends {api:?}, although its coordinator has fenced it"),
-            );
+            add(&INFO, breach!("sends {api:?}, although its coordinator has fenced it"), producer, report);
         }
         match (request, &mut self.open) {
             (Request::Produce(produce), _) => self.on_produce(produce, version, sequences, producer, report),
             (Request::InitProducerId(_), Some(open)) => open.has_asked_for_epoch = true,
             (Request::EndTxn(end), Some(open)) => {
                 if end.committed && open.has_failed_send {
-                    report.add(
-                        &INFO,
-                        subject(producer, None),
-                        "asks to commit a transaction in which a send has failed",
-                    );
+                    let deed = breach!("asks to commit a transaction in which a send has failed");
+                    add(&INFO, deed, producer, report);
                 }
-                if let Some(partition) =
-                    open.written.iter().find(|it| producer.unfinished(**it).next().is_some())
-                {
-                    let deed = format!("sends EndTxn, although a batch for {partition} is not complete");
-                    report.add(&INFO, subject(producer, Some(*partition)), &deed);
+                let is_incomplete =
+                    |partition: &&TopicPartition| producer.unfinished(**partition).next().is_some();
+                if let Some(&partition) = open.written.iter().find(is_incomplete) {
+                    let deed = breach!(
+                        { partition },
+                        "sends EndTxn, although a batch for {partition} is not complete"
+                    );
+                    add(&INFO, deed, producer, report);
                 }
             }
             _ => {}
@@ -179,8 +168,9 @@ impl Transactions {
             } else {
                 continue;
             };
-            let subject = subject(producer, Some(*partition)).with_producer(batch.header.producer_id);
-            report.add(&INFO, subject, &format!("sends a batch to {partition}, although {objection}"));
+            let deed = breach!({ partition: *partition, producer: batch.header.producer_id },
+                "sends a batch to {partition}, although {objection}");
+            add(&INFO, deed, producer, report);
         }
     }
 
@@ -221,11 +211,8 @@ impl Transactions {
             return;
         }
         if let Some(objection) = self.objection_to_success(call) {
-            report.add(
-                &INFO,
-                subject(producer, None),
-                &format!("lets {} succeed, although {objection}", call.name()),
-            );
+            let call = call.name();
+            add(&INFO, breach!("lets {call} succeed, although {objection}"), producer, report);
         }
         if is_end {
             self.previous = self.open.take();

@@ -2,17 +2,14 @@
 
 use super::broker_step::{BrokerStep, Objection};
 use super::report::Report;
-use super::requests::Sender;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use super::requests::{Sender, partition_of_group};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use kafka::collections::SortedSet;
 use kafka::era::Release;
 use kafka::error::ErrorCode;
 use kafka::group::consumer::MemberState;
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
-use kafka::ids::TopicPartition;
 use kafka::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, JOIN};
 use kafka::messages::share_state::{self, StateCall};
 use kafka::messages::{Request, Response};
@@ -22,7 +19,6 @@ use kafka::time::Time;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::rebalance_protocol as usize,
     name: "rebalance-protocol",
     claim: "a rebalance of a classic group waits for each member until a timeout, and the group accepts no \
          SyncGroup request before it ends and no commit before the assignment. A consumer group keeps a \
@@ -32,14 +28,11 @@ pub(crate) const INFO: Property = Property {
          is told that it is fenced, and a removed member that it is unknown. Outside a rebalance, a member stays \
          until its session ends, unless it leaves, is replaced, or is evicted by a step",
     broken: "a group coordinator does not follow the rebalance protocol",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-345, KIP-848, KIP-932",
     scope: "Brokers before 3.9 are not checked. Only the sessions are checked in 3.9, and with quotas or an \
          authorizer.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::rebalance_protocol, Part::Coordinators)
 };
 
 exceptions! {
@@ -209,47 +202,39 @@ impl Kept {
 
     pub fn check(&self, step: &BrokerStep<'_>, report: &mut Report<'_>) {
         let groups = step.broker.groups();
-        let Some((subject, deed)) = self.breach(groups) else { return };
+        let Some(deed) = self.breach(groups) else { return };
         let is_error = |effect: &Effect| {
             matches!(effect, Effect::Reply { response, .. }
                 if response.first_error(None).is_some())
         };
         if !report.excuses(Exception::RevertedBatch, step.finished.effects.iter().any(is_error)) {
-            let (Kept::Members { group, .. }
-            | Kept::Generation { group, .. }
-            | Kept::Partitions { group, .. }) = self;
-            let stored_in = TopicPartition { topic: groups.topic(), partition: groups.partition_of(group) };
-            report.add_under(stored_in, &INFO, subject.with_group(group), &deed);
+            let group = deed.subject.group.as_ref().expect("each breach names its group");
+            report.add_under(partition_of_group(groups, group), &INFO, deed);
         }
     }
 
-    fn breach(&self, groups: &GroupCoordinator) -> Option<(Subject, String)> {
+    fn breach(&self, groups: &GroupCoordinator) -> Option<Breach> {
         match self {
             Kept::Members { group, members } => {
                 let after = classic(groups, group)?;
-                let removed = members.iter().find(|id| !after.has(id))?;
-                let deed =
-                    format!("removes {removed} from group {group} before any timeout of that member is over");
-                Some((Subject::cluster().with_member(removed), deed))
+                let member = members.iter().find(|id| !after.has(id))?;
+                Some(breach!({ group, member },
+                    "removes {member} from group {group} before any timeout of that member is over"))
             }
             Kept::Generation { group, generation, members } => {
                 let after = classic(groups, group).filter(|it| {
                     it.generation == *generation && it.state != GroupState::PreparingRebalance
                 })?;
-                let replaced = members.iter().find(|id| !after.has(id))?;
-                let deed = format!(
-                    "replaces {replaced} in group {group} without a rebalance, while the assignment is computed"
-                );
-                Some((Subject::cluster().with_member(replaced), deed))
+                let member = members.iter().find(|id| !after.has(id))?;
+                Some(breach!({ group, member },
+                    "replaces {member} in group {group} without a rebalance, while the assignment is computed"))
             }
             Kept::Partitions { group, member, partitions } => {
                 let after = &groups.consumer_group(group)?.members.get(member)?.assignment;
                 let released = partitions.iter().filter(|partition| after.taken().all(|it| it != *partition));
                 let partition = groups.topics().named(released).pop()?;
-                let deed = format!(
-                    "releases {partition} in group {group}, although member {member} has not revoked it"
-                );
-                Some((Subject::of(partition).with_member(member), deed))
+                Some(breach!({ partition, group, member },
+                    "releases {partition} in group {group}, although member {member} has not revoked it"))
             }
         }
     }
@@ -272,10 +257,9 @@ pub(super) fn check_share_assignment(
             initialized.contains(&SharePartitionKey { group: group.clone(), partition: (*id, *number) })
         };
         if !numbers.iter().all(has_state) {
-            let deed = format!(
-                "assigns a partition in share group {group} that no share coordinator has initialized"
-            );
-            report.add(&INFO, Subject::cluster().with_group(group).with_member(&request.member), &deed);
+            let deed = breach!({ group, member: &request.member },
+                "assigns a partition in share group {group} that no share coordinator has initialized");
+            report.add(&INFO, deed);
         }
     }
 }
@@ -297,8 +281,9 @@ pub(super) fn check_share_initialization(
             && let Some(group) = step.broker.groups().share_group(&key.group)
             && group.members.values().any(|it| it.assigned.iter().any(is_older))
         {
-            let deed = format!("does not start share group {} at offset 0 of an added partition", key.group);
-            report.add(&INFO, Subject::cluster().with_group(&key.group), &deed);
+            let deed = breach!({ group: &key.group },
+                "does not start share group {group} at offset 0 of an added partition");
+            report.add(&INFO, deed);
         }
     }
 }

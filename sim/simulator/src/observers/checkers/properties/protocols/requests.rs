@@ -1,6 +1,8 @@
 //! Reads from a request the group, the member and the producer that it is about.
 
 use crate::observers::checkers::findings::Subject;
+use kafka::group::coordinator::GroupCoordinator;
+use kafka::ids::TopicPartition;
 use kafka::messages::{Request, share_state};
 use std::sync::Arc;
 
@@ -31,6 +33,11 @@ impl<'a> Sender<'a> {
         };
         Some(Sender { group, member, instance, generation })
     }
+}
+
+/// Returns the partition of `__consumer_offsets` that stores a group.
+pub(super) fn partition_of_group(groups: &GroupCoordinator, group: &str) -> TopicPartition {
+    TopicPartition { topic: groups.topic(), partition: groups.partition_of(group) }
 }
 
 /// Returns the transactional id of a request to a transaction coordinator.

@@ -2,10 +2,9 @@
 
 use super::broker_step::{BrokerStep, Objection};
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::ranges::Ranges;
+use crate::observers::checkers::properties::share::leaders::inclusive;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
@@ -17,24 +16,18 @@ use kafka::messages::{Request, Response};
 use kafka::node::ReplyTo;
 use kafka::share::{AcknowledgeType, PartitionChange, SharePartitionKey, StateCause};
 use kafka::time::{Micros, Time};
-use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::share_sessions as usize,
     name: "share-sessions",
     claim: "only the leader of a partition has its share-partitions. It serves a request only with the next epoch \
          of its share session. A member keeps an acquired record until it acknowledges it, its lock expires or \
          its own session ends. A record is finished when its acceptance is confirmed. From 4.2 on, the last of \
          three or more delivery attempts is made for one record alone",
     broken: "a broker serves a stale share session, or takes a record from its holder",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-932",
-    scope: "",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::share_sessions, Part::ShareGroups)
 };
 
 exceptions! {
@@ -97,11 +90,9 @@ pub(super) fn check_leadership(step: &BrokerStep<'_>, report: &mut Report<'_>) {
     for (key, shared) in step.broker.share_partitions() {
         let partition = shared.partition;
         if step.broker.replica(partition).is_some_and(|view| matches!(view.role, Role::Follower(_))) {
-            let deed = format!(
-                "has a share-partition of {partition} for group {}, although it is a follower",
-                key.group
-            );
-            report.add(&INFO, Subject::of(partition).with_group(&key.group), &deed);
+            let deed = breach!({ partition, group: &key.group },
+                "has a share-partition of {partition} for group {group}, although it is a follower");
+            report.add(&INFO, deed);
         }
     }
 }
@@ -183,12 +174,15 @@ impl ShareSessions {
                 && !shared.records().any(|(at, it)| at == offset && it.state.is_finished())
                 && !report.excuses(Exception::ReloadedPartition, is_reloaded)
             {
-                let deed = format!(
-                    "confirms that share group {} has accepted offset {offset} of {}, but that record is not finished",
-                    key.group, shared.partition
-                );
-                let subject = Subject::of(shared.partition).at(Offset(offset));
-                report.add(&INFO, subject.with_group(&key.group).with_member(&request.member), &deed);
+                let deed = breach!({
+                        partition: shared.partition,
+                        offset: Offset(offset),
+                        group: &key.group,
+                        member: &request.member,
+                    },
+                    "confirms that share group {group} has accepted offset {offset} of {partition}, but that \
+                     record is not finished");
+                report.add(&INFO, deed);
             }
         }
     }
@@ -218,18 +212,16 @@ impl ShareSessions {
         let now = step.finished.now;
         let config = step.broker.share_group_config(&key.group);
         let duration = config.lock_duration;
-        let subject = |offsets: &Range<i64>| {
-            let offsets = Offset(offsets.start)..=Offset(offsets.end - 1);
-            Subject::of(partition).with_offsets(offsets).with_group(&key.group).with_member(member)
-        };
+        let group = &key.group;
         if *cause == StateCause::Fetched
             && batch.count == config.delivery_limit
             && batch.count > 2
             && batch.offsets.end - batch.offsets.start > 1
             && step.finished.era.release.is_in(&[(Release::new(4, 2, 0), Release::NEXT)])
         {
-            let deed = format!("makes the last delivery attempt for several records of {partition} at once");
-            report.add(&INFO, subject(&batch.offsets), &deed);
+            let deed = breach!({ partition, offsets: inclusive(&batch.offsets), group, member },
+                "makes the last delivery attempt for several records of {partition} at once");
+            report.add(&INFO, deed);
         }
         let locks = self.locks.entry(key.clone()).or_default();
         for (offsets, lock) in locks.within(batch.offsets.clone()) {
@@ -240,11 +232,10 @@ impl ShareSessions {
                 }
                 _ => continue,
             };
-            let deed = format!(
-                "takes offset {} of {partition} from member {member}, although {objection}",
-                offsets.start
-            );
-            report.add(&INFO, subject(&offsets), &deed);
+            let first = offsets.start;
+            let deed = breach!({ partition, offsets: inclusive(&offsets), group, member },
+                "takes offset {first} of {partition} from member {member}, although {objection}");
+            report.add(&INFO, deed);
         }
         let lock = (*cause == StateCause::Fetched).then_some(Lock { session: opened, since: now, duration });
         locks.update(batch.offsets.clone(), |_| lock);

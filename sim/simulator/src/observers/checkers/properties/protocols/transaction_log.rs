@@ -5,9 +5,7 @@
 
 use super::broker_step::Append;
 use super::report::Report;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, Subject, breach, exceptions};
 
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::{SortedMap, SortedSet};
@@ -24,7 +22,6 @@ use kafka::transaction::records::{TransactionLogValue, read_key};
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::transaction_log as usize,
     name: "transaction-log",
     claim: "a transaction coordinator with a readable log changes a transactional id one valid transition at a \
          time, and drops no partition of an open transaction. It bumps the epoch when it aborts by itself, and \
@@ -32,13 +29,10 @@ pub(crate) const INFO: Property = Property {
          that it leads, and completes a transaction only when all markers are acknowledged. Only an idle \
          transactional id expires",
     broken: "a transaction coordinator makes an invalid transition",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-890",
     scope: "Brokers before 4.0 are not checked.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::transaction_log, Part::Transactions)
 };
 
 exceptions! {
@@ -140,10 +134,11 @@ impl TransactionLog {
             if let Some(objection) = objection {
                 let from = in_words(last.value.as_ref());
                 let to = in_words(value.as_ref());
-                let deed = format!("changes transactional id {id} from {from} to {to}, although {objection}");
                 let producer = value.as_ref().or(last.value.as_ref()).map(|state| state.producer.0);
-                let subject = Subject::of(append.partition).at(record.offset).with_transactional_id(&id);
-                report.add(&INFO, Subject { producer, ..subject }, &deed);
+                let subject = Subject { producer, ..Subject::of(append.partition) };
+                let deed = breach!({ offset: record.offset, transactional_id: &id, ..subject },
+                    "changes transactional id {transactional_id} from {from} to {to}, although {objection}");
+                report.add(&INFO, deed);
             }
             if let Some(prepared) =
                 value.as_ref().filter(|it| matches!(it.state, PrepareCommit | PrepareAbort))

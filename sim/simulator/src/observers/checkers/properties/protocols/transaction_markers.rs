@@ -4,7 +4,7 @@ use super::broker_step::led;
 use super::led_logs::{Contents, LedLog, LedLogs};
 use super::report::Report;
 use super::transaction_log::{Commitment, Exception, INFO};
-use crate::observers::checkers::findings::Subject;
+use crate::observers::checkers::findings::breach;
 use kafka::broker::Broker;
 use kafka::ids::{CallId, Offset};
 use kafka::messages::Response;
@@ -45,14 +45,11 @@ impl Markers {
             if commitment != Some(Commitment::Committed)
                 && !report.excuses(Exception::LoadedOutcome, commitment == Some(Commitment::Loaded))
             {
-                let deed = format!(
-                    "sends markers for producer id {} in coordinator epoch {}, although no log that it leads in that \
-                     epoch has the committed state {} for that producer",
-                    marker.producer.0,
-                    marker.coordinator_epoch,
-                    state.name()
-                );
-                report.add(&INFO, Subject::cluster().with_producer(marker.producer.0), &deed);
+                let deed = breach!({ producer: marker.producer.0 },
+                    "sends markers for producer id {producer} in coordinator epoch {epoch}, although no log that \
+                     it leads in that epoch has the committed state {state} for that producer",
+                    epoch = marker.coordinator_epoch, state = state.name());
+                report.add(&INFO, deed);
             }
         }
     }

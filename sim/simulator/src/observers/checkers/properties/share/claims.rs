@@ -1,62 +1,54 @@
 //! The claims of the properties of share groups, and their exceptions.
 
+use crate::observers::checkers::findings::{Property, PropertyClass, PropertyIndex, exceptions};
+use kafka::era::Release;
+
+/// The first release with share groups.
+const SINCE: Release = Release::new(4, 1, 0);
+
 pub(crate) mod share_single_holder {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_single_holder as usize,
         name: "share-single-holder",
         claim: "a leader lets a member of a share group acquire a record only if it is available: new, released, \
              or after its lock or its holder's session has ended",
         broken: "two members of a share group hold the same record",
         also_called: "ShareSingleHolder",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::mechanism(PropertyIndex::share_single_holder, SINCE)
     };
 }
 
 pub(crate) mod share_delivery_count {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_delivery_count as usize,
         name: "share-delivery-count",
         claim: "while a share-partition stays loaded, each delivery raises the delivery count of its record by \
              exactly one, up to the limit, and nothing else changes the count",
         broken: "the delivery count of a record is wrong",
         also_called: "ShareDeliveryCount",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::mechanism(PropertyIndex::share_delivery_count, SINCE)
     };
 }
 
 pub(crate) mod share_durable_acknowledgement {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_durable_acknowledgement as usize,
         name: "share-durable-acknowledgement",
         claim: "a leader takes an acknowledgement only from the member that holds the record, and confirms it \
              only after it is committed in __share_group_state",
         broken: "a leader confirms an acknowledgement that is not stored",
         also_called: "ShareDurableAcknowledgement",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
         exceptions: Exception::ALL,
+        ..Property::mechanism(PropertyIndex::share_durable_acknowledgement, SINCE)
     };
 
     exceptions! {
@@ -67,22 +59,18 @@ pub(crate) mod share_durable_acknowledgement {
 }
 
 pub(crate) mod share_no_redelivery {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_no_redelivery as usize,
         name: "share-no-redelivery",
         claim: "after a leader has confirmed that a record is accepted or rejected, no leader of the same or a \
              later epoch delivers it again, until an operator resets the group",
         broken: "a share group gets a record again although its acknowledgement was confirmed",
         also_called: "ShareNoRedelivery",
-        kind: PropertyKind::Promise,
         class: PropertyClass::Reads,
-        since: Release::FIRST,
         source: "KIP-932",
-        scope: "",
         exceptions: Exception::ALL,
+        ..Property::promise(PropertyIndex::share_no_redelivery)
     };
 
     exceptions! {
@@ -93,22 +81,18 @@ pub(crate) mod share_no_redelivery {
 }
 
 pub(crate) mod share_start_offset {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_start_offset as usize,
         name: "share-start-offset",
         claim: "between the resets of an operator, the start offset of a share-partition never falls, at its leader \
              or in the stored state, and passes only records that are finished or deleted",
         broken: "the start offset of a share-partition falls, or passes an unfinished record",
         also_called: "ShareStartOffset",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
         exceptions: Exception::ALL,
+        ..Property::mechanism(PropertyIndex::share_start_offset, SINCE)
     };
 
     exceptions! {
@@ -119,83 +103,64 @@ pub(crate) mod share_start_offset {
 }
 
 pub(crate) mod share_archive_cause {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_archive_cause as usize,
         name: "share-archive-cause",
         claim: "a record is archived only if it is rejected, has reached the delivery limit, was aborted, or is \
              not in the log",
         broken: "a leader archives a record without a reason",
         also_called: "ShareArchiveCause",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::mechanism(PropertyIndex::share_archive_cause, SINCE)
     };
 }
 
 pub(crate) mod share_committed_read {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_committed_read as usize,
         name: "share-committed-read",
         claim: "a share group gets only records below the high watermark. With \
              share.isolation.level=read_committed, it gets only records below the last stable offset, and no \
              aborted ones",
         broken: "a share group gets an uncommitted or aborted record",
         also_called: "ShareCommittedRead",
-        kind: PropertyKind::Promise,
         class: PropertyClass::Reads,
-        since: Release::FIRST,
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::promise(PropertyIndex::share_committed_read)
     };
 }
 
 pub(crate) mod share_lock_limit {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_lock_limit as usize,
         name: "share-lock-limit",
         claim: "a fetch acquires new records only below group.share.partition.max.record.locks, and passes that \
              limit by less than one record batch",
         broken: "a share-partition has more in-flight records than its limit allows",
         also_called: "ShareLockLimit",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::mechanism(PropertyIndex::share_lock_limit, SINCE)
     };
 }
 
 pub(crate) mod share_stored_state {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_stored_state as usize,
         name: "share-stored-state",
         claim: "a share coordinator stores no write with an older leader epoch or state epoch, and a new \
              coordinator loads the state that was committed",
         broken: "a share coordinator stores a fenced write, or loses state",
         also_called: "ShareStoredState",
-        kind: PropertyKind::Mechanism,
         class: PropertyClass::Reads,
-        since: Release::new(4, 1, 0),
         source: "KIP-932",
-        scope: "",
         exceptions: Exception::ALL,
+        ..Property::mechanism(PropertyIndex::share_stored_state, SINCE)
     };
 
     exceptions! {
@@ -206,42 +171,33 @@ pub(crate) mod share_stored_state {
 }
 
 pub(crate) mod share_no_skip {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_no_skip as usize,
         name: "share-no-skip",
         claim: "a share group is offered every record that is still in the log, from its first start offset or \
              its latest reset on",
         broken: "a share group skips records and never gets them",
         also_called: "ShareNoSkip",
-        kind: PropertyKind::Promise,
         class: PropertyClass::Reads,
-        since: Release::FIRST,
         source: "KIP-932",
-        scope: "",
-        exceptions: Exceptions::NONE,
+        ..Property::promise(PropertyIndex::share_no_skip)
     };
 }
 
 pub(crate) mod share_progress {
-    use crate::observers::checkers::findings::*;
-    use kafka::era::Release;
+    use super::*;
 
     pub(crate) const INFO: Property = Property {
-        number: PropertyIndex::share_progress as usize,
         name: "share-progress",
         claim: "at the end of the run, a share group with a running member has finished every record that a leader \
              can serve and that was committed at least 20 seconds earlier, or has got records since then",
         broken: "a share group stops getting records",
         also_called: "ShareProgress",
-        kind: PropertyKind::Liveness,
         class: PropertyClass::Reads,
-        since: Release::NEXT,
         source: "KIP-932",
-        scope: "",
         exceptions: Exception::ALL,
+        ..Property::liveness(PropertyIndex::share_progress)
     };
 
     exceptions! {

@@ -1,11 +1,11 @@
 //! Checks the accounts of the share groups at the end of a run.
 
 use super::claims::{share_no_skip, share_progress};
-use super::leaders::{offsets_in_words, subject};
+use super::leaders::inclusive;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::share_account::{ShareAccount, share_consumers};
 use crate::observers::checkers::accounts::share_fates::Fate;
-use crate::observers::checkers::findings::{Context, Subject};
+use crate::observers::checkers::findings::{Context, report};
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::properties::excuse::waits_for_replica;
 use kafka::group::OFFSETS_TOPIC;
@@ -20,10 +20,9 @@ pub(crate) fn finish(accounts: &[ShareAccount], history: &History, context: &mut
         let ShareAccount { ref group, partition, overdue, .. } = *account;
         let place = (partition, Offset::NONE);
         if let Some(skipped) = account.entries.iter().find(|entry| entry.fate == Fate::Skipped) {
-            context.report_under(place, &share_no_skip::INFO, subject(group, partition, &skipped.offsets), || {
-                let offsets = offsets_in_words(&skipped.offsets);
-                vec![format!("share group {group} never gets {offsets} of {partition}, which it counts as finished.")]
-            });
+            report!(context, &share_no_skip::INFO,
+                { partition, offsets: inclusive(&skipped.offsets), group, place },
+                "share group {group} never gets {offsets} of {partition}, which it counts as finished.");
         }
         if account.is_starved
             && share_consumers(nodes).any(|member| member.group() == group && !member.is_closed())
@@ -31,16 +30,13 @@ pub(crate) fn finish(accounts: &[ShareAccount], history: &History, context: &mut
             && !context
                 .excuses(Exception::CoordinatorDown, is_coordinator_down(group, accounts, history, nodes))
         {
-            let subject = Subject::of(partition).at(account.finished_below()).with_group(group);
-            context.report_under(place, &share_progress::INFO, subject, || {
-                let start = match account.start {
-                    Some(start) => format!("Its start offset is {start}"),
-                    None => "No leader has loaded it".to_owned(),
-                };
-                vec![format!(
-                    "share group {group} has not finished {overdue} of the records of {partition}. {start}."
-                )]
-            });
+            let start = match account.start {
+                Some(start) => format!("Its start offset is {start}"),
+                None => "No leader has loaded it".to_owned(),
+            };
+            report!(context, &share_progress::INFO,
+                { partition, offset: account.finished_below(), group, place },
+                "share group {group} has not finished {overdue} of the records of {partition}. {start}.");
         }
     }
 }

@@ -2,26 +2,19 @@
 
 use super::claims::*;
 use crate::observers::checkers::accounts::share_fates::{PartitionFates, is_confirmation};
-use crate::observers::checkers::findings::{Context, Property, Subject};
+use crate::observers::checkers::findings::{Context, Property, Subject, report};
 use crate::observers::checkers::observation::ranges::Ranges;
 use crate::observers::checkers::observation::share_partitions::{
     Committed, Leader, Loaded, has_losses, may_be_aborted,
 };
-use kafka::ids::{Offset, TopicPartition};
+use kafka::ids::Offset;
 use kafka::share::{AcknowledgeType, RecordState, StateBatch, StateCause, StoredState};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 
-pub(super) fn offsets_in_words(offsets: &Range<i64>) -> String {
-    match offsets.end - offsets.start {
-        1 => format!("offset {}", offsets.start),
-        _ => format!("offsets {} to {}", offsets.start, offsets.end - 1),
-    }
-}
-
-/// Returns the subject that concerns some offsets of a share-partition.
-pub(super) fn subject(group: &str, partition: TopicPartition, offsets: &Range<i64>) -> Subject {
-    Subject::of(partition).with_offsets(Offset(offsets.start)..=Offset(offsets.end - 1)).with_group(group)
+/// Converts the offsets of a share-partition to those of a subject.
+pub(crate) fn inclusive(offsets: &Range<i64>) -> RangeInclusive<Offset> {
+    Offset(offsets.start)..=Offset(offsets.end - 1)
 }
 
 /// The leader that has changed a share-partition, and the member for which it has done so.
@@ -37,16 +30,13 @@ impl Actor<'_> {
         (verb, detail): (&str, &str),
         context: &mut Context<'_>,
     ) {
-        let Actor(Leader { node, key, partition, .. }, member) = self;
-        let name = context.nodes.name(*node);
-        let group = &key.group;
-        let subject =
-            Subject { member: member.cloned(), ..subject(group, *partition, offsets).with_node(*node) };
+        let Actor(&Leader { node, key, partition, .. }, member) = self;
+        let subject = Subject { member: member.cloned(), ..Subject::cluster() };
         // A property is listed once for each partition, because one cause usually affects many records.
-        context.report_under((*partition, Offset::NONE), property, subject, || {
-            let offsets = offsets_in_words(offsets);
-            vec![format!("in share group {group}, {name} {verb} {offsets} of {partition}{detail}.")]
-        });
+        let place = (partition, Offset::NONE);
+        report!(context, property,
+            { partition, offsets: inclusive(offsets), group: &key.group, node, place, ..subject },
+            "in share group {group}, {node} {verb} {offsets} of {partition}{detail}.");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::claims::{share_durable_acknowledgement, share_start_offset, share_stored_state};
 use crate::observers::checkers::accounts::share_fates::ShareFates;
-use crate::observers::checkers::findings::{Context, Property, Subject};
+use crate::observers::checkers::findings::{Context, Property, report};
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::share_partitions::{Committed, SharePartitions, has_losses};
 use kafka::broker::Broker;
@@ -28,11 +28,10 @@ impl Coordinator<'_> {
         context: &mut Context<'_>,
     ) {
         let partition = fates.0.get(key).map(|fates| fates.partition);
-        let subject = Subject { partition, ..Subject::cluster() }.with_group(&key.group).with_node(self.node);
-        context.report_under((stored_in, Offset::NONE), property, subject, || {
-            let name = partition.map_or(format!("partition {}", key.partition.1), |known| known.to_string());
-            vec![format!("for {name} in share group {}, the coordinator of {stored_in} {deed}.", key.group)]
-        });
+        let name = partition.map_or(format!("partition {}", key.partition.1), |known| known.to_string());
+        report!(context, property,
+            { partition, group: &key.group, node: self.node, place: (stored_in, Offset::NONE) },
+            "for {name} in share group {group}, the coordinator of {stored_in} {deed}.");
     }
 
     pub fn check_high_watermark(&self, commit: &Commit, fates: &ShareFates, context: &mut Context<'_>) {

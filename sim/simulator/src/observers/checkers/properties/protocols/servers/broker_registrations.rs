@@ -1,12 +1,9 @@
 //! `broker-registrations`: a KRaft controller registers, unfences, fences and releases a broker as KIP-631 says.
 
 use super::step::{Received, ServerStep};
-use crate::observers::checkers::findings::{
-    Exceptions, Property, PropertyClass, PropertyIndex, PropertyKind, Subject,
-};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};
 use kafka::messages::Request;
 use kafka::messages::broker_heartbeat::BrokerHeartbeatRequest;
@@ -16,7 +13,6 @@ use kafka::quorum::QuorumController;
 use kafka::time::{Micros, Time};
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::broker_registrations as usize,
     name: "broker-registrations",
     claim: "a KRaft controller registers a new incarnation of a broker only after the session of the previous \
          one has ended, and as fenced. After an unclean shutdown, that broker is no eligible leader replica. \
@@ -25,13 +21,9 @@ pub(crate) const INFO: Property = Property {
          all active brokers know its successors. A session is measured from a heartbeat that the active controller \
          has itself received, or else from its activation",
     broken: "a controller trusts a broker that it must not trust",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-631, KIP-966",
     scope: "Controllers before 3.9 are not checked.",
-    exceptions: Exceptions::NONE,
+    ..Property::protocol(PropertyIndex::broker_registrations, Part::Controlling)
 };
 
 /// How often in `broker.session.timeout.ms` a controller looks for expired sessions.
@@ -85,8 +77,9 @@ impl Heartbeats {
                 && !is_requested
             {
                 let silence = step.now.since(heartbeat.at).millis();
-                let breach = format!("fences broker {broker}, which has been silent for only {silence} ms");
-                report.add(&INFO, Subject::cluster(), &breach);
+                let deed = breach!({ broker: *broker },
+                    "fences broker {broker}, which has been silent for only {silence} ms");
+                report.add(&INFO, deed);
             }
         }
         let breach = match step.request() {
@@ -99,7 +92,7 @@ impl Heartbeats {
             _ => None,
         };
         if let Some(breach) = breach {
-            report.add(&INFO, Subject::cluster(), &breach);
+            report.add(&INFO, breach);
         }
     }
 
@@ -143,9 +136,9 @@ impl Heartbeats {
                 self.fenced_at = now;
             } else {
                 let silence = now.since(renewed_at).millis();
-                let breach =
-                    format!("has not fenced broker {broker}, which has sent no heartbeat for {silence} ms");
-                report.add(&INFO, Subject::cluster(), &breach);
+                let deed = breach!({ broker: *broker },
+                    "has not fenced broker {broker}, which has sent no heartbeat for {silence} ms");
+                report.add(&INFO, deed);
             }
         }
     }
@@ -161,7 +154,7 @@ impl Heartbeats {
         before: &MetadataImage,
         after: &MetadataImage,
         now: Time,
-    ) -> Option<String> {
+    ) -> Option<Breach> {
         let broker = request.broker;
         let old = before.brokers.get(&broker);
         let new = after
@@ -183,7 +176,7 @@ impl Heartbeats {
         } else {
             return None;
         };
-        Some(format!("registers a new incarnation of broker {broker} {how}"))
+        Some(breach!({ broker }, "registers a new incarnation of broker {broker} {how}"))
     }
 
     fn on_heartbeat(
@@ -192,7 +185,7 @@ impl Heartbeats {
         before: &MetadataImage,
         controller: &QuorumController,
         now: Time,
-    ) -> Option<String> {
+    ) -> Option<Breach> {
         let broker = request.broker;
         let old = before.brokers.get(&broker)?;
         let new = controller.applied().brokers.get(&broker)?;
@@ -201,7 +194,10 @@ impl Heartbeats {
         }
         // A broker epoch is an offset in the batch that has the registration.
         if old.fenced && !new.fenced && request.metadata_offset < Offset(new.epoch.0) {
-            return Some(format!("unfences broker {broker}, which has not read its own registration"));
+            return Some(breach!(
+                { broker },
+                "unfences broker {broker}, which has not read its own registration"
+            ));
         }
         // The same step may have fenced the broker because its session has expired.
         let is_released = request.want_shut_down && !request.want_fence && self.has_session(broker, now);
@@ -209,11 +205,17 @@ impl Heartbeats {
             return None;
         }
         if before.partitions().any(|(.., state)| state.leader == broker) {
-            return Some(format!("lets broker {broker} shut down before its leaderships have moved"));
+            return Some(breach!(
+                { broker },
+                "lets broker {broker} shut down before its leaderships have moved"
+            ));
         }
         let moved_at = self.shutdowns.remove(&broker)?;
         let mut active = self.latest.iter().filter(|(other, _)| before.is_active(**other));
         let (other, _) = active.find(|(_, heartbeat)| heartbeat.metadata_offset < moved_at)?;
-        Some(format!("lets broker {broker} shut down before broker {other} knows the new leaders"))
+        Some(breach!(
+            { broker },
+            "lets broker {broker} shut down before broker {other} knows the new leaders"
+        ))
     }
 }

@@ -2,30 +2,21 @@
 //! broker.
 
 use super::step::{Received, ServerStep};
-use crate::observers::checkers::findings::{
-    Exceptions, Property, PropertyClass, PropertyIndex, PropertyKind, Subject,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach};
 use crate::observers::checkers::properties::protocols::report::Report;
-use kafka::era::Release;
 use kafka::ids::{BrokerEpoch, BrokerId, Offset};
 use kafka::messages::{Request, Response};
 use kafka::node::ReplyTo;
 use kafka::quorum::QuorumController;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::committed_responses as usize,
     name: "committed-responses",
     claim: "a KRaft controller answers a broker's request without an error only after all records that it had \
          written before are committed, as well as the broker epoch or the producer ids that it returns. It \
          refuses requests with a stale broker epoch",
     broken: "a controller confirms metadata that is not committed, or serves a former incarnation of a broker",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-631, KIP-730, KIP-858",
-    scope: "",
-    exceptions: Exceptions::NONE,
+    ..Property::protocol(PropertyIndex::committed_responses, Part::Controlling)
 };
 
 /// The requests of brokers that a controller has not answered.
@@ -70,8 +61,7 @@ impl Responses {
             } else {
                 continue;
             };
-            let breach = format!("answers a {api:?} request without an error, although {although}");
-            report.add(&INFO, Subject::cluster(), &breach);
+            report.add(&INFO, breach!("answers a {api:?} request without an error, although {although}"));
         }
     }
 }

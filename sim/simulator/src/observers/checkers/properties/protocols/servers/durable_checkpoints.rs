@@ -4,30 +4,22 @@
 //! file exists. A wrong checkpoint does harm only if a power failure then damages exactly those records.
 
 use super::step::{ReplicaStep, ServerStep};
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::broker::Broker;
-use kafka::era::Release;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::log_manager::{CLEAN_SHUTDOWN, CLEANER_OFFSETS, LOG_START_OFFSETS, RECOVERY_POINTS};
 use kafka::log::segment;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::durable_checkpoints as usize,
     name: "durable-checkpoints",
     claim: "until it closes its logs, a broker raises a recovery point only over flushed segments, and serves no \
          replica while its clean shutdown file exists. After a truncation or a deletion, no checkpoint of a \
          recovery point or of the cleaner covers the removed records. A deleted replica leaves no log start offset",
     broken: "a broker would trust unflushed records after a crash",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-107, KAFKA-10471",
-    scope: "",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::durable_checkpoints, Part::Committing)
 };
 
 exceptions! {
@@ -41,25 +33,24 @@ pub(super) fn on_change(change: &ReplicaStep<'_>, report: &mut Report<'_>) {
     if change.broker.is_closing() {
         return;
     }
-    let mut add = |subject: Subject, deed: &str| {
+    let mut add = |deed| {
         if !report.excuses(Exception::DiskFault, !disk.is_sound()) {
-            report.add_in(&INFO, subject, deed);
+            report.add_in(log.partition(), &INFO, deed);
         }
     };
     if change.is_truncation() {
+        let offset = log.end_offset();
         for file in [RECOVERY_POINTS, CLEANER_OFFSETS] {
             let stored = checkpointed(change.step, log.log_directory(), file, log.partition());
-            if let Some(stored) = stored.filter(|stored| *stored > log.end_offset()) {
-                let breach =
-                    format!("truncates to offset {}, but leaves {stored} in {file}", log.end_offset());
-                add(change.subject().at(log.end_offset()), &breach);
+            if let Some(stored) = stored.filter(|stored| *stored > offset) {
+                add(breach!({ offset }, "truncates to offset {offset}, but leaves {stored} in {file}"));
             }
         }
     }
     if change.view.role != change.before.role
         && disk.file_state(&format!("{}/{CLEAN_SHUTDOWN}", log.log_directory()), change.step.now).is_some()
     {
-        add(change.subject(), &format!("is running, but still has the file {CLEAN_SHUTDOWN}"));
+        add(breach!("is running, but still has the file {CLEAN_SHUTDOWN}"));
     }
     if log.recovery_point() <= change.before.recovery_point {
         return;
@@ -71,9 +62,8 @@ pub(super) fn on_change(change: &ReplicaStep<'_>, report: &mut Report<'_>) {
                 disk.file_state(&segment::path(log.directory(), segment.base, ".log"), change.step.now)
             && file.flushed < file.size
         {
-            let breach =
-                format!("raises its recovery point over segment {}, which is not flushed", segment.base);
-            add(change.subject().at(segment.base), &breach);
+            let offset = segment.base;
+            add(breach!({ offset }, "raises its recovery point over segment {offset}, which is not flushed"));
         }
     }
 }
@@ -95,8 +85,8 @@ pub(super) fn on_deletion(
                 checkpointed(step, directory, file, partition).filter(|it| *it > Offset::ZERO)
                 && !report.excuses(Exception::DiskFault, has_fault)
             {
-                let deed = format!("deletes its replica, but leaves {stored} in {file}");
-                report.add_in(&INFO, Subject::of(partition), &deed);
+                let deed = breach!("deletes its replica, but leaves {stored} in {file}");
+                report.add_in(partition, &INFO, deed);
             }
         }
     }

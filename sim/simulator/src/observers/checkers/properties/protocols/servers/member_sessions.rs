@@ -4,7 +4,7 @@
 
 use super::step::{Received, ServerStep};
 use crate::base::groups::GroupView;
-use crate::observers::checkers::findings::Subject;
+use crate::observers::checkers::findings::breach;
 use crate::observers::checkers::properties::protocols::broker_step::led;
 use crate::observers::checkers::properties::protocols::rebalance_protocol::INFO;
 use crate::observers::checkers::properties::protocols::report::Report;
@@ -46,9 +46,9 @@ impl MemberSessions {
                 return session_timeout(group, member).is_some();
             }
             let millis = session.ends.millis();
-            let deed =
-                format!("removes {member} from group {name}, although its session lasts until {millis} ms");
-            report.add(&INFO, Subject::cluster().with_group(name).with_member(member), &deed);
+            let deed = breach!({ group: name, member },
+                "removes {member} from group {group}, although its session lasts until {millis} ms");
+            report.add(&INFO, deed);
             false
         });
         if let Some(request @ (Request::Heartbeat(_) | Request::ConsumerGroupHeartbeat(_))) = step.request()

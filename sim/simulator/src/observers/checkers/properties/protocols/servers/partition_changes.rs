@@ -2,7 +2,7 @@
 
 use super::step::ServerStep;
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
+    Breach, Context, Part, Property, PropertyIndex, breach, exceptions, report,
 };
 use crate::observers::checkers::observation::committed_log::{CommittedLog, StateChange};
 use crate::observers::checkers::properties::protocols::releases::{FIRST_RELEASE, is_from};
@@ -15,7 +15,6 @@ use kafka::metadata::image::{MetadataImage, PartitionRegistration};
 use kafka::quorum::QuorumController;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::partition_changes as usize,
     name: "partition-changes",
     claim: "a KRaft controller elects only an active broker whose log directory is online, and an out-of-sync \
          replica only in an unclean election. It raises the leader epoch when it removes a replica, and ends a \
@@ -23,13 +22,10 @@ pub(crate) const INFO: Property = Property {
          leaves is then below min.insync.replicas. The eligible replicas are cleared when the ISR reaches that \
          size, the setting changes, or an election is unclean. It never replaces an existing topic",
     broken: "a controller changes a partition in a way that can lose records",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-455, KIP-841, KIP-858, KIP-966",
     scope: "Controllers before 3.9 are not checked. With ZooKeeper, only the elections from outside the ISR are.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::partition_changes, Part::Controlling)
 };
 
 exceptions! {
@@ -73,31 +69,31 @@ pub(super) fn on_change(
     for (id, partition, after) in image.partitions() {
         let topic = partition.topic;
         let before = former.topics.get(&id).and_then(|it| it.partitions.get(&partition.partition));
-        let breach = match before {
-            _ if image.topic_ids.get(&topic) != Some(&id) => {
-                Some("creates a second topic with this name".to_owned())
-            }
-            None => {
-                let inactive = after.isr.iter().find(|member| !image.is_active(**member));
-                inactive.map(|member| format!("puts the inactive broker {member} into the first ISR"))
-            }
-            Some(_)
-                if !after.elr.is_empty()
-                    && configured_minimum(former, topic) != configured_minimum(image, topic) =>
-            {
-                Some(format!("keeps the eligible leader replicas, although {MIN_ISR} has changed"))
-            }
-            Some(before) => {
-                let change = PartitionStep { before, after, image, request: step.request(), release };
-                change
-                    .wrong_election(former, || controller.allows_unclean(topic), report)
-                    .or_else(|| change.member_in_failed_directory(former))
-                    .or_else(|| change.wrong_reassignment())
-                    .or_else(|| change.wrong_eligible_replicas(former, topic))
-            }
-        };
+        let breach =
+            match before {
+                _ if image.topic_ids.get(&topic) != Some(&id) => {
+                    Some(breach!("creates a second topic with this name"))
+                }
+                None => after.isr.iter().find(|member| !image.is_active(**member)).map(|&broker| {
+                    breach!({ broker }, "puts the inactive broker {broker} into the first ISR")
+                }),
+                Some(_)
+                    if !after.elr.is_empty()
+                        && configured_minimum(former, topic) != configured_minimum(image, topic) =>
+                {
+                    Some(breach!("keeps the eligible leader replicas, although {MIN_ISR} has changed"))
+                }
+                Some(before) => {
+                    let change = PartitionStep { before, after, image, request: step.request(), release };
+                    change
+                        .wrong_election(former, || controller.allows_unclean(topic), report)
+                        .or_else(|| change.member_in_failed_directory(former))
+                        .or_else(|| change.wrong_reassignment())
+                        .or_else(|| change.wrong_eligible_replicas(former, topic))
+                }
+            };
         if let Some(breach) = breach {
-            report.add_in(&INFO, Subject::of(partition), &breach);
+            report.add_in(partition, &INFO, breach);
         }
     }
 }
@@ -110,13 +106,8 @@ pub(crate) fn on_state(change: &StateChange, log: &CommittedLog, context: &mut C
         && log.unclean != Some(state.leader_epoch)
         && nodes.brokers().all(|(node, _)| is_from(FIRST_RELEASE, nodes.slot(node).era.release))
     {
-        let partition = change.partition;
-        let leader = context.broker_name(state.leader);
-        context.report(&INFO, context.replica(partition, state.leader), || {
-            vec![format!(
-                "{partition}: {leader} is elected from outside the ISR, although nothing allows that."
-            )]
-        });
+        report!(context, &INFO, { partition: change.partition, node: state.leader },
+            "{partition}: {node} is elected from outside the ISR, although nothing allows that.");
     }
 }
 
@@ -147,7 +138,7 @@ impl PartitionStep<'_> {
         former: &MetadataImage,
         allows_unclean: impl Fn() -> bool,
         report: &mut Report<'_>,
-    ) -> Option<String> {
+    ) -> Option<Breach> {
         let leader = self.elected()?;
         let mut candidates = self.before.isr.iter().chain(&self.before.elr);
         let is_last_resort =
@@ -177,25 +168,26 @@ impl PartitionStep<'_> {
         } else {
             return None;
         };
-        Some(format!("elects broker {leader}, although {flaw}"))
+        Some(breach!({ broker: leader }, "elects broker {broker}, although {flaw}"))
     }
 
-    fn member_in_failed_directory(&self, former: &MetadataImage) -> Option<String> {
+    fn member_in_failed_directory(&self, former: &MetadataImage) -> Option<Breach> {
         // Without eligible leader replicas, the last member stays in the ISR of a partition that has no leader.
         // `wrong_election` judges the directory of a new leader.
         let mut members =
             self.after.isr.iter().filter(|it| self.after.has_leader() && Some(**it) != self.elected());
-        let member = members
+        let broker = *members
             .find(|it| is_online(former, self.before, **it) && !is_online(self.image, self.after, **it))?;
-        Some(format!("keeps broker {member} in the ISR, although its log directory is offline"))
+        Some(breach!({ broker }, "keeps broker {broker} in the ISR, although its log directory is offline"))
     }
 
-    fn wrong_reassignment(&self) -> Option<String> {
+    fn wrong_reassignment(&self) -> Option<Breach> {
         let PartitionStep { before, after, .. } = self;
         if after.leader_epoch == before.leader_epoch
             && let Some(removed) = before.replicas.iter().find(|replica| !after.replicas.contains(replica))
         {
-            return Some(format!("removes the replica on broker {removed} without raising the leader epoch"));
+            return Some(breach!({ broker: *removed },
+                "removes the replica on broker {broker} without raising the leader epoch"));
         }
         // A reassignment that replaces another takes the replicas that the first has added for old ones.
         let is_replaced = self.alters_reassignment();
@@ -204,10 +196,11 @@ impl PartitionStep<'_> {
         };
         let mut added = after.replicas.iter().filter(|_| !after.is_moving()).filter(is_new);
         let lagging = added.find(|replica| !after.isr.contains(replica) && !before.isr.contains(replica))?;
-        Some(format!("ends a reassignment, although its new replica on broker {lagging} is not in the ISR"))
+        Some(breach!({ broker: *lagging },
+            "ends a reassignment, although its new replica on broker {broker} is not in the ISR"))
     }
 
-    fn wrong_eligible_replicas(&self, former: &MetadataImage, topic: Topic) -> Option<String> {
+    fn wrong_eligible_replicas(&self, former: &MetadataImage, topic: Topic) -> Option<Breach> {
         let PartitionStep { before, after, .. } = self;
         // The unclean cancellation of a reassignment changes the ISR without an unclean election.
         if before.isr == after.isr || !former.is_elr_enabled() || self.alters_reassignment() {
@@ -215,7 +208,7 @@ impl PartitionStep<'_> {
         }
         if self.elected().is_some_and(|leader| !self.is_complete(leader)) {
             return (!after.elr.is_empty())
-                .then(|| "keeps eligible leader replicas after an unclean election".to_owned());
+                .then(|| breach!("keeps eligible leader replicas after an unclean election"));
         }
         // Such a cancellation can leave only a fenced broker in the ISR. Any other leader is then an unclean one.
         if !before.has_leader() && !before.isr.is_empty() {
@@ -229,14 +222,14 @@ impl PartitionStep<'_> {
             if self.elected().is_some_and(|it| before.elr.contains(&it)) { 0 } else { after.isr.len() };
         if remaining >= minimum {
             return (!after.elr.is_empty())
-                .then(|| format!("keeps eligible leader replicas, although the ISR has reached {MIN_ISR}"));
+                .then(|| breach!("keeps eligible leader replicas, although the ISR has reached {MIN_ISR}"));
         }
         let is_forgotten = |replica: &&BrokerId| {
             after.replicas.contains(replica) && !after.isr.contains(replica) && !after.elr.contains(replica)
         };
         let forgotten =
             before.isr.iter().chain(&before.elr).filter(is_forgotten).find(|it| !self.registers(**it))?;
-        Some(format!("does not keep broker {forgotten} as an eligible leader replica"))
+        Some(breach!({ broker: *forgotten }, "does not keep broker {broker} as an eligible leader replica"))
     }
 }
 

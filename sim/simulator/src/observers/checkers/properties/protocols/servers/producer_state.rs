@@ -4,9 +4,7 @@
 //! This property checks each change of the state instead.
 
 use super::step::{Received, ReplicaState, ReplicaStep, ServerStep};
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::SortedMap;
@@ -19,21 +17,17 @@ use kafka::messages::{Request, Response};
 use kafka::time::{Time, Timestamp};
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::producer_state as usize,
     name: "producer-state",
     claim: "a replica forgets a producer only by a truncation, or when the producer has expired without an open \
          transaction. Compaction keeps the header of each producer's last batch. A leader never returns to an \
          older producer epoch or coordinator epoch, and opens a transaction only when the coordinator has just \
          confirmed it. A transaction holds back the last stable offset until its marker is committed",
     broken: "a replica forgets a producer, or accepts a write of a transaction that has ended",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-98, KIP-360, KIP-890, KIP-1228",
     scope: "Confirmations are not checked with transaction.partition.verification.enable=false, or below \
          metadata.version 3.7-IV2. The epoch of a marker that ends a transaction is checked from Kafka 4.2 on.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::producer_state, Part::Producing)
 };
 
 exceptions! {
@@ -106,17 +100,18 @@ impl Producers {
             *self = Producers { was_truncated: true, ..Producers::of(&change.view) };
             let is_removed =
                 |it: &Producer| is_emptied || it.last_offset.max(it.transaction) >= Some(log.end_offset());
-            if let Some((id, _)) = self.known.iter().find(|(_, producer)| is_removed(producer)) {
-                let deed = format!("keeps the state of producer {id} from truncated records");
-                report.add_in(&INFO, change.subject().with_producer(*id), &deed);
+            if let Some((&producer, _)) = self.known.iter().find(|(_, producer)| is_removed(producer)) {
+                let deed =
+                    breach!({ producer }, "keeps the state of producer {producer} from truncated records");
+                report.add_in(log.partition(), &INFO, deed);
             }
             return;
         }
         self.known.retain(|id, before| {
             let is_kept = entries.contains_key(id);
             if !is_kept && !has_expired(before, change) {
-                let deed = format!("forgets producer {id}, which has not expired");
-                report.add_in(&INFO, change.subject().with_producer(*id), &deed);
+                let deed = breach!({ producer: *id }, "forgets producer {producer}, which has not expired");
+                report.add_in(log.partition(), &INFO, deed);
             }
             is_kept
         });
@@ -126,8 +121,8 @@ impl Producers {
             if before != Some(after)
                 && let Some(breach) = self.on_producer(change, *id, before, after, report)
             {
-                let deed = format!("{breach} of producer {id}");
-                report.add_in(&INFO, change.subject().with_producer(*id), &deed);
+                let deed = breach!({ producer: *id }, "{breach} of producer {producer}");
+                report.add_in(log.partition(), &INFO, deed);
             }
         }
         self.unreplicated.retain(|(_, marker)| *marker >= change.view.high_watermark);
@@ -202,11 +197,10 @@ impl Producers {
             return;
         };
         if let Some((first, _)) = self.unreplicated.iter().find(|(first, _)| *first < stable) {
-            let breach = format!(
-                "reports the last stable offset {stable}, although the transaction from offset {first} has no \
-                 committed marker"
-            );
-            report.add_in(&INFO, Subject::of(fetched.partition).at(*first), &breach);
+            let deed = breach!({ offset: *first },
+                "reports the last stable offset {stable}, although the transaction from offset {offset} has no \
+                 committed marker");
+            report.add_in(fetched.partition, &INFO, deed);
         }
     }
 }

@@ -3,12 +3,9 @@
 //! The checker counts the votes and the fetches that the leader has received, and does not read the leader's own count.
 
 use super::step::{Received, ServerStep};
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::era::Release;
 use kafka::ids::{BrokerId, CallId, DirectoryId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::PartitionLog;
 use kafka::messages::fetch::FetchRequest;
@@ -22,20 +19,16 @@ use kafka::raft::quorum_state::Role;
 use kafka::time::{Micros, Time};
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::quorum_leadership as usize,
     name: "quorum-leadership",
     claim: "a controller leads the metadata quorum only with the votes of a majority, and only once in an epoch. \
          It commits only up to a record of its own epoch that a majority has fetched, and becomes active only \
          after that. It adds or removes one voter at a time, each after the previous change is committed. It \
          stops writing if no other voter fetches",
     broken: "the leader of the metadata quorum acts without a majority",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-595, KIP-853, KAFKA-15489",
     scope: "The property is not checked with ZooKeeper.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::quorum_leadership, Part::Electing)
 };
 
 exceptions! {
@@ -97,26 +90,25 @@ impl Leadership {
         let now = step.now;
 
         if controller.active_epoch() == Some(epoch) && controller.committed_to() < leader.epoch_start {
-            let breach = format!("is the active controller before it has read the start of epoch {epoch}");
-            report.add(&INFO, Subject::cluster(), &breach);
+            let deed = breach!("is the active controller before it has read the start of epoch {epoch}");
+            report.add(&INFO, deed);
         }
         if let Some(term) = self.term.as_mut().filter(|term| term.epoch == epoch) {
-            if let Some(breach) = term.on_step(step, raft, log, now) {
-                report.add(&INFO, Subject::cluster(), &breach);
+            if let Some(breach) = term.on_step(step, raft, log) {
+                report.add(&INFO, breach);
             }
             return;
         }
         if !is_majority(raft.voters(), |voter| {
             voter.node == step.node || self.votes.contains(&(epoch, voter.node))
         }) {
-            let breach = format!("leads epoch {epoch} without the votes of a majority");
-            report.add(&INFO, Subject::cluster(), &breach);
+            report.add(&INFO, breach!("leads epoch {epoch} without the votes of a majority"));
         } else if last_epoch >= Some(epoch)
             && !report.excuses(Exception::RestartedCandidate, self.followed == Some(epoch))
         {
-            let breach =
-                format!("is elected in epoch {epoch}, although its log already has records of that epoch");
-            report.add(&INFO, Subject::cluster(), &breach);
+            let deed =
+                breach!("is elected in epoch {epoch}, although its log already has records of that epoch");
+            report.add(&INFO, deed);
         }
         self.term = Some(Term {
             epoch,
@@ -149,13 +141,8 @@ impl Leadership {
 }
 
 impl Term {
-    fn on_step(
-        &mut self,
-        step: &ServerStep<'_>,
-        raft: &RaftClient,
-        log: &PartitionLog,
-        now: Time,
-    ) -> Option<String> {
+    fn on_step(&mut self, step: &ServerStep<'_>, raft: &RaftClient, log: &PartitionLog) -> Option<Breach> {
+        let now = step.now;
         match step.request() {
             Some(Request::Fetch(fetch)) => self.on_fetch(fetch, log, now),
             Some(Request::FetchSnapshot(_)) => self.last_contact = now,
@@ -191,11 +178,11 @@ impl Term {
         }
     }
 
-    fn wrong_commit(&self, leader: NodeId, raft: &RaftClient, log: &PartitionLog) -> Option<String> {
+    fn wrong_commit(&self, leader: NodeId, raft: &RaftClient, log: &PartitionLog) -> Option<Breach> {
         let committed = raft.high_watermark().filter(|new| Some(*new) > self.high_watermark)?;
         let last = log.batches_from(Offset(committed.0 - 1)).first()?;
         if last.epoch != self.epoch {
-            return Some(format!("commits up to offset {committed} without a record of its own epoch"));
+            return Some(breach!("commits up to offset {committed} without a record of its own epoch"));
         }
         let has_records = |voter: &Voter| {
             let mut fetched = self.fetched.iter();
@@ -204,10 +191,10 @@ impl Term {
         };
         // One step can both raise the high watermark and change the voters, in either order.
         let is_replicated = is_majority(&self.voters, has_records) || is_majority(raft.voters(), has_records);
-        (!is_replicated).then(|| format!("commits up to offset {committed}, which no majority has fetched"))
+        (!is_replicated).then(|| breach!("commits up to offset {committed}, which no majority has fetched"))
     }
 
-    fn wrong_voter_change(&self, raft: &RaftClient) -> Option<String> {
+    fn wrong_voter_change(&self, raft: &RaftClient) -> Option<Breach> {
         let voters = raft.voters();
         // An upgrade of `kraft.version` only adds the directory ids.
         if voters.iter().map(|voter| voter.id).eq(self.voters.iter().map(|voter| voter.id)) {
@@ -220,31 +207,31 @@ impl Term {
             None
         } else if added + removed != 1 || voters.is_empty() {
             let ids = Vec::from_iter(voters.iter().map(|voter| voter.id.0));
-            Some(format!("writes the voter set {ids:?}, which is empty or does not differ by one node"))
+            Some(breach!("writes the voter set {ids:?}, which is empty or does not differ by one node"))
         } else if raft.high_watermark() <= Some(self.settled_after) {
-            Some("changes the voters before its epoch or the previous change is committed".to_owned())
+            Some(breach!("changes the voters before its epoch or the previous change is committed"))
         } else {
             None
         }
     }
 
-    fn early_removal_response(&self, step: &ServerStep<'_>, raft: &RaftClient) -> Option<String> {
+    fn early_removal_response(&self, step: &ServerStep<'_>, raft: &RaftClient) -> Option<Breach> {
         step.responses()
             .find(|(_, response)| matches!(response, Response::RemoveRaftVoter(it) if it.outcome.is_ok()))?;
         if self.high_watermark <= Some(self.settled_after) {
-            return Some("confirms the removal of a voter before that is committed".to_owned());
+            return Some(breach!("confirms the removal of a voter before that is committed"));
         }
-        (!raft.is_voter())
-            .then(|| "still leads after its own removal from the voters is committed".to_owned())
+        (!raft.is_voter()).then(|| breach!("still leads after its own removal from the voters is committed"))
     }
 
-    fn write_without_contact(&self, raft: &RaftClient, log: &PartitionLog, now: Time) -> Option<String> {
+    fn write_without_contact(&self, raft: &RaftClient, log: &PartitionLog, now: Time) -> Option<Breach> {
         // Kafka's limit is 1.5 fetch timeouts. It can apply twice, because a waiting fetch counts again when the leader
         // answers it.
         let limit = Micros(3 * raft.config().fetch_timeout.0);
         let silence = now.since(self.last_contact);
-        (log.end_offset() > self.end && self.voters.len() > 1 && silence > limit)
-            .then(|| format!("still writes, although no voter has fetched for {} ms", silence.millis()))
+        (log.end_offset() > self.end && self.voters.len() > 1 && silence > limit).then(|| {
+            breach!("still writes, although no voter has fetched for {millis} ms", millis = silence.millis())
+        })
     }
 }
 

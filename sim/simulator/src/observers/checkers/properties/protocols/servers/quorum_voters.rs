@@ -1,11 +1,8 @@
 //! `quorum-voters`: a voter of the metadata quorum respects epochs, and stores what it has promised.
 
 use super::step::ServerStep;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
-use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, Offset};
 use kafka::messages::{Request, Response};
 use kafka::raft::OffsetAndEpoch;
@@ -13,7 +10,6 @@ use kafka::raft::client::RaftClient;
 use kafka::raft::quorum_state::Election;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::quorum_voters as usize,
     name: "quorum-voters",
     claim: "a KRaft controller refuses Raft requests of an older epoch, fetches of a newer one, and Vote requests \
          for another directory. It moves to the newer epoch of a Vote, BeginQuorumEpoch or EndQuorumEpoch \
@@ -21,13 +17,9 @@ pub(crate) const INFO: Property = Property {
          records, before another node can learn of them. While it knows a high watermark, that neither falls \
          nor passes its log end offset",
     broken: "a voter of the metadata quorum ignores an epoch, or relies on state that it has not flushed",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-595, KIP-630, KIP-853",
-    scope: "",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::quorum_voters, Part::Electing)
 };
 
 exceptions! {
@@ -64,18 +56,18 @@ impl Voter {
                 breach.filter(|_| !report.excuses(Exception::DiskFault, !step.disk.is_sound()))
             });
         if let Some(breach) = breach {
-            report.add(&INFO, Subject::cluster(), &breach);
+            report.add(&INFO, breach);
         }
     }
 }
 
 /// `own` is the epoch of the node when the request arrived.
-fn wrong_response(step: &ServerStep<'_>, own: LeaderEpoch, raft: &RaftClient) -> Option<String> {
+fn wrong_response(step: &ServerStep<'_>, own: LeaderEpoch, raft: &RaftClient) -> Option<Breach> {
     let request = step.request()?;
     let (epoch, error) = match (request, step.immediate_response()?) {
         (Request::Vote(request), Response::Vote(response)) => {
             if response.granted && request.voter.is_some_and(|meant| !raft.directory().is_meant_by(meant)) {
-                return Some("grants a vote that was asked of another directory id".to_owned());
+                return Some(breach!("grants a vote that was asked of another directory id"));
             }
             (request.epoch, response.error)
         }
@@ -94,27 +86,29 @@ fn wrong_response(step: &ServerStep<'_>, own: LeaderEpoch, raft: &RaftClient) ->
         _ => return None,
     };
     let is_current = (own..=raft.election().epoch).contains(&epoch);
-    (error.is_none() && !is_current)
-        .then(|| format!("accepts a {:?} request of epoch {epoch} while it is in epoch {own}", request.api()))
+    (error.is_none() && !is_current).then(|| {
+        breach!("accepts a {api:?} request of epoch {epoch} while it is in epoch {own}", api = request.api())
+    })
 }
 
-fn wrong_high_watermark(before: &State, now: &State) -> Option<String> {
+fn wrong_high_watermark(before: &State, now: &State) -> Option<Breach> {
     let high_watermark = now.high_watermark?;
     if high_watermark > now.end {
-        return Some(format!(
-            "has the high watermark {high_watermark}, but its log ends at offset {}",
-            now.end
-        ));
+        let end = now.end;
+        return Some(breach!("has the high watermark {high_watermark}, but its log ends at offset {end}"));
     }
     let former = before.high_watermark.filter(|former| *former > high_watermark)?;
-    Some(format!("lowers its high watermark from {former} to {high_watermark}"))
+    Some(breach!("lowers its high watermark from {former} to {high_watermark}"))
 }
 
-fn unflushed_state(step: &ServerStep<'_>, before: &State, now: &State, raft: &RaftClient) -> Option<String> {
+fn unflushed_state(step: &ServerStep<'_>, before: &State, now: &State, raft: &RaftClient) -> Option<Breach> {
     let log = raft.log()?.log();
     let has_appended = now.end > before.end && now.end > log.start_offset();
     if has_appended && raft.is_voter() && log.recovery_point() < now.end {
-        return Some(format!("is a voter, but has not flushed its records up to offset {}", now.end));
+        return Some(breach!(
+            "is a voter, but has not flushed its records up to offset {end}",
+            end = now.end
+        ));
     }
     if now.election == before.election && now.snapshot == before.snapshot {
         return None;
@@ -123,13 +117,16 @@ fn unflushed_state(step: &ServerStep<'_>, before: &State, now: &State, raft: &Ra
         && let Ok(stored) = Election::read(log.directory(), &mut step.disk.clone())
         && stored != Some(now.election)
     {
-        return Some(format!("has not stored its vote and the leader of epoch {}", now.election.epoch));
+        return Some(breach!(
+            "has not stored its vote and the leader of epoch {epoch}",
+            epoch = now.election.epoch
+        ));
     }
     for name in step.disk.names_in(log.directory()) {
         let file = step.disk.file_state(&format!("{}/{name}", log.directory()), step.now);
         let must_be_flushed = name == kafka::raft::quorum_state::FILE_NAME || name.ends_with(".checkpoint");
         if must_be_flushed && file.is_some_and(|file| file.flushed < file.size) {
-            return Some(format!("has not flushed the file {name}"));
+            return Some(breach!("has not flushed the file {name}"));
         }
     }
     None

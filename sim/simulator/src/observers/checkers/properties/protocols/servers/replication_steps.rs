@@ -2,9 +2,7 @@
 
 use super::step::{Received, ReplicaStep, ServerStep};
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{
-    Property, PropertyClass, PropertyIndex, PropertyKind, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::committed_log::find;
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::properties::protocols::releases::{FIRST_RELEASE, is_from};
@@ -20,7 +18,6 @@ use kafka::messages::fetch::FetchedPartition;
 use kafka::time::Time;
 
 pub(crate) const INFO: Property = Property {
-    number: PropertyIndex::replication_steps as usize,
     name: "replication-steps",
     claim: "only a leader acknowledges records with acks=all, and only below its high watermark. A leader raises \
          its high watermark only as far as all members of its ISR have fetched, also those that are joining or \
@@ -29,14 +26,11 @@ pub(crate) const INFO: Property = Property {
          its current leader epoch, and truncates exactly what has diverged. Compaction changes no batch at or above \
          the last stable offset",
     broken: "a replica acts on outdated or incomplete knowledge",
-    also_called: "",
-    kind: PropertyKind::Mechanism,
-    class: PropertyClass::Cluster,
-    since: Release::NEXT,
     source: "KIP-497, KIP-841, KAFKA-13194, KAFKA-18991",
     scope: "Brokers before 3.9 are not checked, and the epoch of a follower's request only from Kafka 4.0.1 on. \
          Acknowledgements are not checked with quotas or logins.",
     exceptions: Exception::ALL,
+    ..Property::protocol(PropertyIndex::replication_steps, Part::Committing)
 };
 
 exceptions! {
@@ -79,8 +73,8 @@ impl Replication {
                 .or_else(|| needless_truncation(change, leader, history, report.context.nodes)),
             _ => None,
         };
-        if let Some((subject, deed)) = breach.or_else(|| self.rewritten_batch(change)) {
-            report.add_in(&INFO, subject, &deed);
+        if let Some(deed) = breach.or_else(|| self.rewritten_batch(change)) {
+            report.add_in(view.log.partition(), &INFO, deed);
         }
         if view.leader_epoch != change.before.leader_epoch {
             self.epoch_since = change.step.now;
@@ -106,49 +100,44 @@ impl Replication {
         let Some(end) = fetched.diverging_epoch.map(|diverging| diverging.end_offset) else { return };
         self.ignored_divergences += u32::from(view.log.end_offset() > end);
         if self.ignored_divergences > MOST_IGNORED {
-            let deed = format!("does not truncate to offset {end}");
-            report.add_in(&INFO, Subject::of(fetched.partition).at(end), &deed);
+            let deed = breach!({ offset: end }, "does not truncate to offset {offset}");
+            report.add_in(fetched.partition, &INFO, deed);
         }
     }
 
-    fn wrong_commit(&self, change: &ReplicaStep<'_>) -> Option<(Subject, String)> {
+    fn wrong_commit(&self, change: &ReplicaStep<'_>) -> Option<Breach> {
         let view = &change.view;
         let committed = Some(view.high_watermark).filter(|new| *new > change.before.high_watermark)?;
         let is_member = |broker| self.maximal_isr.contains(broker) && view.maximal_isr.contains(broker);
         let behind = view.followers.iter().find(|it| it.log_end < committed && is_member(&it.broker))?;
-        let deed = format!(
-            "raises its high watermark to {committed}, which broker {} has not reached",
-            behind.broker
-        );
-        Some((change.subject().at(committed), deed))
+        Some(breach!({ offset: committed, broker: behind.broker },
+            "raises its high watermark to {offset}, which broker {broker} has not reached"))
     }
 
-    fn wrong_isr(&self, change: &ReplicaStep<'_>) -> Option<(Subject, String)> {
+    fn wrong_isr(&self, change: &ReplicaStep<'_>) -> Option<Breach> {
         let view = &change.view;
         if view.zk_version < self.partition_epoch? {
-            return Some((change.subject(), format!("returns to the partition epoch {}", view.zk_version.0)));
+            return Some(breach!("returns to the partition epoch {epoch}", epoch = view.zk_version.0));
         }
         let image = change.broker.metadata_image()?;
         let mut proposed =
             view.maximal_isr.iter().filter(|it| !view.isr.contains(it) && !self.maximal_isr.contains(it));
         let inactive = proposed.find(|member| !image.is_active(**member))?;
-        let deed =
-            format!("proposes broker {inactive} for the ISR, although it is fenced or is shutting down");
-        Some((change.subject(), deed))
+        Some(breach!({ broker: *inactive },
+            "proposes broker {broker} for the ISR, although it is fenced or is shutting down"))
     }
 
-    fn stale_append(&self, change: &ReplicaStep<'_>) -> Option<(Subject, String)> {
+    fn stale_append(&self, change: &ReplicaStep<'_>) -> Option<Breach> {
         change.answered.filter(|fetch| fetch.sent_at < self.epoch_since)?;
         let first = change.view.log.batches_from(change.before.end).first()?;
         let release = change.step.era.release;
         release.is_in(&[(Release::new(4, 0, 1), Release::NEXT)]).then(|| {
-            let offset = first.base_offset;
-            let deed = format!("appends offset {offset}, which it has requested in an earlier leader epoch");
-            (change.subject().at(offset), deed)
+            breach!({ offset: first.base_offset },
+                "appends offset {offset}, which it has requested in an earlier leader epoch")
         })
     }
 
-    fn rewritten_batch(&self, change: &ReplicaStep<'_>) -> Option<(Subject, String)> {
+    fn rewritten_batch(&self, change: &ReplicaStep<'_>) -> Option<Breach> {
         let log = change.view.log;
         let kept = self.stable.max(log.start_offset())..log.end_offset();
         // A truncation to an offset inside a batch removes the whole batch.
@@ -157,19 +146,18 @@ impl Replication {
             .iter()
             .filter(|it| kept.contains(&it.base_offset) && kept.contains(&it.last_offset));
         let changed = unstable.find(|batch| log.batches_from(batch.base_offset).first() != Some(batch))?;
-        let offset = changed.base_offset;
-        let deed =
-            format!("has compacted offset {offset}, although its last stable offset is {}", self.stable);
-        Some((change.subject().at(offset), deed))
+        Some(breach!({ offset: changed.base_offset },
+            "has compacted offset {offset}, although its last stable offset is {stable}",
+            stable = self.stable))
     }
 }
 
 /// Checks the step that begins a leader epoch. `high-watermark-monotone` checks the later ones.
-fn lowered_high_watermark(change: &ReplicaStep<'_>) -> Option<(Subject, String)> {
+fn lowered_high_watermark(change: &ReplicaStep<'_>) -> Option<Breach> {
     let before = change.before.high_watermark;
     let after = change.view.high_watermark;
     (after < before && before <= change.view.log.end_offset())
-        .then(|| (change.subject().at(after), format!("lowers its high watermark from {before} to {after}")))
+        .then(|| breach!({ offset: after }, "lowers its high watermark from {before} to {offset}"))
 }
 
 /// Checks that the first batch which a follower has truncated is not in the log of its leader.
@@ -178,7 +166,7 @@ fn needless_truncation(
     leader: BrokerId,
     history: &History,
     nodes: &Nodes,
-) -> Option<(Subject, String)> {
+) -> Option<Breach> {
     let view = &change.view;
     let log = history.get(view.log.partition()).filter(|_| change.is_truncation())?;
     let before = log.replica(change.step.node)?;
@@ -196,9 +184,8 @@ fn needless_truncation(
         && find(&leader.batches, offset) == Some(first)
         && is_cached(&leader.epochs)
         && is_cached(&before.epochs);
-    (is_current && is_common && is_from(FIRST_RELEASE, nodes.slot(leader.node).era.release)).then(|| {
-        (change.subject().at(offset), format!("truncates offset {offset}, which its leader has too"))
-    })
+    (is_current && is_common && is_from(FIRST_RELEASE, nodes.slot(leader.node).era.release))
+        .then(|| breach!({ offset }, "truncates offset {offset}, which its leader has too"))
 }
 
 /// Checks the Produce responses of a step. `has_led` says whether the broker led a partition before that step.
@@ -220,14 +207,14 @@ pub(super) fn check_acknowledgements(
                 continue;
             };
             let deed = if view.role != Role::Leader && !has_led(outcome.partition) {
-                format!("acknowledges offset {offset} as a follower")
+                breach!({ offset }, "acknowledges offset {offset} as a follower")
             } else if view.high_watermark <= offset {
-                format!("acknowledges the uncommitted offset {offset}")
+                breach!({ offset }, "acknowledges the uncommitted offset {offset}")
             } else {
                 continue;
             };
             if !report.excuses(Exception::SlowestPartition, response.partitions.len() > 1) {
-                report.add_in(&INFO, Subject::of(outcome.partition).at(offset), &deed);
+                report.add_in(outcome.partition, &INFO, deed);
             }
         }
     }

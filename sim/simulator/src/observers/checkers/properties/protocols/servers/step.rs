@@ -1,7 +1,6 @@
 //! Describes one step of a server: its input, its effects, and the replicas that it has changed.
 
 use crate::base::nodes::ProcessInput;
-use crate::observers::checkers::findings::Subject;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -192,10 +191,5 @@ impl ReplicaStep<'_> {
         self.view.role == Role::Leader
             && self.before.role == Role::Leader
             && self.view.leader_epoch == self.before.leader_epoch
-    }
-
-    /// Returns the subject that concerns the replica's partition.
-    pub fn subject(&self) -> Subject {
-        Subject::of(self.view.log.partition())
     }
 }
