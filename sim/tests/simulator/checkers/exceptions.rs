@@ -17,7 +17,7 @@ fn exceptions_are_few_and_each_has_its_own_name_and_description() {
         for text in descriptions.into_iter().chain([property.scope]).filter(|text| !text.is_empty()) {
             assert!(!text.starts_with(char::is_lowercase) && text.ends_with('.'), "not a sentence: {text}");
         }
-        count += declared.len();
+        count += if property.exceptions.is_shared { 0 } else { declared.len() };
     }
     assert!(count <= MOST_EXCEPTIONS, "{count} exceptions");
 }

@@ -149,7 +149,7 @@ impl Coverage {
     /// Returns each exception of each property as `PROPERTY/EXCEPTION`, with the number of trials in which it applied.
     pub fn all_exceptions(&self) -> Vec<(String, u64)> {
         let mut all = Vec::new();
-        for property in PROPERTIES.iter() {
+        for property in PROPERTIES.iter().filter(|property| !property.exceptions.is_shared) {
             for (index, exception) in property.exceptions.declared.iter().enumerate() {
                 let trials = self.exceptions.get(&ExceptionId { property: property.number, index });
                 all.push((format!("{}/{}", property.name, exception.name()), trials.copied().unwrap_or(0)));

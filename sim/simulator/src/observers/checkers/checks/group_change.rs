@@ -36,6 +36,12 @@ fn check_consumer_group(
     let fallen = committed.and_then(|(before, now)| group_epoch_monotone::fallen(before, now));
     let fallen = fallen
         .filter(|_| !context.excuses(group_epoch_monotone::Exception::LostRecords, !log.lost.is_empty()));
+    let previous = change.previous.as_deref();
+    let unfit = change.has_changed.then(|| complete_target::check(view, previous, newest, context)).flatten();
+    let not_loaded = committed
+        .filter(|_| !change.has_same_coordinator)
+        .and_then(|(before, now)| coordinator_loads::other_targets(before, now))
+        .filter(|_| !context.excuses(coordinator_loads::Exception::LostTarget, !log.lost.is_empty()));
     let mut report = |property, breach: Option<Breach>| {
         let Some(Breach { subject, clause }) = breach else { return };
         let partition = subject.partition.unwrap_or(log.partition);
@@ -44,18 +50,14 @@ fn check_consumer_group(
             "group {group}: {clause}.");
     };
     if change.has_changed {
-        let previous = change.previous.as_deref();
         report(&single_owner::INFO, single_owner::at_coordinator(view, previous, newest));
-        report(&complete_target::INFO, complete_target::check(view, previous, newest));
+        report(&complete_target::INFO, unfit);
         report(&group_epoch_monotone::INFO, group_epoch_monotone::out_of_order(newest));
     }
     // Only committed states follow from each other: a failed append can take back the end of a revocation.
     let Some((before, now)) = committed else { return };
     report(&group_epoch_monotone::INFO, fallen);
-    // After a loss, the state of the previous coordinator need not be in the log of the new one.
-    if !change.has_same_coordinator && log.lost.is_empty() {
-        report(&coordinator_loads::INFO, coordinator_loads::other_targets(before, now));
-    }
+    report(&coordinator_loads::INFO, not_loaded);
     if change.has_same_coordinator && before != now {
         report(&needed_revocation::INFO, needed_revocation::check(view, before, now));
     }

@@ -35,10 +35,17 @@ pub struct Exceptions {
     pub declared: &'static [Declared],
     /// The descriptions of all of them, as one text.
     pub(crate) in_words: &'static str,
+    /// Whether another property declares them, under whose name they are counted.
+    pub is_shared: bool,
 }
 
 impl Exceptions {
-    pub(crate) const NONE: Exceptions = Exceptions { declared: &[], in_words: "none" };
+    pub(crate) const NONE: Exceptions = Exceptions { declared: &[], in_words: "none", is_shared: false };
+
+    /// Returns the same exceptions for a further property.
+    pub(crate) const fn shared(self) -> Exceptions {
+        Exceptions { is_shared: true, ..self }
+    }
 }
 
 /// Identifies an exception among those of all properties.
@@ -66,6 +73,7 @@ macro_rules! exceptions {
                 const ALL: Exceptions = Exceptions {
                     declared: &[$(Declared { variant: stringify!($variant), comment: concat!($($comment),+) },)+],
                     in_words: concat!($($($comment),+),+).trim_ascii_start(),
+                    is_shared: false,
                 };
             }
 

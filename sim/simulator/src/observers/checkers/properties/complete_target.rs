@@ -1,7 +1,7 @@
 //! `complete-target`: the target assignment of a consumer group fits what its members subscribe to.
 
 use crate::base::groups::GroupView;
-use crate::observers::checkers::findings::{Breach, Property, PropertyIndex, breach};
+use crate::observers::checkers::findings::{Breach, Context, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::consumer_groups_seen::{MemberChange, member_changes};
 use kafka::collections::{Collect, SortedMap};
 use kafka::era::Release;
@@ -10,14 +10,20 @@ use kafka::ids::TopicPartition;
 
 pub(crate) const INFO: Property = Property {
     name: "complete-target",
-    claim: "a target assignment that was computed for the current epoch, topics and patterns of a consumer group \
-         gives each partition of the subscribed topics to exactly one subscriber. No member that is revoking keeps a \
-         topic that it has unsubscribed from",
+    claim: "a target assignment for the current epoch of a consumer group gives each partition of the subscribed \
+         topics to exactly one subscriber. No member that is revoking keeps a topic that it has unsubscribed from",
     broken: "the assignment of a consumer group does not fit its subscriptions",
     also_called: "CompleteTarget",
     source: "KIP-848",
+    exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::complete_target, Release::new(4, 0, 0))
 };
+
+exceptions! {
+    /// A target may be outdated after a change of the topics or of a pattern, but only until the coordinator has
+    /// compared the group with its metadata, and has matched the group's patterns.
+    ChangedTopics,
+}
 
 /// Returns what is wrong with the assignment of a consumer group. `previous` is a state that was checked with the same
 /// topics.
@@ -25,12 +31,17 @@ pub(crate) fn check(
     view: GroupView<'_>,
     previous: Option<&ConsumerGroup>,
     group: &ConsumerGroup,
+    context: &mut Context<'_>,
 ) -> Option<Breach> {
-    let is_due = group.epoch == group.assignment_epoch
-        && view.coordinator.has_compared_topics(view.name())
-        && !previous.is_some_and(|previous| has_same_target(previous, group))
-        && group.has_matched_patterns();
-    unsubscribed(view, group).or_else(|| is_due.then(|| in_target(view, group)).flatten())
+    unsubscribed(view, group).or_else(|| {
+        if group.epoch != group.assignment_epoch
+            || previous.is_some_and(|previous| has_same_target(previous, group))
+        {
+            return None;
+        }
+        let is_current = view.coordinator.has_compared_topics(view.name()) && group.has_matched_patterns();
+        in_target(view, group).filter(|_| !context.excuses(Exception::ChangedTopics, !is_current))
+    })
 }
 
 /// Returns whether two states of a group have the same target assignment for the same subscriptions.

@@ -10,7 +10,7 @@ use kafka::collections::Collect;
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::MemberState;
-use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
+use kafka::ids::{NodeId, Offset, Topic};
 use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
 

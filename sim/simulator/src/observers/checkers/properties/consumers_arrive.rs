@@ -9,7 +9,7 @@ use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::consumer::Consumer;
 use kafka::consumer::subscription_state::{End, FetchState};
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{NodeId, TopicPartition};
 
 pub(crate) const INFO: Property = Property {
     name: "consumers-arrive",

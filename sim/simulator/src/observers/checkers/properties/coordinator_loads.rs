@@ -32,6 +32,9 @@ exceptions! {
     /// `__consumer_offsets` has lost the commit marker of the offset's transaction. The offset must be loaded as
     /// pending, in a transaction that is open in this log.
     LostMarker,
+    /// A target assignment may differ from the previous coordinator's if the group's partition of `__consumer_offsets`
+    /// has lost committed records.
+    LostTarget,
 }
 
 /// Checks that a new group coordinator has loaded every committed offset in its log. Does nothing unless this replica's

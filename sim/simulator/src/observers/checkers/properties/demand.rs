@@ -1,6 +1,5 @@
 //! What a contract requires of the response to a request.
 
-use crate::base::nodes::Nodes;
 use crate::observers::checkers::findings::{Breach, Context, Property, report};
 use crate::observers::checkers::observation::exchange::Exchange;
 use kafka::error::ErrorCode;
@@ -36,7 +35,7 @@ pub enum Required {
 }
 
 /// A requirement on the response to one request.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub struct Demand {
     pub property: &'static Property,
     /// The partition whose log has the state that the demand follows from.
@@ -46,6 +45,34 @@ pub struct Demand {
     pub required: Required,
     /// The state of the server, as a clause that follows "although".
     pub because: &'static str,
+}
+
+/// A requirement with its reason, as a clause that follows "although".
+pub(crate) type Verdict = (Required, &'static str);
+
+pub(crate) const NOT_LEADER: Verdict = (Required::Refusal, "it is not the leader");
+pub(crate) const NOT_GROUP_COORDINATOR: Verdict =
+    (Required::RefusalWhileUnchanged, "it is not the coordinator of the group");
+
+impl Demand {
+    /// Returns a demand on the entry that a response has for a partition.
+    pub(crate) fn on_entry(
+        property: &'static Property,
+        partition: TopicPartition,
+        verdict: Verdict,
+    ) -> Demand {
+        Demand { entry: Some(partition), ..Demand::on_whole(property, partition, verdict) }
+    }
+
+    /// Returns a demand on a whole response.
+    pub(crate) fn on_whole(
+        property: &'static Property,
+        partition: TopicPartition,
+        verdict: Verdict,
+    ) -> Demand {
+        let (required, because) = verdict;
+        Demand { property, partition, entry: None, required, because }
+    }
 }
 
 impl Required {

@@ -3,9 +3,7 @@
 
 use super::demand::{Demand, Required};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
-use kafka::error::ErrorCode;
-use kafka::ids::TopicPartition;
-use kafka::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse, IsrChange};
+use kafka::messages::alter_partition::{AlterPartitionRequest, IsrChange};
 use kafka::metadata::image::MetadataImage;
 use kafka::quorum::QuorumController;
 
@@ -29,15 +27,9 @@ pub(crate) fn on_request(
             None => Some("it is not the active controller"),
             Some(_) => objection(controller.applied(), request, change),
         };
-        let partition = change.partition;
-        let required = Required::Refusal;
-        demands.extend(because.map(|because| Demand {
-            property: &INFO,
-            partition,
-            entry: Some(partition),
-            required,
-            because,
-        }));
+        if let Some(because) = because {
+            demands.push(Demand::on_entry(&INFO, change.partition, (Required::Refusal, because)));
+        }
     }
 }
 
@@ -63,13 +55,4 @@ fn objection(
     } else {
         None
     }
-}
-
-/// Returns the result for one partition.
-pub(crate) fn outcome(
-    response: &AlterPartitionResponse,
-    partition: TopicPartition,
-) -> Option<Result<(), ErrorCode>> {
-    let (_, result) = response.partitions.iter().find(|(of, _)| *of == partition)?;
-    Some(result.as_ref().map(drop).map_err(|error| ErrorCode::from(*error)))
 }

@@ -5,8 +5,6 @@
 //! first lag check after T + `replica.lag.time.max.ms` must propose an ISR without the follower. Whenever the follower
 //! reaches the recorded offset, the checker records a new T and a new log end offset. The checker allows the leader one
 //! extra lag check.
-//!
-//! While an ISR change is pending, the leader cannot propose another.
 
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::behind::Behind;
@@ -14,13 +12,13 @@ use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::era::Release;
-use kafka::ids::{BrokerId, NodeId};
-use kafka::time::{Micros, Time};
+use kafka::ids::NodeId;
+use kafka::time::Micros;
 use std::collections::BTreeSet;
 
 pub(crate) const INFO: Property = Property {
     name: "isr-shrinks",
-    claim: "a leader that has no ISR change pending requests the removal of a member that has lagged for longer than \
+    claim: "a leader requests the removal of a member of the ISR that has lagged for longer than \
          replica.lag.time.max.ms",
     broken: "a lagging replica stays in the ISR",
     source: "KIP-497; before Kafka 2.7 the leader blocks on ZooKeeper while it shrinks the ISR",
@@ -31,6 +29,9 @@ pub(crate) const INFO: Property = Property {
 exceptions! {
     /// A leader measures lag with its wall clock, and this leader's clock was changed.
     ChangedClock,
+    /// A leader cannot propose a change of the ISR while another is pending. The lag of a member is measured again from
+    /// the end of that change.
+    PendingChange,
 }
 
 /// The nodes whose wall clock was changed.
@@ -49,7 +50,12 @@ pub(crate) fn on_change(
     let leader = change.node;
     let Some(broker) = context.nodes.broker(leader) else { return };
     let Some((checked_at, most)) = broker.lag_check(committed_log.partition) else {
-        return committed_log.behind.retain(|behind| behind.leader != leader);
+        for behind in committed_log.behind.extract_if(.., |behind| behind.leader == leader) {
+            if !behind.reached {
+                context.count(Exception::PendingChange);
+            }
+        }
+        return;
     };
     let incarnation = context.nodes.slot(leader).life;
     let epoch = view.leader_epoch;

@@ -1,6 +1,8 @@
 //! `member-fencing`: a group coordinator serves the current members of a group, and nobody else.
 
-use super::demand::{Demand, Required};
+use super::demand::{Demand, NOT_GROUP_COORDINATOR, Required, Verdict};
+use super::produce_conditions;
+use super::requests::{Sender, group_of, partition_of_group};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::error::ErrorCode;
 use kafka::group::consumer::ConsumerMember;
@@ -21,6 +23,7 @@ pub(crate) const INFO: Property = Property {
          one in a commit if the member has owned its partitions since then (KIP-1251)",
     broken: "a group coordinator serves a fenced member, or fences or ignores a current one",
     source: "KIP-345, KIP-447, KIP-848, KIP-932",
+    exceptions: produce_conditions::INFO.exceptions.shared(),
     ..Property::contract(PropertyIndex::member_fencing, Part::Coordinators)
 };
 
@@ -35,50 +38,41 @@ const FENCING: Required = Required::NoneOf(&[
     ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
 ]);
 
-/// A requirement with its reason.
-type Verdict = (Required, &'static str);
-
 const UNKNOWN: Verdict = (Required::Refusal, "the group has no such member");
 const OTHER_EPOCH: Verdict = (Required::Refusal, "the member has another generation or epoch");
 const CURRENT: Verdict = (FENCING, "the sender is a member in the current generation or epoch");
 
 pub(crate) fn on_request(groups: &GroupCoordinator, request: &Request, demands: &mut Vec<Demand>) {
-    let (name, verdict) = match request {
-        Request::Heartbeat(it) => (&it.group, heartbeat(groups, &it.group, &it.member, it.generation)),
-        Request::SyncGroup(it) => (&it.group, Some(standing(groups, &it.group, &it.member, it.generation))),
-        Request::OffsetCommit(it) if !it.partitions.is_empty() => {
-            (&it.group, commit(groups, &it.group, (&it.member, it.generation), &it.partitions))
+    let Some(name) = group_of(request) else { return };
+    let partition = partition_of_group(groups, name);
+    let verdict = match (request, Sender::of(request)) {
+        // `stable-offsets` judges this request.
+        (Request::OffsetFetch(_), _) => None,
+        (Request::OffsetCommit(commit), _) if commit.partitions.is_empty() => None,
+        (Request::TxnOffsetCommit(commit), _)
+            if commit.partitions.is_empty() || commit.group.generation < 0 =>
+        {
+            None
         }
-        Request::TxnOffsetCommit(it) if !it.partitions.is_empty() && it.group.generation >= 0 => {
-            let sender = (&*it.group.member, it.group.generation);
-            // The broker first verifies the transaction with its coordinator, and passes on that one's errors.
-            let refusal =
-                commit(groups, &it.group.group, sender, &it.partitions).filter(|verdict| *verdict != CURRENT);
-            let verdict = refusal.map(|(_, because)| (Required::RefusalWhileUnchanged, because));
-            (&it.group.group, verdict)
-        }
-        Request::ConsumerGroupHeartbeat(it) => (&it.group, consumer_heartbeat(groups, it)),
-        Request::ShareGroupHeartbeat(it) => {
-            (&it.group, share_heartbeat(groups, &it.group, &it.member, it.epoch))
-        }
-        Request::JoinGroup(it) => (&it.group, None),
-        Request::LeaveGroup(it) => (&it.group, None),
-        _ => return,
-    };
-    let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(name) };
-    let verdict = match request {
-        _ if groups.coordinates(partition.partition) => verdict,
         // A coordinator that is loading answers Heartbeat without an error, so that the member keeps its partitions.
-        Request::Heartbeat(_) => None,
-        _ => Some((Required::RefusalWhileUnchanged, "it is not the coordinator of the group")),
+        (Request::Heartbeat(_), _) if !groups.coordinates(partition.partition) => None,
+        _ if !groups.coordinates(partition.partition) => Some(NOT_GROUP_COORDINATOR),
+        (_, Some(Sender { member, generation: Some(generation), .. })) => match request {
+            Request::Heartbeat(_) => heartbeat(groups, name, member, generation),
+            Request::OffsetCommit(request) => commit(groups, name, (member, generation), &request.partitions),
+            // The broker first verifies the transaction with its coordinator, and passes on that one's errors.
+            Request::TxnOffsetCommit(request) => {
+                commit(groups, name, (member, generation), &request.partitions)
+                    .filter(|verdict| *verdict != CURRENT)
+                    .map(|(_, because)| (Required::RefusalWhileUnchanged, because))
+            }
+            Request::ConsumerGroupHeartbeat(request) => consumer_heartbeat(groups, request),
+            Request::ShareGroupHeartbeat(_) => share_heartbeat(groups, name, member, generation),
+            _ => Some(standing(groups, name, member, generation)),
+        },
+        _ => None,
     };
-    demands.extend(verdict.map(|(required, because)| Demand {
-        property: &INFO,
-        partition,
-        entry: None,
-        required,
-        because,
-    }));
+    demands.extend(verdict.map(|verdict| Demand::on_whole(&INFO, partition, verdict)));
 }
 
 /// Judges a request that needs exactly the generation of a classic group, or the epoch of a member.

@@ -69,6 +69,7 @@ pub mod quorum_high_watermark;
 pub(crate) mod quorum_superset;
 pub mod read_below_high_watermark;
 pub(crate) mod read_conditions;
+mod requests;
 pub mod reset_for_cause;
 pub mod restart_keeps;
 pub mod retention_allows;

@@ -3,7 +3,8 @@
 //! A leader needs the votes of a majority. Each voter votes at most once in an epoch, and writes its vote to disk
 //! before it responds. A voter whose disk is wiped forgets its vote, and may vote again in the same epoch.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
+use super::committed_metadata::{self, Exception};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::ids::Offset;
@@ -16,15 +17,9 @@ pub(crate) const INFO: Property = Property {
     also_called: "Raft's ElectionSafety",
     source: "KIP-595",
     scope: "It is checked only with KRaft.",
-    exceptions: Exception::ALL,
+    exceptions: committed_metadata::INFO.exceptions.shared(),
     ..Property::mechanism(PropertyIndex::one_quorum_leader, Release::new(3, 3, 0))
 };
-
-exceptions! {
-    /// Half or more of the controllers have lost records from their disks and not recovered them. Raft then guarantees
-    /// nothing.
-    MajorityLostData,
-}
 
 pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Leading { node, epoch, .. } = *leading;

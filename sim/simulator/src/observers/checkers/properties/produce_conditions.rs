@@ -1,15 +1,15 @@
 //! `produce-conditions`: a broker appends or deletes records only if it may, and refuses only for a reason that holds.
 
-use super::demand::{Demand, Required};
-use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
+use super::demand::{Demand, NOT_LEADER, Required, Verdict};
+use super::requests::led;
+use crate::observers::checkers::findings::{Part, Property, PropertyIndex, exceptions};
 use kafka::broker::Broker;
-use kafka::broker::replica::view::{ReplicaView, Role};
+use kafka::broker::replica::view::ReplicaView;
 use kafka::coordinator::is_internal;
 use kafka::error::ErrorCode;
-use kafka::ids::{Offset, TopicPartition};
+use kafka::ids::Offset;
 use kafka::log::batch::BatchHeader;
 use kafka::log::producer_state::sequence_after;
-use kafka::messages::Response;
 use kafka::messages::delete_records::{DeleteRecordsRequest, HIGH_WATERMARK};
 use kafka::messages::produce::{Acks, ProduceRequest};
 
@@ -23,8 +23,15 @@ pub(crate) const INFO: Property = Property {
          offset",
     broken: "a broker accepts a batch or a deletion that it must refuse, or refuses a valid one",
     source: "KIP-98, KIP-107",
+    exceptions: Exception::ALL,
     ..Property::contract(PropertyIndex::produce_conditions, Part::Producing)
 };
+
+exceptions! {
+    /// A server may decide a request that waits at any time until it responds, for example after it has become the
+    /// coordinator. Its state must have ceased to rule out the response by then.
+    ChangedState,
+}
 
 const SEQUENCE_ERRORS: Required = Required::NoneOf(&[
     ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -35,14 +42,11 @@ const SEQUENCE_ERRORS: Required = Required::NoneOf(&[
 const INVALID_DELETION: Required =
     Required::NoneOf(&[ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::POLICY_VIOLATION]);
 
-/// A requirement with its reason.
-type Verdict = (Required, &'static str);
-
 #[inline]
 pub(crate) fn on_request(broker: &Broker, request: &ProduceRequest, demands: &mut Vec<Demand>) {
     for (partition, records) in &request.partitions {
-        let verdict = match broker.replica(*partition).filter(|view| view.role == Role::Leader) {
-            None => Some((Required::Refusal, "it is not the leader")),
+        let verdict = match led(broker, *partition) {
+            None => Some(NOT_LEADER),
             Some(view) if is_for_other_topic(request, &view) => {
                 Some((Required::Refusal, "the request has the id of another topic"))
             }
@@ -56,13 +60,7 @@ pub(crate) fn on_request(broker: &Broker, request: &ProduceRequest, demands: &mu
         if request.transactional_id.is_some() && required == Required::Refusal {
             required = Required::RefusalWhileUnchanged;
         }
-        demands.push(Demand {
-            property: &INFO,
-            partition: *partition,
-            entry: Some(*partition),
-            required,
-            because,
-        });
+        demands.push(Demand::on_entry(&INFO, *partition, (required, because)));
     }
 }
 
@@ -90,31 +88,19 @@ fn sequence(leader: &ReplicaView<'_>, header: &BatchHeader) -> Option<Verdict> {
 
 pub(crate) fn on_deletion(broker: &Broker, request: &DeleteRecordsRequest, demands: &mut Vec<Demand>) {
     for &(partition, before) in &request.partitions {
-        let mut add = |required, because| {
-            demands.push(Demand { property: &INFO, partition, entry: Some(partition), required, because });
-        };
-        let Some(leader) = broker.replica(partition).filter(|view| view.role == Role::Leader) else {
-            add(Required::Refusal, "it is not the leader");
+        let mut add = |verdict| demands.push(Demand::on_entry(&INFO, partition, verdict));
+        let Some(leader) = led(broker, partition) else {
+            add(NOT_LEADER);
             continue;
         };
         let offset = if before == HIGH_WATERMARK { leader.high_watermark } else { before };
         if is_internal(partition.topic.name()) || !leader.log.config().cleanup.delete {
-            add(Required::Refusal, "the topic does not allow deletions");
+            add((Required::Refusal, "the topic does not allow deletions"));
         } else if offset < Offset::ZERO || offset > leader.high_watermark {
-            add(Required::Refusal, "the offset is not committed");
+            add((Required::Refusal, "the offset is not committed"));
         } else {
-            add(INVALID_DELETION, "the offset is committed, and the topic allows deletions");
-            add(Required::DeletedBelow(offset), "the request has a higher offset");
+            add((INVALID_DELETION, "the offset is committed, and the topic allows deletions"));
+            add((Required::DeletedBelow(offset), "the request has a higher offset"));
         }
     }
-}
-
-/// Returns the result for a partition in a DeleteRecords response.
-pub(crate) fn low_watermark(
-    response: &Response,
-    partition: TopicPartition,
-) -> Option<Result<Offset, ErrorCode>> {
-    let Response::DeleteRecords(response) = response.parts().0 else { return None };
-    let (_, result) = response.partitions.iter().find(|(of, _)| *of == partition)?;
-    Some(result.map_err(ErrorCode::from))
 }

@@ -3,7 +3,8 @@
 //! A new leader has no high watermark at first. Its first one is higher than that of every earlier leader, because a
 //! record of its own epoch is committed by then.
 
-use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
+use super::committed_metadata::{self, Exception};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::quorum_seen::{Leading, QuorumSeen};
 use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
@@ -15,15 +16,9 @@ pub(crate) const INFO: Property = Property {
     also_called: "Kafka's Raft simulation test calls this property MonotonicHighWatermark",
     source: "KIP-595",
     scope: "It is checked only with KRaft.",
-    exceptions: Exception::ALL,
+    exceptions: committed_metadata::INFO.exceptions.shared(),
     ..Property::mechanism(PropertyIndex::quorum_high_watermark, Release::new(3, 3, 0))
 };
-
-exceptions! {
-    /// Half or more of the controllers have lost records from their disks and not recovered them. Raft then guarantees
-    /// nothing.
-    MajorityLostData,
-}
 
 pub fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(now) = leading.high_watermark.filter(|now| *now < seen.high_watermark) else { return };

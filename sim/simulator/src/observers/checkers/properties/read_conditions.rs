@@ -1,13 +1,14 @@
 //! `read-conditions`: a broker serves a read only in the right role and leader epoch, and only within its log.
 
-use super::demand::{Demand, Required, report_answer};
+use super::demand::{Demand, NOT_LEADER, Required, Verdict, report_answer};
+use super::produce_conditions;
 use crate::observers::checkers::findings::{Context, Part, Property, PropertyIndex, breach};
 use crate::observers::checkers::observation::exchange::Exchange;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
-use kafka::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition, IsolationLevel};
+use kafka::messages::fetch::{FetchPartition, FetchRequest, IsolationLevel};
 use kafka::messages::list_offsets::{ListOffsetsRequest, OffsetQuery};
 use kafka::messages::{Request, Response};
 
@@ -22,6 +23,7 @@ pub(crate) const INFO: Property = Property {
          unfenced",
     broken: "a broker serves a read that it must refuse, or gives a wrong offset",
     source: "KIP-207, KIP-320, KIP-392, KIP-516, KIP-595, KAFKA-15221",
+    exceptions: produce_conditions::INFO.exceptions.shared(),
     ..Property::contract(PropertyIndex::read_conditions, Part::Answering)
 };
 
@@ -29,15 +31,11 @@ pub(crate) const INFO: Property = Property {
 const OUTSIDE_THE_LOG: Required =
     Required::NoneOf(&[ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::FENCED_LEADER_EPOCH]);
 
-/// A requirement with its reason.
-type Verdict = (Required, &'static str);
-
 #[inline]
 pub(crate) fn on_request(broker: &Broker, request: &Request, demands: &mut Vec<Demand>) {
     let mut add = |partition: TopicPartition, judge: &dyn Fn(&ReplicaView<'_>) -> Option<Verdict>| {
-        if let Some((required, because)) = broker.replica(partition).and_then(|view| judge(&view)) {
-            demands.push(Demand { property: &INFO, partition, entry: Some(partition), required, because });
-        }
+        let verdict = broker.replica(partition).and_then(|view| judge(&view));
+        demands.extend(verdict.map(|verdict| Demand::on_entry(&INFO, partition, verdict)));
     };
     match request {
         Request::Fetch(request) => {
@@ -68,7 +66,7 @@ pub(crate) fn on_request(broker: &Broker, request: &Request, demands: &mut Vec<D
 
 fn fencing(view: &ReplicaView<'_>, epoch: Option<LeaderEpoch>, needs_leader: bool) -> Option<Verdict> {
     if needs_leader && view.role != Role::Leader {
-        return Some((Required::Refusal, "it is not the leader"));
+        return Some(NOT_LEADER);
     }
     let is_of_other_epoch =
         epoch.is_some_and(|epoch| epoch != LeaderEpoch::NONE && epoch != view.leader_epoch);
@@ -142,13 +140,6 @@ fn listed(view: &ReplicaView<'_>, request: &ListOffsetsRequest, query: OffsetQue
         _ => return None,
     };
     Some((Required::Listed(offset), because))
-}
-
-/// Returns the offset of a partition in a ListOffsets response.
-pub(crate) fn listed_offset(response: &Response, partition: TopicPartition) -> Option<Offset> {
-    let Response::ListOffsets(response) = response.parts().0 else { return None };
-    let (_, listed) = response.partitions.iter().find(|(of, _)| *of == partition)?;
-    Some(listed.as_ref().ok()?.offset)
 }
 
 #[inline]

@@ -43,8 +43,6 @@ pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Co
     {
         return;
     }
-    let record = 1;
-    report!(context, &INFO, { node: change.node }, "{record}");
     report!(context, &INFO, { partition: committed_log.partition, offset: lost.base_offset, node: change.node },
         "{partition}: the record at offset {offset} was safely on the disk of {node}, but is missing after the \
          broker's restart.");

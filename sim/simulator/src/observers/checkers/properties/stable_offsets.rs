@@ -2,11 +2,11 @@
 //!
 //! A new owner of a partition that started at such an offset would process the transaction's input again.
 
-use super::demand::{Demand, Required};
+use super::demand::{Demand, NOT_GROUP_COORDINATOR, Required};
+use super::produce_conditions;
+use super::requests::partition_of_group;
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::group::coordinator::GroupCoordinator;
-use kafka::ids::{Offset, TopicPartition};
-use kafka::messages::Response;
 use kafka::messages::offset_fetch::OffsetFetchRequest;
 
 pub(crate) const INFO: Property = Property {
@@ -16,34 +16,26 @@ pub(crate) const INFO: Property = Property {
          transaction has a pending commit",
     broken: "a consumer gets an offset that is not the stable committed one",
     source: "KIP-447",
+    exceptions: produce_conditions::INFO.exceptions.shared(),
     ..Property::contract(PropertyIndex::stable_offsets, Part::Coordinators)
 };
 
 pub(crate) fn on_request(groups: &GroupCoordinator, request: &OffsetFetchRequest, demands: &mut Vec<Demand>) {
-    let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(&request.group) };
+    let partition = partition_of_group(groups, &request.group);
     let group = groups.group(&request.group);
     for asked in request.partitions.iter().flatten() {
         let transactions = group.into_iter().flat_map(|group| group.pending_txn_offsets.values());
         let pending =
             transactions.filter_map(|offsets| offsets.get(asked)).next().filter(|_| request.require_stable);
-        let (required, because) = if !groups.coordinates(partition.partition) {
-            (Required::RefusalWhileUnchanged, "it is not the coordinator of the group")
+        let verdict = if !groups.coordinates(partition.partition) {
+            NOT_GROUP_COORDINATOR
         } else if let Some(pending) = pending {
-            (
-                Required::RefusalWhilePending(pending.appended_at),
-                "an open transaction has a commit for that partition",
-            )
+            let required = Required::RefusalWhilePending(pending.appended_at);
+            (required, "an open transaction has a commit for that partition")
         } else {
             let committed = group.and_then(|group| group.offsets.get(asked)).cloned();
             (Required::Committed(committed), "the committed offset has not changed")
         };
-        demands.push(Demand { property: &INFO, partition, entry: Some(*asked), required, because });
+        demands.push(Demand { partition, ..Demand::on_entry(&INFO, *asked, verdict) });
     }
-}
-
-/// Returns the offset of a partition in an OffsetFetch response.
-pub(crate) fn fetched_offset(response: &Response, partition: TopicPartition) -> Option<Offset> {
-    let Response::OffsetFetch(response) = response.parts().0 else { return None };
-    let (_, fetched) = response.partitions.iter().find(|(of, _)| *of == partition)?;
-    Some(fetched.as_ref().ok()?.offset)
 }

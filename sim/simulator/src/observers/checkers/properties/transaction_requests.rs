@@ -1,7 +1,9 @@
 //! `transaction-requests`: a transaction coordinator serves only the current producer of a transactional id, and never
 //! changes the outcome of a transaction.
 
-use super::demand::{Demand, Required};
+use super::demand::{Demand, Required, Verdict};
+use super::produce_conditions;
+use super::requests::transactional_id;
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::broker::Broker;
 use kafka::error::ErrorCode;
@@ -22,6 +24,7 @@ pub(crate) const INFO: Property = Property {
          contract of a producer id that has epochs left",
     broken: "a transaction coordinator serves a fenced producer, or refuses the current one",
     source: "KIP-98, KIP-360, KIP-890",
+    exceptions: produce_conditions::INFO.exceptions.shared(),
     ..Property::contract(PropertyIndex::transaction_requests, Part::Transactions)
 };
 
@@ -34,27 +37,15 @@ const FATAL: Required = Required::NoneOf(&[
     ErrorCode::TRANSACTION_ABORTABLE,
 ]);
 
-/// A requirement with its reason.
-type Verdict = (Required, &'static str);
-
 const FENCED: Verdict = (Required::Refusal, "the transactional id has another producer id or epoch");
 const ENDING: Verdict = (Required::Refusal, "the previous transaction has not ended");
 const CURRENT: Verdict = (FATAL, "the sender is the current producer of the transactional id");
 
 pub(crate) fn on_request(broker: &Broker, (request, version): (&Request, i16), demands: &mut Vec<Demand>) {
-    let id = match request {
-        Request::AddPartitionsToTxn(it) if !it.partitions.is_empty() => &it.transactional_id,
-        Request::AddOffsetsToTxn(it) => &it.transactional_id,
-        Request::EndTxn(it) => &it.transactional_id,
-        Request::InitProducerId(it) => match &it.transactional_id {
-            Some(id) => id,
-            None => return,
-        },
-        _ => return,
-    };
-    let Some(coordinator) = broker.transactions() else { return };
+    let (Some(id), Some(coordinator)) = (transactional_id(request), broker.transactions()) else { return };
     let partition = coordinator.partition_of(id);
     let verdict = match (request, coordinator.transaction(id)) {
+        (Request::AddPartitionsToTxn(add), _) if add.partitions.is_empty() => None,
         _ if !coordinator.coordinates(partition.partition) => {
             Some((Required::RefusalWhileUnchanged, "it is not the coordinator of the transactional id"))
         }
@@ -65,13 +56,7 @@ pub(crate) fn on_request(broker: &Broker, (request, version): (&Request, i16), d
         (Request::EndTxn(it), Some(known)) => end(known, it, version >= BUMPS_EPOCH),
         _ => None,
     };
-    demands.extend(verdict.map(|(required, because)| Demand {
-        property: &INFO,
-        partition,
-        entry: None,
-        required,
-        because,
-    }));
+    demands.extend(verdict.map(|verdict| Demand::on_whole(&INFO, partition, verdict)));
 }
 
 /// Returns whether the producer id is about to be replaced, or is the one that has just been replaced.

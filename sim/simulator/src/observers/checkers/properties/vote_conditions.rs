@@ -1,6 +1,7 @@
 //! `vote-conditions`: a voter of the metadata quorum grants a vote only as Raft allows.
 
 use super::demand::{Demand, Required};
+use super::produce_conditions;
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::messages::vote::VoteRequest;
 use kafka::raft::client::RaftClient;
@@ -13,6 +14,7 @@ pub(crate) const INFO: Property = Property {
          candidate in one epoch. A leader, and a follower that has fetched from it, grant no pre-vote",
     broken: "a voter of the metadata quorum grants a vote that it must refuse",
     source: "KIP-595, KIP-996",
+    exceptions: produce_conditions::INFO.exceptions.shared(),
     ..Property::contract(PropertyIndex::vote_conditions, Part::Electing)
 };
 
@@ -40,6 +42,5 @@ pub(crate) fn on_request(raft: &RaftClient, request: &VoteRequest, demands: &mut
     } else {
         return;
     };
-    let partition = MetadataLog::partition();
-    demands.push(Demand { property: &INFO, partition, entry: None, required, because });
+    demands.push(Demand::on_whole(&INFO, MetadataLog::partition(), (required, because)));
 }

@@ -17,12 +17,14 @@ use crate::observers::checkers::findings::{
     Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::clocks::Clocks;
+use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, TopicPartition};
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 pub(crate) const INFO: Property = Property {
     name: "whole-transaction",
@@ -40,8 +42,8 @@ pub(crate) const INFO: Property = Property {
 exceptions! {
     /// A commit outside a transaction may have replaced the offset. A consumer of the run must have sent such a commit.
     PlainCommit,
-    /// `__transaction_state` or `__consumer_offsets` has lost or deleted records, or the settings allow it to have lost
-    /// some.
+    /// `__transaction_state`, or this group's partition of `__consumer_offsets`, has lost or deleted records, or the
+    /// settings allow it to have lost some.
     LostCoordinatorState,
     /// The coordinator has removed the offset. Its topic must have been deleted since the transaction began, or the
     /// offset must be absent after `offsets.retention.minutes`.
@@ -69,17 +71,16 @@ pub fn finish(
     offsets(consumed, history, clocks, context);
 }
 
-/// Returns a partition of `__transaction_state` or `__consumer_offsets` that has lost, or may have lost, records.
-/// Records that retention or DeleteRecords has removed count as lost, because a new coordinator cannot load them.
+/// Returns whether a partition of an internal topic has lost, or may have lost, records. Records that retention or
+/// DeleteRecords has removed count as lost, because a new coordinator cannot load them.
+fn is_incomplete(log: &CommittedLog) -> bool {
+    !log.lost.is_empty() || log.declared().is_some() || log.is_made_anew || log.deleted > Offset::ZERO
+}
+
+/// Returns a partition of an internal topic that has lost, or may have lost, records.
 pub(crate) fn incomplete_internal_partition(history: &History) -> Option<TopicPartition> {
-    let incomplete = history.committed_logs().find(|committed_log| {
-        is_internal(committed_log.partition.topic.name())
-            && (!committed_log.lost.is_empty()
-                || committed_log.declared().is_some()
-                || committed_log.is_made_anew
-                || committed_log.deleted > Offset::ZERO)
-    });
-    incomplete.map(|committed_log| committed_log.partition)
+    let mut internal = history.committed_logs().filter(|log| is_internal(log.partition.topic.name()));
+    internal.find(|log| is_incomplete(log)).map(|log| log.partition)
 }
 
 fn offsets(consumed: &Consumed, history: &History, clocks: &Clocks, context: &mut Context<'_>) {
@@ -117,10 +118,12 @@ fn offsets(consumed: &Consumed, history: &History, clocks: &Clocks, context: &mu
         let wanted =
             missing(&own, stored).filter(|_| !context.excuses(Exception::RemovedOffset, !is_required));
         let Some(offset) = wanted.or(stored.filter(|stored| is_unwanted(&own, *stored))) else { continue };
-        if context
-            .excuses(Exception::PlainCommit, consumed.commits > 0 || !consumed.failed_commits.is_empty())
-            || context
-                .excuses(Exception::LostCoordinatorState, incomplete_internal_partition(history).is_some())
+        let has_plain_commit = consumed.commits > 0 || !consumed.failed_commits.is_empty();
+        let of_transactions =
+            history.committed_logs().filter(|log| log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
+        let has_lost_state = of_transactions.chain([offsets_partition]).any(is_incomplete);
+        if context.excuses(Exception::PlainCommit, has_plain_commit)
+            || context.excuses(Exception::LostCoordinatorState, has_lost_state)
         {
             continue;
         }

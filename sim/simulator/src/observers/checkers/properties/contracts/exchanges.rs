@@ -21,42 +21,49 @@ impl Demand {
     /// Returns what the server has done, if the response does not meet the demand.
     fn breach(&self, response: &Response) -> Option<String> {
         let outcome = outcome(response, self.entry)?;
-        match (&self.required, outcome) {
+        match (&self.required, outcome.map(|()| response.parts().0)) {
+            (Required::NoneOf(errors), Err(error)) => errors.contains(&error).then(|| format!("{error:?}")),
             (
                 Required::Refusal | Required::RefusalWhileUnchanged | Required::RefusalWhilePending(_),
-                Ok(()),
+                Ok(_),
             ) => Some("no error".to_owned()),
-            (Required::NoneOf(errors), Err(error)) => errors.contains(&error).then(|| format!("{error:?}")),
-            (_, Err(_)) | (Required::NoneOf(_), Ok(())) => None,
-            (Required::NoVote | Required::NoVoteWhileUnchanged, Ok(())) => {
-                let is_granted = matches!(response.parts().0, Response::Vote(vote) if vote.granted);
-                is_granted.then(|| "its vote".to_owned())
+            (Required::NoVote | Required::NoVoteWhileUnchanged, Ok(Response::Vote(vote))) => {
+                vote.granted.then(|| "its vote".to_owned())
             }
-            (Required::RefusalOrDivergence, Ok(())) => {
-                let Response::Fetch(fetch) = response.parts().0 else { return None };
-                let fetched = fetch.partitions.iter().find(|it| Some(it.partition) == self.entry)?;
+            (Required::RefusalOrDivergence, Ok(Response::Fetch(fetch))) => {
+                let fetched =
+                    fetch.partitions.iter().find(|fetched| Some(fetched.partition) == self.entry)?;
                 fetched.diverging_epoch.is_none().then(|| "neither an error nor a diverging epoch".to_owned())
             }
-            (Required::Listed(expected), Ok(())) => {
-                let listed = read_conditions::listed_offset(response, self.entry?)?;
+            (Required::Listed(expected), Ok(Response::ListOffsets(list))) => {
+                let listed = result_for(self.entry, &list.partitions)?.ok()?.offset;
                 (listed != *expected).then(|| format!("offset {listed} instead of {expected}"))
             }
-            (Required::DeletedBelow(offset), Ok(())) => {
-                let low_watermark = produce_conditions::low_watermark(response, self.entry?)?.ok()?;
-                (low_watermark < *offset).then(|| format!("the low watermark {low_watermark}"))
+            (Required::DeletedBelow(offset), Ok(Response::DeleteRecords(deleted))) => {
+                let low_watermark = result_for(self.entry, &deleted.partitions)?.ok()?;
+                (low_watermark < offset).then(|| format!("the low watermark {low_watermark}"))
             }
-            (Required::Committed(commit), Ok(())) => {
-                let fetched = stable_offsets::fetched_offset(response, self.entry?)?;
+            (Required::Committed(commit), Ok(Response::OffsetFetch(fetch))) => {
+                let fetched = result_for(self.entry, &fetch.partitions)?.ok()?.offset;
                 let expected = commit.as_ref().map_or(Offset::NONE, |commit| commit.committed.offset);
                 (fetched != expected).then(|| format!("offset {fetched} instead of {expected}"))
             }
-            (Required::Successor((former_id, former_epoch)), Ok(())) => {
-                let Response::InitProducerId(response) = response.parts().0 else { return None };
-                let (id, epoch) = response.producer.ok()?;
+            (Required::Successor((former_id, former_epoch)), Ok(Response::InitProducerId(init))) => {
+                let (id, epoch) = init.producer.ok()?;
                 (id == *former_id && epoch <= *former_epoch).then(|| format!("producer epoch {epoch}"))
             }
+            _ => None,
         }
     }
+}
+
+/// Returns the result that a response lists for a partition.
+fn result_for<T, E: Copy + Into<ErrorCode>>(
+    entry: Option<TopicPartition>,
+    results: &[(TopicPartition, Result<T, E>)],
+) -> Option<Result<&T, ErrorCode>> {
+    let (_, result) = results.iter().find(|(partition, _)| Some(*partition) == entry)?;
+    Some(result.as_ref().map_err(|error| (*error).into()))
 }
 
 /// Returns whether a response, or its entry for one partition, is a success. Returns `None` if it has no such entry.
@@ -69,11 +76,11 @@ fn outcome(response: &Response, entry: Option<TopicPartition>) -> Option<Result<
         Response::None => None,
         // An incremental or throttled Fetch response omits partitions. A redirect to a follower leaves the read to it.
         Response::Fetch(fetch) => {
-            let fetched = fetch.partitions.iter().find(|it| Some(it.partition) == entry)?;
+            let fetched = fetch.partitions.iter().find(|fetched| Some(fetched.partition) == entry)?;
             fetched.preferred_replica.is_none().then_some(Ok(()))
         }
-        Response::DeleteRecords(_) => Some(produce_conditions::low_watermark(response, entry?)?.map(drop)),
-        Response::AlterPartition(altered) => isr_change_conditions::outcome(altered, entry?),
+        Response::DeleteRecords(deleted) => Some(result_for(entry, &deleted.partitions)?.map(drop)),
+        Response::AlterPartition(altered) => Some(result_for(entry, &altered.partitions)?.map(drop)),
         _ => Some(Ok(())),
     }
 }
@@ -172,15 +179,11 @@ impl Exchanges {
 #[cold]
 fn judge_waiting(waiting: &Waiting, response: &Response, context: &mut Context<'_>) {
     let Waiting { exchange, request: (request, version), .. } = waiting;
-    let mut current = Vec::new();
-    add_demands(&context.nodes.slot(exchange.server).process, (request, *version), &mut current);
-    for demand in &waiting.demands {
-        let still_holds = || {
-            current.iter().any(|it| {
-                (it.entry, &it.required, it.because) == (demand.entry, &demand.required, demand.because)
-            })
-        };
-        if !demand.required.depends_on_later_state() || still_holds() {
+    for demand in waiting.demands.iter().filter(|demand| demand.breach(response).is_some()) {
+        let mut current = Vec::new();
+        add_demands(&context.nodes.slot(exchange.server).process, (request, *version), &mut current);
+        let has_lapsed = demand.required.depends_on_later_state() && !current.contains(demand);
+        if !context.excuses(produce_conditions::Exception::ChangedState, has_lapsed) {
             judge(demand, *exchange, response, context);
         }
     }

@@ -3,12 +3,14 @@
 //! The coordinator of KIP-848 delays a response only until the writes to its partition are committed or have failed. A
 //! client hides a missing response by a retry after its timeout, so no liveness property would notice one.
 //!
-//! JoinGroup and SyncGroup are not checked, because they also wait for other members.
+//! JoinGroup and SyncGroup are not checked, because they also wait for other members, nor is TxnOffsetCommit, which
+//! waits for the transaction coordinator.
 
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::findings::{Context, report};
 use crate::observers::checkers::observation::exchange::Exchange;
 use crate::observers::checkers::properties::member_fencing;
+use crate::observers::checkers::properties::requests::{group_of, partition_of_group};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::{ApiKey, Request};
 use kafka::node::Effect;
@@ -30,28 +32,15 @@ impl OwedResponse {
     /// Returns `None` if the check does not apply to the request.
     #[inline]
     fn of(exchange: Exchange, request: &Request, nodes: &Nodes) -> Option<OwedResponse> {
-        let group = match request {
-            Request::Heartbeat(it) => &it.group,
-            Request::LeaveGroup(it) => &it.group,
-            Request::OffsetCommit(it) => &it.group,
-            Request::OffsetFetch(it) => &it.group,
-            Request::ConsumerGroupHeartbeat(it) => &it.group,
-            Request::ShareGroupHeartbeat(it) => &it.group,
-            _ => return None,
-        };
+        let api = request.api();
+        let may_wait = matches!(api, ApiKey::JoinGroup | ApiKey::SyncGroup | ApiKey::TxnOffsetCommit);
+        let group = group_of(request).filter(|_| !may_wait)?;
         let server = nodes.slot(exchange.server);
-        let groups = nodes.broker(exchange.server).filter(|it| it.handles_requests_at_once())?.groups();
-        let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(group) };
-        if !server.era.rules.group_coordinator.is_new() || !groups.coordinates(partition.partition) {
-            return None;
-        }
-        Some(OwedResponse {
-            exchange,
-            life: server.life,
-            api: request.api(),
-            group: Arc::clone(group),
-            partition,
-        })
+        let groups =
+            nodes.broker(exchange.server).filter(|broker| broker.handles_requests_at_once())?.groups();
+        let partition = partition_of_group(groups, group);
+        (server.era.rules.group_coordinator.is_new() && groups.coordinates(partition.partition))
+            .then(|| OwedResponse { exchange, life: server.life, api, group: Arc::clone(group), partition })
     }
 }
 

@@ -5,7 +5,6 @@ use crate::observers::checkers::observation::committed_log::Deletion;
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::broker::Broker;
-use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::collections::SortedSet;
 use kafka::error::ErrorCode;
 use kafka::group::metadata::GroupState;
@@ -34,11 +33,6 @@ impl BrokerStep<'_> {
                 .get(partition)
                 .is_none_or(|log| log.deletion != Deletion::NotOrdered || log.is_made_anew)
     }
-}
-
-/// Returns a broker's replica of a partition, if that replica is the leader.
-pub(super) fn led(broker: &Broker, partition: TopicPartition) -> Option<ReplicaView<'_>> {
-    broker.replica(partition).filter(|view| view.role == Role::Leader)
 }
 
 /// The reason for which a request must fail.

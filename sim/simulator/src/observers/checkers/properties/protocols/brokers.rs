@@ -1,23 +1,21 @@
 //! Follows the requests to a broker's coordinators and share sessions, and passes them to the properties.
 
-use super::broker_step::{BrokerStep, Objection, Waiting, led};
+use super::broker_step::{BrokerStep, Objection, Waiting};
 use super::coordinator_responses;
 use super::led_logs::{Contents, LedLogs};
 use super::offset_retention::may_refuse_appends;
 use super::rebalance_protocol::{self, Kept};
 use super::report::Report;
-use super::requests::subject_of;
 use super::share_sessions::{self, ShareSessions};
 use super::transaction_markers::Markers;
 use crate::base::nodes::ProcessInput;
-use crate::observers::checkers::findings::{Breach};
-use crate::observers::checkers::observation::steps::FinishedStep;
-
+use crate::observers::checkers::findings::Breach;
 use crate::observers::checkers::observation::history::History;
+use crate::observers::checkers::observation::steps::FinishedStep;
+use crate::observers::checkers::properties::requests::{led, session_of, subject_of};
 use kafka::broker::Broker;
 use kafka::collections::SortedSet;
 use kafka::coordinator::is_internal;
-
 use kafka::messages::{Request, Response};
 use kafka::node::{Effect, Input, ReplyTo};
 use kafka::share::{Change, SharePartitionKey};
@@ -58,7 +56,7 @@ impl BrokerSeen {
             _ => {}
         }
         let mut arrivals = coordinator_responses::arrivals(request, broker, &self.logs);
-        let mut objection = match share_sessions::session_of(request) {
+        let mut objection = match session_of(request) {
             Some(session) => self.shares.on_request(reply_to, session, broker),
             None if arrivals.is_empty() => return,
             None => rebalance_protocol::objection(request, broker.groups()),
@@ -170,7 +168,7 @@ impl Waiting {
         {
             let Objection { property, because, .. } = objection;
             let clause = format!("lets a SyncGroup request wait, although {because}");
-report.add(property, Breach { subject: subject_of(&self.request), clause });
+            report.add(property, Breach { subject: subject_of(&self.request), clause });
         }
     }
 

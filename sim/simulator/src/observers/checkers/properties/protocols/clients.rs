@@ -9,9 +9,7 @@ use super::producer_transactions::Transactions;
 use super::report::Report;
 use crate::base::nodes::ProcessInput;
 use crate::observers::checkers::observation::steps::FinishedStep;
-
 use kafka::consumer::Consumer;
-
 use kafka::messages::Request;
 use kafka::node::Effect;
 use kafka::producer::Producer;

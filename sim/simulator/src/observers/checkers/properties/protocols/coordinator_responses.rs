@@ -3,27 +3,23 @@
 //! The contracts in `exchanges` compare a response with the coordinator's memory. This property compares it with the
 //! replica instead: its role, its records and its high watermark.
 
-use super::broker_step::{Arrival, BrokerStep, Waiting, led};
+use super::broker_step::{Arrival, BrokerStep, Waiting};
 use super::led_logs::{Contents, LedLogs};
 use super::offset_retention::OffsetsLog;
 use super::report::Report;
-use super::requests::{subject_of, transactional_id};
 use super::share_log::ShareLog;
 use super::transaction_log::{Commitment, TransactionLog};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
+use crate::observers::checkers::properties::requests::{group_of, led, subject_of, transactional_id};
 use kafka::broker::Broker;
-
 use kafka::coordinator::partition_for;
 use kafka::error::ErrorCode;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{Offset, Topic, TopicPartition};
-
-use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
 use kafka::messages::share_state::{self, StateCall};
 use kafka::messages::{Request, Response};
-
 use kafka::share::{SHARE_STATE_TOPIC, SharePartitionKey};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::TransactionState::{
@@ -95,38 +91,30 @@ pub(super) fn arrivals(request: &Request, broker: &Broker, logs: &LedLogs) -> Ve
     let Some(image) = broker.metadata_image() else { return Vec::new() };
     let unknown =
         |partition: &TopicPartition| image.partition(*partition).is_none().then_some(UNKNOWN_PARTITION);
-    let unknown_commit = |all: &[OffsetCommitPartition]| all.iter().find_map(|it| unknown(&it.partition));
     let groups = broker.groups();
-    let of_group = |name: &str| {
-        let classic_state =
-            groups.group(name).filter(|_| groups.consumer_group(name).is_none()).map(|it| it.state);
-        Some(Arrival { classic_state, ..Arrival::by_key(groups.topic(), name, broker)? })
+    let arrival = match group_of(request) {
+        Some(name) => {
+            let classic = groups.group(name).filter(|_| groups.consumer_group(name).is_none());
+            let classic_state = classic.map(|group| group.state);
+            Arrival::by_key(groups.topic(), name, broker).map(|arrival| Arrival { classic_state, ..arrival })
+        }
+        None => transactional_id(request)
+            .and_then(|id| Arrival::by_key(Topic::new(TRANSACTION_STATE_TOPIC), id, broker)),
     };
-    let of_id = |id: &str| Arrival::by_key(Topic::new(TRANSACTION_STATE_TOPIC), id, broker);
     Vec::from_iter(match request {
-        Request::JoinGroup(it) => of_group(&it.group),
-        Request::SyncGroup(it) => of_group(&it.group),
-        Request::LeaveGroup(it) => of_group(&it.group),
-        Request::OffsetFetch(it) => of_group(&it.group),
-        Request::ConsumerGroupHeartbeat(it) => of_group(&it.group),
-        Request::ShareGroupHeartbeat(it) => of_group(&it.group),
         // A coordinator that is loading answers Heartbeat without an error, so that the member keeps its partitions.
-        Request::Heartbeat(it) => {
-            of_group(&it.group).filter(|at| at.led.is_none() || at.misdirection.is_none())
-        }
-        Request::OffsetCommit(it) if !it.partitions.is_empty() => {
-            of_group(&it.group).map(|at| at.with_objection(unknown_commit(&it.partitions)))
-        }
+        Request::Heartbeat(_) => arrival.filter(|at| at.led.is_none() || at.misdirection.is_none()),
+        Request::OffsetCommit(commit) => arrival.filter(|_| !commit.partitions.is_empty()).map(|at| {
+            at.with_objection(commit.partitions.iter().find_map(|entry| unknown(&entry.partition)))
+        }),
         // The broker may become the coordinator while it verifies the transaction.
-        Request::TxnOffsetCommit(it) if !it.partitions.is_empty() => {
-            of_group(&it.group.group).map(|at| Arrival { misdirection: None, ..at })
+        Request::TxnOffsetCommit(commit) => {
+            arrival.filter(|_| !commit.partitions.is_empty()).map(|at| Arrival { misdirection: None, ..at })
         }
-        Request::InitProducerId(it) => it.transactional_id.as_deref().and_then(of_id),
-        Request::AddPartitionsToTxn(it) if !it.partitions.is_empty() => {
-            of_id(&it.transactional_id).map(|at| at.with_objection(it.partitions.iter().find_map(unknown)))
-        }
-        Request::AddOffsetsToTxn(it) => of_id(&it.transactional_id),
-        Request::EndTxn(it) => of_id(&it.transactional_id),
+        Request::AddPartitionsToTxn(add) => arrival
+            .filter(|_| !add.partitions.is_empty())
+            .map(|at| at.with_objection(add.partitions.iter().find_map(unknown))),
+        _ if arrival.is_some() => arrival,
         Request::WriteTxnMarkers(it) => {
             let partitions = it.markers.iter().flat_map(|marker| &marker.partitions);
             return partitions

@@ -4,19 +4,20 @@
 //! state rules it out at both times, in the same leader epoch. Keeping the first of these states makes the broker copy
 //! itself for each request, so the generated plans do not check this property. The search for a cause does.
 
-use super::broker_step::led;
 use super::report::Report;
-use super::requests::{Sender, subject_of, transactional_id};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{NodeSlot, Process, ProcessInput};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, Subject, breach};
 use crate::observers::checkers::observation::steps::FinishedStep;
 use crate::observers::checkers::properties::contracts::exchanges::add_demands;
 use crate::observers::checkers::properties::demand::Required;
+use crate::observers::checkers::properties::requests::{
+    Sender, group_of, led, partition_of_group, subject_of, transactional_id,
+};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::SortedMap;
-use kafka::era::{Era, Release};
+use kafka::era::Era;
 use kafka::error::ErrorCode;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
@@ -156,11 +157,9 @@ fn is_judged(request: &Request) -> bool {
         Request::Fetch(fetch) => {
             fetch.partitions.iter().all(|asked| asked.partition != MetadataLog::partition())
         }
-        Request::Produce(_)
-        | Request::ListOffsets(_)
-        | Request::OffsetsForLeaderEpoch(_)
-        | Request::OffsetFetch(_) => true,
-        _ => Sender::of(request).is_some() || transactional_id(request).is_some(),
+        Request::Produce(_) | Request::ListOffsets(_) | Request::OffsetsForLeaderEpoch(_) => true,
+        Request::LeaveGroup(_) => false,
+        _ => group_of(request).is_some() || transactional_id(request).is_some(),
     }
 }
 
@@ -243,17 +242,11 @@ fn entries(response: &Response) -> Vec<Option<TopicPartition>> {
 
 /// Returns the partition that stores the group or the transactional id of a request, if the broker has loaded it.
 fn coordinator_partition(broker: &Broker, request: &Request) -> Option<TopicPartition> {
-    if let Some(id) = transactional_id(request) {
-        let coordinator = broker.transactions()?;
-        return Some(coordinator.partition_of(id)).filter(|it| coordinator.coordinates(it.partition));
-    }
-    let group = match request {
-        Request::OffsetFetch(fetch) => &fetch.group,
-        _ => Sender::of(request)?.group,
+    let partition = match transactional_id(request) {
+        Some(id) => broker.transactions()?.partition_of(id),
+        None => partition_of_group(broker.groups(), group_of(request)?),
     };
-    let groups = broker.groups();
-    let partition = groups.partition_of(group);
-    groups.coordinates(partition).then(|| TopicPartition { topic: groups.topic(), partition })
+    broker.coordinates(partition).then_some(partition)
 }
 
 impl Refusal<'_> {

@@ -2,11 +2,12 @@
 //!
 //! The logs are read from a copy of the disk, so that reading does not affect the simulation.
 
-use super::broker_step::{Append, BrokerStep, Waiting, led};
+use super::broker_step::{Append, BrokerStep, Waiting};
 use super::offset_retention::OffsetsLog;
 use super::report::Report;
 use super::share_log::ShareLog;
 use super::transaction_log::TransactionLog;
+use crate::observers::checkers::properties::requests::led;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::SortedMap;

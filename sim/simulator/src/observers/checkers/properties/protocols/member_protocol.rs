@@ -12,7 +12,7 @@ use kafka::consumer::member::Member;
 use kafka::consumer::membership::{Membership, RebalanceEvent};
 use kafka::consumer::protocol::{read_assignment, read_subscription};
 use kafka::consumer::subscription_state::FetchState;
-use kafka::era::{Era, Release};
+use kafka::era::Era;
 use kafka::error::KafkaError;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::consumer_group_heartbeat::JOIN;

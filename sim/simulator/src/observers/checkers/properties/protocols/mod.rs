@@ -23,7 +23,6 @@ pub(crate) mod producer_transactions;
 pub(crate) mod rebalance_protocol;
 mod releases;
 mod report;
-mod requests;
 pub(crate) mod servers;
 mod share_log;
 pub(crate) mod share_sessions;
@@ -37,7 +36,6 @@ use crate::observers::checkers::observation::steps::FinishedStep;
 use brokers::BrokerSeen;
 use clients::{ConsumerSeen, ProducerSeen};
 use kafka::collections::SortedSet;
-
 use kafka::ids::NodeId;
 use kafka::node::Input;
 use kafka::share::SharePartitionKey;

@@ -28,6 +28,9 @@ exceptions! {
     /// A producer may renumber the batches of a partition after it has given up or split one of them, or after their
     /// leader has lost its state. A retry may not have a lower epoch than the attempt before it.
     Renumbering,
+    /// A producer goes on in the same epoch after it has given up a batch that has expired in its first attempt, or has
+    /// used up its retries. `acked-durable` judges whether a later batch is then taken for a duplicate.
+    KeptEpoch,
 }
 
 /// A batch that has been sent, and is not acknowledged.
@@ -53,6 +56,8 @@ struct Numbering {
     may_renumber: bool,
     /// The epoch in which the producer has given up a batch that no later acknowledgement accounts for.
     gap_in: Option<ProducerIdAndEpoch>,
+    /// Whether Kafka bumps the epoch after that batch.
+    gap_needs_epoch: bool,
     /// The epoch and the sequence number of a batch that was too large, until its first part is sent.
     split_at: Option<(ProducerIdAndEpoch, i32)>,
     has_split: bool,
@@ -155,7 +160,7 @@ impl Sequences {
                         !report.excuses(Exception::Renumbering, numbering.may_renumber && !is_older)
                     })
                 }
-                None => numbering.objection_to_gap(batch, producer).or_else(|| {
+                None => numbering.objection_to_gap(batch, producer, report).or_else(|| {
                     let objection = numbering.objection_to_new(batch, producer);
                     objection.filter(|_| !report.excuses(Exception::Renumbering, numbering.may_renumber))
                 }),
@@ -189,6 +194,7 @@ impl Numbering {
             None | Some(KafkaError::DuplicateSequenceNumber) => {
                 self.unacknowledged.remove(index);
                 self.gap_in = None;
+                self.gap_needs_epoch = false;
                 for other in &mut self.unacknowledged {
                     other.is_overtaken |= !precedes(&batch, &other.batch);
                 }
@@ -219,10 +225,11 @@ impl Numbering {
                 return true;
             }
             self.may_renumber = true;
-            // Kafka goes on in the same epoch after a batch has expired in its first attempt, or used up its retries.
             let has_failed_before = sent.attempts > 1 || sent.error.is_some();
-            if has_failed_before && sent.attempts <= producer.config().retries && !sent.is_overtaken {
+            let needs_epoch = has_failed_before && sent.attempts <= producer.config().retries;
+            if !sent.is_overtaken && (needs_epoch || !self.gap_needs_epoch) {
                 self.gap_in = Some(sender_of(&sent.batch));
+                self.gap_needs_epoch = needs_epoch;
             }
             false
         });
@@ -237,7 +244,12 @@ impl Numbering {
     }
 
     /// Returns why a new batch of a producer without transactions would leave a gap in the sequence numbers.
-    fn objection_to_gap(&self, batch: &RecordBatch, producer: &Producer) -> Option<&'static str> {
+    fn objection_to_gap(
+        &self,
+        batch: &RecordBatch,
+        producer: &Producer,
+        report: &mut Report<'_>,
+    ) -> Option<&'static str> {
         let sender = sender_of(batch);
         if producer.config().transactional_id.is_some() {
             None
@@ -247,8 +259,10 @@ impl Numbering {
         {
             Some("the parts of a split batch must keep its sequence numbers")
         } else {
-            (self.gap_in == Some(sender) && !self.has_split)
-                .then_some("it has given up an earlier batch of that epoch")
+            let is_wrong = self.gap_in == Some(sender)
+                && !report.excuses(Exception::KeptEpoch, !self.gap_needs_epoch)
+                && !report.excuses(Exception::Renumbering, self.has_split);
+            is_wrong.then_some("it has given up an earlier batch of that epoch")
         }
     }
 

@@ -2,8 +2,8 @@
 
 use super::broker_step::{BrokerStep, Objection};
 use super::report::Report;
-use super::requests::{Sender, partition_of_group};
 use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
+use crate::observers::checkers::properties::requests::{Sender, partition_of_group};
 use kafka::collections::SortedSet;
 use kafka::era::Release;
 use kafka::error::ErrorCode;

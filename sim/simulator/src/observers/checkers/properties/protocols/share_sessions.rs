@@ -4,6 +4,7 @@ use super::broker_step::{BrokerStep, Objection};
 use super::report::Report;
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::observation::ranges::Ranges;
+use crate::observers::checkers::properties::requests::session_of;
 use crate::observers::checkers::properties::share::leaders::inclusive;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
@@ -73,14 +74,6 @@ pub(super) struct ShareSessions {
     members: SortedMap<(Arc<str>, Arc<str>), Sessions>,
     locks: SortedMap<SharePartitionKey, Ranges<Lock>>,
     accepted: Vec<Accepted>,
-}
-
-pub(super) fn session_of(request: &Request) -> Option<&ShareAcknowledgeRequest> {
-    match request {
-        Request::ShareFetch(it) => Some(&it.session),
-        Request::ShareAcknowledge(it) => Some(it),
-        _ => None,
-    }
 }
 
 pub(super) fn check_leadership(step: &BrokerStep<'_>, report: &mut Report<'_>) {

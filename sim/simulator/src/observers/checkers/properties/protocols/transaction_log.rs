@@ -6,13 +6,11 @@
 use super::broker_step::Append;
 use super::report::Report;
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, Subject, breach, exceptions};
-
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::era::Release;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
-
 use kafka::messages::Request;
 use kafka::time::Time;
 use kafka::transaction::records::TransactionState::{

@@ -1,10 +1,10 @@
 //! The part of `transaction-log` that compares a coordinator's markers with its logs.
 
-use super::broker_step::led;
 use super::led_logs::{Contents, LedLog, LedLogs};
 use super::report::Report;
 use super::transaction_log::{Commitment, Exception, INFO};
 use crate::observers::checkers::findings::breach;
+use crate::observers::checkers::properties::requests::led;
 use kafka::broker::Broker;
 use kafka::ids::{CallId, Offset};
 use kafka::messages::Response;

@@ -47,15 +47,9 @@ pub(crate) mod share_durable_acknowledgement {
         also_called: "ShareDurableAcknowledgement",
         class: PropertyClass::Reads,
         source: "KIP-932",
-        exceptions: Exception::ALL,
+        exceptions: share_no_redelivery::INFO.exceptions.shared(),
         ..Property::mechanism(PropertyIndex::share_durable_acknowledgement, SINCE)
     };
-
-    exceptions! {
-        /// A confirmed acknowledgement may be missing if the partition of `__share_group_state` that stores the
-        /// share-partition has lost committed records, or has had an unclean election.
-        LostState,
-    }
 }
 
 pub(crate) mod share_no_redelivery {
@@ -74,8 +68,8 @@ pub(crate) mod share_no_redelivery {
     };
 
     exceptions! {
-        /// A record may be delivered again if the partition of `__share_group_state` that stores the
-        /// share-partition has lost committed records, or has had an unclean election.
+        /// The partition of `__share_group_state` that stores this very share-partition has lost committed records, or
+        /// has had an unclean election.
         LostState,
     }
 }
@@ -91,15 +85,9 @@ pub(crate) mod share_start_offset {
         also_called: "ShareStartOffset",
         class: PropertyClass::Reads,
         source: "KIP-932",
-        exceptions: Exception::ALL,
+        exceptions: share_no_redelivery::INFO.exceptions.shared(),
         ..Property::mechanism(PropertyIndex::share_start_offset, SINCE)
     };
-
-    exceptions! {
-        /// The stored start offset may fall if the partition of `__share_group_state` that stores the
-        /// share-partition has lost committed records, or has had an unclean election.
-        LostState,
-    }
 }
 
 pub(crate) mod share_archive_cause {
@@ -159,15 +147,9 @@ pub(crate) mod share_stored_state {
         also_called: "ShareStoredState",
         class: PropertyClass::Reads,
         source: "KIP-932",
-        exceptions: Exception::ALL,
+        exceptions: share_no_redelivery::INFO.exceptions.shared(),
         ..Property::mechanism(PropertyIndex::share_stored_state, SINCE)
     };
-
-    exceptions! {
-        /// A coordinator may lack states and epochs if the partition of `__share_group_state` that stores the
-        /// share-partition has lost committed records, or has had an unclean election.
-        LostState,
-    }
 }
 
 pub(crate) mod share_no_skip {

@@ -1,5 +1,6 @@
 //! Checks the changes that a leader makes to a share-partition, each against the state before it.
 
+use super::claims::share_no_redelivery::Exception;
 use super::claims::*;
 use crate::observers::checkers::accounts::share_fates::{PartitionFates, is_confirmation};
 use crate::observers::checkers::findings::{Context, Property, Subject, report};
@@ -202,7 +203,7 @@ impl Transition<'_> {
         let start = batch.offsets.start.max(committed.state.start.unwrap_or(0));
         for (offsets, rank) in stored.within(start..batch.offsets.end) {
             if rank.copied() < Some((batch.count, batch.state))
-                && !context.excuses(share_durable_acknowledgement::Exception::LostState, is_lost)
+                && !context.excuses(Exception::LostState, is_lost)
             {
                 let deed = ("confirms", ", which the share coordinator has not committed");
                 Actor(leader, member).report(&share_durable_acknowledgement::INFO, &offsets, deed, context);
@@ -223,7 +224,7 @@ impl Transition<'_> {
                     .filter(|record| batch.epoch <= record.seen_in)
                     .and_then(|record| record.confirmed_in);
                 if confirmed_in.is_some_and(|epoch| epoch <= loaded.leader_epoch)
-                    && !context.excuses(share_no_redelivery::Exception::LostState, is_lost)
+                    && !context.excuses(Exception::LostState, is_lost)
                 {
                     let deed = ("delivers", " again, although its acknowledgement was confirmed");
                     Actor(leader, member).report(&share_no_redelivery::INFO, &offsets, deed, context);

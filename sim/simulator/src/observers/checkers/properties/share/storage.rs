@@ -1,5 +1,6 @@
 //! Checks what share coordinators commit and load.
 
+use super::claims::share_no_redelivery::Exception;
 use super::claims::{share_durable_acknowledgement, share_start_offset, share_stored_state};
 use crate::observers::checkers::accounts::share_fates::ShareFates;
 use crate::observers::checkers::findings::{Context, Property, report};
@@ -55,7 +56,7 @@ impl Coordinator<'_> {
         let is_lost = has_losses(stored_in, self.history);
         if let StateCall::Write(write) = call
             && (write.leader_epoch < before.fence || write.state_epoch < before.state.state_epoch)
-            && !context.excuses(share_stored_state::Exception::LostState, is_lost)
+            && !context.excuses(Exception::LostState, is_lost)
         {
             let deed = format!(
                 "stores a write of leader epoch {} and state epoch {}, which were fenced",
@@ -65,7 +66,7 @@ impl Coordinator<'_> {
         }
         if let Some(from) = before.state.start
             && state.start < Some(from)
-            && !context.excuses(share_start_offset::Exception::LostState, is_lost)
+            && !context.excuses(Exception::LostState, is_lost)
         {
             let to = state.start.map_or("none".to_owned(), |start| start.to_string());
             let deed = format!("lowers the stored start offset from {from} to {to}");
@@ -91,7 +92,7 @@ impl Coordinator<'_> {
         for (key, committed) in seen.committed.iter().filter(|(_, state)| state.stored_in == stored_in) {
             let index = states.binary_search_by(|(of, _)| of.cmp(key));
             if !index.is_ok_and(|index| states[index].1 == committed.state)
-                && !context.excuses(share_stored_state::Exception::LostState, is_lost)
+                && !context.excuses(Exception::LostState, is_lost)
             {
                 let deed = "has not loaded the state that was committed";
                 self.report(&share_stored_state::INFO, (key, stored_in), deed, fates, context);

@@ -5,14 +5,13 @@
 use super::step::{Received, ServerStep};
 use crate::base::groups::GroupView;
 use crate::observers::checkers::findings::breach;
-use crate::observers::checkers::properties::protocols::broker_step::led;
 use crate::observers::checkers::properties::protocols::rebalance_protocol::INFO;
 use crate::observers::checkers::properties::protocols::report::Report;
-use crate::observers::checkers::properties::protocols::requests::Sender;
+use crate::observers::checkers::properties::requests::{Sender, led, partition_of_group};
 use kafka::broker::Broker;
 use kafka::collections::SortedMap;
 use kafka::group::metadata::GroupState;
-use kafka::ids::{LeaderEpoch, TopicPartition};
+use kafka::ids::LeaderEpoch;
 use kafka::messages::Request;
 use kafka::messages::consumer_group_heartbeat::JOIN;
 use kafka::time::{Micros, Time};
@@ -80,7 +79,7 @@ fn group_that_may_lose_member(request: &Request) -> Option<&Arc<str>> {
 /// Returns the leader epoch in which a broker coordinates a group.
 fn coordinator_epoch(broker: &Broker, group: &str) -> Option<LeaderEpoch> {
     let groups = broker.groups();
-    let partition = TopicPartition { topic: groups.topic(), partition: groups.partition_of(group) };
+    let partition = partition_of_group(groups, group);
     let view = led(broker, partition)?;
     groups.coordinates(partition.partition).then_some(view.leader_epoch)
 }

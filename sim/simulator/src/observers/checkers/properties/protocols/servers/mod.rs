@@ -66,7 +66,8 @@ impl ServerSeen {
 
     pub fn after_step(&mut self, finished: &FinishedStep<'_>, history: &History, report: &mut Report<'_>) {
         let received = std::mem::take(&mut self.received);
-        let step = &ServerStep { finished, received: &received };
+        let answered = self.calls.on_step(finished, &received);
+        let step = &ServerStep { finished, received: &received, answered };
         // A process that exits has left its work unfinished.
         if step.effects.iter().any(|effect| matches!(effect, Effect::Exit(_))) {
             return;
@@ -118,7 +119,6 @@ impl ServerSeen {
         history: &History,
         report: &mut Report<'_>,
     ) {
-        let answered = self.calls.on_step(step);
         let has_led =
             |partition| self.replicas.get(&partition).is_some_and(|known| known.state.role == Role::Leader);
         replication_steps::check_acknowledgements(step, broker, &has_led, report);
@@ -133,7 +133,7 @@ impl ServerSeen {
             let state = ReplicaState::of(&view);
             match self.replicas.get_mut(partition).filter(|known| known.state.topic_id == state.topic_id) {
                 Some(known) => {
-                    let change = ReplicaStep { step, broker, before: known.state, view, answered };
+                    let change = ReplicaStep { step, broker, before: known.state, view };
                     known.replication.on_change(&change, history, report);
                     known.producers.on_change(&change, report);
                     durable_checkpoints::on_change(&change, report);

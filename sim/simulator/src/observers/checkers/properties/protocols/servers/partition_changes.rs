@@ -37,6 +37,12 @@ exceptions! {
     /// A heartbeat or an assignment of directories may elect its sender before what it says about an offline
     /// directory applies. The replica must have been online until that request.
     OwnOfflineDirectory,
+    /// One step can handle a request and fence another broker, and the metadata between the two is unknown. That broker
+    /// must have a replica of this very partition.
+    SimultaneousFencing,
+    /// The unclean cancellation of a reassignment changes the ISR without regard to the eligible replicas. The step
+    /// must alter a reassignment, or the partition must have had an ISR but no leader, as such a cancellation leaves it.
+    UncleanCancellation,
 }
 
 const MIN_ISR: &str = "min.insync.replicas";
@@ -58,41 +64,49 @@ pub(super) fn on_change(
     report: &mut Report<'_>,
 ) {
     let image = controller.applied();
-    // A step can both handle a request and end an expired session. The metadata between the two is then unknown.
-    let is_newly_fenced = |id| former.is_active(id) && !image.is_active(id);
-    let sender = step.sending_broker();
-    if step.request().is_some() && image.brokers.keys().any(|id| is_newly_fenced(*id) && Some(*id) != sender)
-    {
-        return;
-    }
+    let is_fenced_meanwhile = |id: &BrokerId| {
+        step.request().is_some()
+            && step.sending_broker() != Some(*id)
+            && former.is_active(*id)
+            && !image.is_active(*id)
+    };
     let release = step.era.release;
     for (id, partition, after) in image.partitions() {
         let topic = partition.topic;
         let before = former.topics.get(&id).and_then(|it| it.partitions.get(&partition.partition));
-        let breach =
-            match before {
-                _ if image.topic_ids.get(&topic) != Some(&id) => {
-                    Some(breach!("creates a second topic with this name"))
-                }
-                None => after.isr.iter().find(|member| !image.is_active(**member)).map(|&broker| {
+        let breach = match before {
+            _ if image.topic_ids.get(&topic) != Some(&id) => {
+                Some(breach!("creates a second topic with this name"))
+            }
+            None => {
+                after.isr.iter().find(|member| !image.is_active(**member)).map(|&broker| {
                     breach!({ broker }, "puts the inactive broker {broker} into the first ISR")
-                }),
-                Some(_)
-                    if !after.elr.is_empty()
-                        && configured_minimum(former, topic) != configured_minimum(image, topic) =>
-                {
-                    Some(breach!("keeps the eligible leader replicas, although {MIN_ISR} has changed"))
-                }
-                Some(before) => {
-                    let change = PartitionStep { before, after, image, request: step.request(), release };
-                    change
-                        .wrong_election(former, || controller.allows_unclean(topic), report)
-                        .or_else(|| change.member_in_failed_directory(former))
-                        .or_else(|| change.wrong_reassignment())
-                        .or_else(|| change.wrong_eligible_replicas(former, topic))
-                }
-            };
-        if let Some(breach) = breach {
+                })
+            }
+            Some(_)
+                if !after.elr.is_empty()
+                    && configured_minimum(former, topic) != configured_minimum(image, topic) =>
+            {
+                Some(breach!("keeps the eligible leader replicas, although {MIN_ISR} has changed"))
+            }
+            Some(before) => {
+                let change = PartitionStep { before, after, image, request: step.request(), release };
+                change
+                    .wrong_election(former, || controller.allows_unclean(topic), report)
+                    .or_else(|| change.member_in_failed_directory(former))
+                    .or_else(|| change.wrong_reassignment())
+                    .or_else(|| {
+                        let breach = change.wrong_eligible_replicas(former, topic);
+                        breach.filter(|_| {
+                            !report.excuses(Exception::UncleanCancellation, change.may_follow_cancellation())
+                        })
+                    })
+            }
+        };
+        let mut replicas = before.into_iter().chain([after]).flat_map(|state| &state.replicas);
+        if let Some(breach) = breach
+            && !report.excuses(Exception::SimultaneousFencing, replicas.any(is_fenced_meanwhile))
+        {
             report.add_in(partition, &INFO, breach);
         }
     }
@@ -131,6 +145,16 @@ impl PartitionStep<'_> {
 
     fn alters_reassignment(&self) -> bool {
         self.request.is_some_and(|request| request.api() == ApiKey::AlterPartitionReassignments)
+    }
+
+    fn is_unclean_election(&self) -> bool {
+        self.elected().is_some_and(|leader| !self.is_complete(leader))
+    }
+
+    /// A cancellation can leave only a fenced broker in the ISR. Any other leader is then an unclean one.
+    fn may_follow_cancellation(&self) -> bool {
+        let was_left_leaderless = !self.before.has_leader() && !self.before.isr.is_empty();
+        self.alters_reassignment() || was_left_leaderless && !self.is_unclean_election()
     }
 
     fn wrong_election(
@@ -202,17 +226,12 @@ impl PartitionStep<'_> {
 
     fn wrong_eligible_replicas(&self, former: &MetadataImage, topic: Topic) -> Option<Breach> {
         let PartitionStep { before, after, .. } = self;
-        // The unclean cancellation of a reassignment changes the ISR without an unclean election.
-        if before.isr == after.isr || !former.is_elr_enabled() || self.alters_reassignment() {
+        if before.isr == after.isr || !former.is_elr_enabled() {
             return None;
         }
-        if self.elected().is_some_and(|leader| !self.is_complete(leader)) {
+        if self.is_unclean_election() {
             return (!after.elr.is_empty())
                 .then(|| breach!("keeps eligible leader replicas after an unclean election"));
-        }
-        // Such a cancellation can leave only a fenced broker in the ISR. Any other leader is then an unclean one.
-        if !before.has_leader() && !before.isr.is_empty() {
-            return None;
         }
         // Kafka limits the minimum to the replication factor, which it takes from the topic's first partition.
         let replication_factor = former.partition(TopicPartition { topic, partition: 0 })?.replicas.len();

@@ -3,7 +3,7 @@
 //! `derived-state` recomputes that state from the log, which is impossible once records have been deleted or compacted.
 //! This property checks each change of the state instead.
 
-use super::step::{Received, ReplicaState, ReplicaStep, ServerStep};
+use super::step::{ReplicaState, ReplicaStep, ServerStep};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::broker::replica::view::ReplicaView;
@@ -31,8 +31,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A truncation can make an earlier batch the last one of its producer, which compaction may then remove. This
-    /// lasts until the broker restarts.
+    /// A truncation can make an earlier batch the last one of its producer, which compaction may then remove. That
+    /// batch must be below the offset of the latest truncation, and the broker must not have restarted since.
     LastBatchAfterTruncation,
 }
 
@@ -44,8 +44,8 @@ pub(super) struct Producers {
     unreplicated: Vec<(Offset, Offset)>,
     /// The time of the latest marker of each producer that has not raised its epoch.
     ended_at: SortedMap<i64, Time>,
-    /// Whether the log has been truncated, which can make an earlier batch the last one of its producer.
-    was_truncated: bool,
+    /// The log end offset after the latest truncation, which can make an earlier batch the last one of its producer.
+    truncated_to: Option<Offset>,
     /// The log directory of the replica. A replica that moves rebuilds its state from the batches that it has copied.
     directory: String,
 }
@@ -97,7 +97,7 @@ impl Producers {
                 .first()
                 .is_some_and(|it| it.base_offset < change.before.end);
         if change.is_truncation() || is_emptied || is_restarted || log.directory() != self.directory {
-            *self = Producers { was_truncated: true, ..Producers::of(&change.view) };
+            *self = Producers { truncated_to: Some(log.end_offset()), ..Producers::of(&change.view) };
             let is_removed =
                 |it: &Producer| is_emptied || it.last_offset.max(it.transaction) >= Some(log.end_offset());
             if let Some((&producer, _)) = self.known.iter().find(|(_, producer)| is_removed(producer)) {
@@ -154,7 +154,8 @@ impl Producers {
             && is_retained
             && before.last_offset == after.last_offset
         {
-            let is_excused = report.excuses(Exception::LastBatchAfterTruncation, self.was_truncated);
+            let is_excused =
+                report.excuses(Exception::LastBatchAfterTruncation, after.last_offset < self.truncated_to);
             return (!is_excused).then_some("has compacted away the last batch");
         }
         if !change.stays_leader() {
@@ -180,10 +181,11 @@ impl Producers {
         if may_have_old_brokers || !change.broker.verifies_transactions() {
             return true;
         }
-        let Received::Response(_, Some(response)) = change.step.received else { return false };
-        let Response::AddPartitionsToTxn(verification) = response.parts().0 else { return false };
-        let is_current =
-            change.answered.is_some_and(|call| self.ended_at.get(&id).is_none_or(|at| *at <= call.sent_at));
+        let Some(Response::AddPartitionsToTxn(verification)) = change.step.response() else { return false };
+        let is_current = change
+            .step
+            .answered
+            .is_some_and(|call| self.ended_at.get(&id).is_none_or(|at| *at <= call.sent_at));
         is_current && verification.partitions.contains(&(change.view.log.partition(), None))
     }
 

@@ -2,15 +2,14 @@
 //!
 //! The checker counts the votes and the fetches that the leader has received, and does not read the leader's own count.
 
-use super::step::{Received, ServerStep};
+use super::step::{Call, ServerStep};
 use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use crate::observers::checkers::properties::protocols::report::Report;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::ids::{BrokerId, CallId, DirectoryId, LeaderEpoch, NodeId, Offset};
+use kafka::ids::{BrokerId, DirectoryId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::PartitionLog;
 use kafka::messages::fetch::FetchRequest;
 use kafka::messages::{Request, Response};
-use kafka::node::Effect;
 use kafka::quorum::QuorumController;
 use kafka::raft::Voter;
 use kafka::raft::client::RaftClient;
@@ -40,8 +39,6 @@ exceptions! {
 /// The elections and the current term of one controller.
 #[derive(Clone, Default)]
 pub(super) struct Leadership {
-    /// The Vote requests in flight, without pre-votes, each with its epoch and its receiver.
-    asked: Vec<(CallId, LeaderEpoch, NodeId)>,
     votes: SortedSet<(LeaderEpoch, NodeId)>,
     /// The epoch of the last record in the log after the previous step.
     last_epoch: Option<LeaderEpoch>,
@@ -73,7 +70,11 @@ impl Leadership {
         raft: &RaftClient,
         report: &mut Report<'_>,
     ) {
-        self.count_votes(step);
+        if let Some(Call { to, vote_in: Some(epoch), .. }) = step.answered
+            && matches!(step.response(), Some(Response::Vote(vote)) if vote.granted)
+        {
+            self.votes.insert((epoch, to));
+        }
         let Some(log) = raft.log().map(MetadataLog::log) else { return };
         let last_epoch =
             std::mem::replace(&mut self.last_epoch, log.batches().last().map(|batch| batch.epoch));
@@ -119,24 +120,6 @@ impl Leadership {
             fetched: SortedMap::new(),
             last_contact: now,
         });
-    }
-
-    fn count_votes(&mut self, step: &ServerStep<'_>) {
-        if let Received::Response(call, response) = step.received
-            && let Some(index) = self.asked.iter().position(|(asked, ..)| asked == call)
-        {
-            let (_, epoch, voter) = self.asked.remove(index);
-            if matches!(response.as_deref(), Some(Response::Vote(vote)) if vote.granted) {
-                self.votes.insert((epoch, voter));
-            }
-        }
-        for effect in step.effects {
-            if let Effect::Send { to, call, request: Request::Vote(vote), .. } = effect
-                && vote.pre_vote != Some(true)
-            {
-                self.asked.push((*call, vote.epoch, *to));
-            }
-        }
     }
 }
 

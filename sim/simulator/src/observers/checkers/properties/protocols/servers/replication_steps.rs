@@ -128,7 +128,7 @@ impl Replication {
     }
 
     fn stale_append(&self, change: &ReplicaStep<'_>) -> Option<Breach> {
-        change.answered.filter(|fetch| fetch.sent_at < self.epoch_since)?;
+        change.step.answered.filter(|fetch| fetch.sent_at < self.epoch_since)?;
         let first = change.view.log.batches_from(change.before.end).first()?;
         let release = change.step.era.release;
         release.is_in(&[(Release::new(4, 0, 1), Release::NEXT)]).then(|| {

@@ -4,7 +4,7 @@ use crate::base::nodes::ProcessInput;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
-use kafka::ids::{BrokerId, CallId, LeaderEpoch, Offset, TopicId};
+use kafka::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset, TopicId};
 use kafka::messages::fetch::FetchedPartition;
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request, Response};
@@ -63,6 +63,8 @@ impl Received {
 pub(super) struct ServerStep<'a> {
     pub finished: &'a FinishedStep<'a>,
     pub received: &'a Received,
+    /// The request whose response the server has handled.
+    pub answered: Option<Call>,
 }
 
 impl<'a> Deref for ServerStep<'a> {
@@ -77,6 +79,12 @@ impl ServerStep<'_> {
     pub(super) fn request(&self) -> Option<&Request> {
         let Received::Request(_, request) = self.received else { return None };
         Some(request)
+    }
+
+    /// Returns the response that the server handles, if a checker reads it.
+    pub(super) fn response(&self) -> Option<&Response> {
+        let Received::Response(_, Some(response)) = self.received else { return None };
+        Some(response.parts().0)
     }
 
     /// Returns the broker whose heartbeat or registration a controller handles.
@@ -104,8 +112,7 @@ impl ServerStep<'_> {
 
     /// Returns the entries of the Fetch response that the server handles, if any of them has a diverging epoch.
     pub(super) fn received_partitions(&self) -> &[FetchedPartition] {
-        let Received::Response(_, Some(response)) = self.received else { return &[] };
-        let Response::Fetch(fetch) = response.parts().0 else { return &[] };
+        let Some(Response::Fetch(fetch)) = self.response() else { return &[] };
         &fetch.partitions
     }
 
@@ -118,28 +125,34 @@ impl ServerStep<'_> {
     }
 }
 
-/// A request of a broker on whose response it bases an append.
+/// A request of a server on whose response it bases an append or its election.
 #[derive(Copy, Clone)]
 pub(super) struct Call {
     id: CallId,
+    pub to: NodeId,
     pub sent_at: Time,
+    /// The epoch of a Vote request, unless it asks for a pre-vote.
+    pub vote_in: Option<LeaderEpoch>,
 }
 
-/// The fetches and the verifications of transactions that a broker has in flight.
+/// The fetches, the verifications of transactions and the Vote requests that a server has in flight.
 #[derive(Clone, Default)]
 pub(super) struct Calls(Vec<Call>);
 
 impl Calls {
     /// Returns the request that the input of a step answers.
-    pub fn on_step(&mut self, step: &ServerStep<'_>) -> Option<Call> {
+    pub fn on_step(&mut self, step: &FinishedStep<'_>, received: &Received) -> Option<Call> {
         for effect in step.effects {
-            if let Effect::Send { channel: Channel::Fetcher(_) | Channel::AddPartitionsToTxn, call, .. } =
-                effect
-            {
-                self.0.push(Call { id: *call, sent_at: step.now });
+            let Effect::Send { to, channel, call, request, .. } = effect else { continue };
+            let vote_in = match request {
+                Request::Vote(vote) if vote.pre_vote != Some(true) => Some(vote.epoch),
+                _ => None,
+            };
+            if vote_in.is_some() || matches!(channel, Channel::Fetcher(_) | Channel::AddPartitionsToTxn) {
+                self.0.push(Call { id: *call, to: *to, sent_at: step.now, vote_in });
             }
         }
-        let Received::Response(id, _) = step.received else { return None };
+        let Received::Response(id, _) = received else { return None };
         let index = self.0.iter().position(|call| call.id == *id)?;
         Some(self.0.remove(index))
     }
@@ -177,8 +190,6 @@ pub(super) struct ReplicaStep<'a> {
     pub broker: &'a Broker,
     pub before: ReplicaState,
     pub view: ReplicaView<'a>,
-    /// The request whose response the broker has handled.
-    pub answered: Option<Call>,
 }
 
 impl ReplicaStep<'_> {

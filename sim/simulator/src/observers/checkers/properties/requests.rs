@@ -1,8 +1,11 @@
-//! Reads from a request the group, the member and the producer that it is about.
+//! Reads from a request the group, the member and the producer that it is about, and finds the replica that serves it.
 
 use crate::observers::checkers::findings::Subject;
+use kafka::broker::Broker;
+use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::ids::TopicPartition;
+use kafka::messages::share_acknowledge::ShareAcknowledgeRequest;
 use kafka::messages::{Request, share_state};
 use std::sync::Arc;
 
@@ -51,22 +54,39 @@ pub(super) fn transactional_id(request: &Request) -> Option<&Arc<str>> {
     }
 }
 
+/// Returns the group of a request that a member or a consumer sends to a group coordinator.
+pub(super) fn group_of(request: &Request) -> Option<&Arc<str>> {
+    match request {
+        Request::LeaveGroup(leave) => Some(&leave.group),
+        Request::OffsetFetch(fetch) => Some(&fetch.group),
+        _ => Some(Sender::of(request)?.group),
+    }
+}
+
+/// Returns the share session of a request.
+pub(super) fn session_of(request: &Request) -> Option<&ShareAcknowledgeRequest> {
+    match request {
+        Request::ShareFetch(fetch) => Some(&fetch.session),
+        Request::ShareAcknowledge(session) => Some(session),
+        _ => None,
+    }
+}
+
 /// Returns the group, the member and the transactional id that a request names.
 pub(super) fn subject_of(request: &Request) -> Subject {
-    let subject = Subject { transactional_id: transactional_id(request).cloned(), ..Subject::cluster() };
-    if let Some(sender) = Sender::of(request) {
-        return subject.with_group(sender.group).with_member(sender.member);
+    if let Some(session) = session_of(request) {
+        return Subject::cluster().with_group(&session.group).with_member(&session.member);
     }
-    match request {
-        Request::LeaveGroup(leave) => subject.with_group(&leave.group),
-        Request::OffsetFetch(fetch) => subject.with_group(&fetch.group),
-        Request::ShareFetch(fetch) => {
-            subject.with_group(&fetch.session.group).with_member(&fetch.session.member)
-        }
-        Request::ShareAcknowledge(session) => subject.with_group(&session.group).with_member(&session.member),
-        _ => match share_state::calls(request).and_then(|calls| calls.first()) {
-            Some((key, _)) => subject.with_group(&key.group),
-            None => subject,
-        },
+    let of_share_state = || share_state::calls(request)?.first().map(|(key, _)| &key.group);
+    Subject {
+        group: group_of(request).or_else(of_share_state).cloned(),
+        member: Sender::of(request).map(|sender| sender.member.clone()),
+        transactional_id: transactional_id(request).cloned(),
+        ..Subject::cluster()
     }
+}
+
+/// Returns a broker's replica of a partition, if that replica is the leader.
+pub(super) fn led(broker: &Broker, partition: TopicPartition) -> Option<ReplicaView<'_>> {
+    broker.replica(partition).filter(|view| view.role == Role::Leader)
 }
