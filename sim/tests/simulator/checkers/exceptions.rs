@@ -37,3 +37,15 @@ fn an_exception_is_counted_only_for_a_breach_within_its_bounds() {
         assert_eq!(applied.filter(|id| PROPERTIES[id.property].name == "log-matching").count(), counted);
     }
 }
+
+#[test]
+fn the_subject_of_a_violation_has_both_nodes_that_its_sentence_names() {
+    let mut small = Small::new(["a0 b0", "a0 x0", "a0 b0"], 1, 2);
+    let replicas = &mut small.committed_log().replicas;
+    replicas[2].alive = false;
+    let nodes = [replicas[1].node, replicas[0].node];
+    small.change(2, |change| change.cut = true);
+    let finding = small.findings.violations.iter().find(|found| found.property == "log-matching").unwrap();
+    assert_eq!((finding.subject.node, &finding.subject.peers[..]), (Some(nodes[0]), &nodes[1..]));
+    assert_eq!(finding.subject.offset(), Some(Offset(1)));
+}

@@ -29,11 +29,11 @@ use super::full_states::States;
 use super::incremental::Incremental;
 use crate::base::facts::Observed;
 use crate::base::nodes::{Nodes, Status};
-use crate::observers::checkers::findings::{Finding, Findings};
+use crate::observers::checkers::findings::Finding;
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Log, Seen};
 use crate::observers::checkers::properties::{
-    bounds, candidate_completeness, epoch_monotone, high_watermark_monotone, leader_completeness,
+    bounds, candidate_completeness, epoch_monotone, excuse, high_watermark_monotone, leader_completeness,
     log_matching, min_isr_high_watermark, one_leader_per_epoch, prefix_per_epoch, quorum_superset,
     stable_offset_monotone, weak_isr,
 };
@@ -343,8 +343,6 @@ fn assert_matches_cluster(committed_log: &CommittedLog, cleanup: Option<&Cleanup
 
 /// Finds the violations that are visible in the current logs of one partition, and adds them to `broken`.
 fn broken_now(committed_log: &CommittedLog, checks: &Incremental<'_>, nodes: &Nodes, broken: &mut Broken) {
-    let mut findings = Findings::default();
-    let context = checks.context(nodes, &mut findings);
     let alive: Vec<usize> =
         (0..committed_log.replicas.len()).filter(|index| committed_log.replicas[*index].alive).collect();
     for &index in &alive {
@@ -384,8 +382,11 @@ fn broken_now(committed_log: &CommittedLog, checks: &Incremental<'_>, nodes: &No
             pair(committed_log, index, other, broken);
         }
     }
-    if let Some((leader, _)) = quorum_superset::problem(committed_log, &context) {
-        broken.insert((quorum_superset::INFO.name, committed_log.replicas[leader].high_watermark));
+    if let Some((leader, view)) = excuse::leader_view(committed_log, nodes)
+        && view.isr.len() >= view.min_insync_replicas
+        && quorum_superset::ignored(&view, committed_log, nodes).is_some()
+    {
+        broken.insert((quorum_superset::INFO.name, leader.high_watermark));
     }
 }
 

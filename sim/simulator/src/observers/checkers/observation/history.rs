@@ -54,6 +54,8 @@ pub struct Change {
     /// The first batch that disappeared from the replica's log when the broker restarted, although Kafka should have
     /// kept it across the restart.
     pub lost_over_restart: Option<BatchInfo>,
+    /// Whether a truncation that a directory failure has interrupted can explain all that the restart has lost.
+    pub may_be_truncation: bool,
     /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
     /// The number of committed batches in the partition before the replica changed. If the partition has more committed
@@ -567,6 +569,7 @@ impl History {
         };
         let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
         let is_substitute = restarted && restarts::is_substitute(broker, view.log);
+        let mut may_be_truncation = false;
         let lost_over_restart = if restarted && seen.life > 0 && !was_removed() {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
@@ -582,9 +585,11 @@ impl History {
                             .committed_at(batch.base_offset)
                             .is_some_and(|old| old.batch == *batch)
             };
-            let stored: Vec<BatchInfo> =
-                dropped.iter().copied().filter(is_stored).filter(is_needed).collect();
-            restarts::first_lost(&stored, restarts::safe_end(seen), rightful_start)
+            let (needed, others): (Vec<_>, Vec<_>) =
+                dropped.iter().copied().filter(is_stored).partition(is_needed);
+            let first_lost = |lost| restarts::first_lost(lost, restarts::safe_end(seen), rightful_start);
+            may_be_truncation = first_lost(&needed).is_none();
+            first_lost(&needed).or(first_lost(&others))
         } else {
             None
         };
@@ -654,6 +659,7 @@ impl History {
             start_rose,
             admitted,
             lost_over_restart,
+            may_be_truncation,
             high_watermark_before: before,
             committed_from,
         };

@@ -15,6 +15,7 @@ use crate::observers::checkers::observation::empty_isr::EmptyIsr;
 use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use kafka::broker::replica::view::ReplicaView;
+use kafka::collections::SortedSet;
 use kafka::consumer::Consumer;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
@@ -147,28 +148,20 @@ pub(crate) fn waits_for_replica(committed_log: &CommittedLog, nodes: &Nodes) -> 
 /// Returns whether a group belongs to a consume-transform-produce application that cannot finish its transaction,
 /// because its output topic is deleted, or a partition of that topic or a transaction coordinator cannot write.
 pub(crate) fn is_blocked_transform(group: &str, history: &History, context: &Context<'_>) -> bool {
-    let mut outputs = Vec::new();
-    for ((topic, _), inputs) in context.ledger.transactions.inputs.iter() {
-        if !outputs.contains(topic) && inputs.iter().any(|input| *input.group == *group) {
-            outputs.push(*topic);
+    let transactions = &context.ledger.transactions;
+    let mut outputs = SortedSet::new();
+    for ((topic, _), inputs) in transactions.inputs.iter() {
+        if inputs.iter().any(|input| *input.group == *group) {
+            outputs.insert(*topic);
         }
     }
+    // The application blocks in `send()` as long as a deleted output topic has not been created again.
+    let is_deleted = |topic: &Topic| history.is_being_deleted(*topic, context.nodes);
+    let mut former = transactions.deleted_inputs.iter().filter(|((topic, _), _)| is_deleted(topic));
     let is_blocked =
         |log: &CommittedLog| outputs.contains(&log.partition.topic) && waits_for_replica(log, context.nodes);
-    writes_to_deleted_topic(group, history, context)
+    outputs.iter().any(is_deleted)
+        || former.any(|(_, inputs)| inputs.iter().any(|(_, input)| *input.group == *group))
         || history.committed_logs().any(is_blocked)
         || !outputs.is_empty() && !coordinators_can_write(history, context.nodes)
-}
-
-/// Returns whether a consumer group belongs to a consume-transform-produce application (`transform`) that writes to a
-/// deleted topic. The application blocks in `send()` as long as that topic has not been created again.
-fn writes_to_deleted_topic(group: &str, history: &History, context: &Context<'_>) -> bool {
-    let transactions = &context.ledger.transactions;
-    let is_deleted = |to: Topic| history.is_being_deleted(to, context.nodes);
-    let mut current = transactions.inputs.iter();
-    let mut deleted = transactions.deleted_inputs.iter();
-    current.any(|((to, _), inputs)| inputs.iter().any(|input| *input.group == *group) && is_deleted(*to))
-        || deleted.any(|((to, _), inputs)| {
-            inputs.iter().any(|(_, input)| *input.group == *group) && is_deleted(*to)
-        })
 }

@@ -16,8 +16,8 @@ use kafka::era::Release;
 
 pub(crate) const INFO: Property = Property {
     name: "restart-keeps",
-    claim: "after a restart a log still has all its records, except those that the broker was truncating or deleting; \
-         if the machine lost power, the log still has all its flushed records",
+    claim: "after a restart a log still has all its records that were not deleted; if the machine lost power, the log \
+         still has all its flushed records",
     broken: "a restart loses records that were safely on disk",
     source: "KAFKA-3968",
     exceptions: Exception::ALL,
@@ -30,6 +30,9 @@ exceptions! {
     /// A KRaft broker creates a log in place of one that may be in an offline directory. That log must be empty, and
     /// the controller must not have recorded the replica's directory.
     SubstituteLog,
+    /// The failure of a log directory has interrupted a follower, which may have been truncating. The lost batches must
+    /// be uncommitted, or not below that follower's high watermark.
+    InterruptedTruncation,
 }
 
 #[inline]
@@ -40,6 +43,7 @@ pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Co
     });
     if context.excuses(Exception::DamagedDisk, committed_log.damaged.contains(&change.node))
         || context.excuses(Exception::SubstituteLog, is_substitute)
+        || context.excuses(Exception::InterruptedTruncation, change.may_be_truncation)
     {
         return;
     }

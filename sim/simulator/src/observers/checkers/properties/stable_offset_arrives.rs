@@ -4,9 +4,10 @@
 //! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
 
 use super::excuse::{coordinators_can_write, is_below_minimum, leader_view};
-use crate::base::nodes::Status;
+use crate::base::nodes::{Nodes, Status};
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
+use kafka::ids::TopicPartition;
 
 pub(crate) const INFO: Property = Property {
     name: "stable-offset-arrives",
@@ -18,12 +19,21 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A running application still has a transaction open, or the transaction at the last stable offset belongs to a
-    /// real producer, whose calls the checkers cannot see.
+    /// A running application still has a transaction open, and a coordinator must know each transaction that holds the
+    /// last stable offset back. Or such a transaction belongs to a real producer, whose calls the checkers cannot see.
     OpenTransaction,
     /// A marker cannot be written: a transaction coordinator cannot write, or this partition's ISR is smaller than
     /// `min.insync.replicas`.
     Unwritable,
+}
+
+/// Returns whether a coordinator has a partition in the current transaction of a producer.
+fn awaits_marker(producer: i64, partition: TopicPartition, nodes: &Nodes) -> bool {
+    let coordinators = nodes.brokers().filter_map(|(_, broker)| broker.transactions());
+    let mut known = coordinators.flat_map(|coordinator| coordinator.transactions());
+    known.any(|(_, metadata)| {
+        metadata.now.producer.0 == producer && metadata.now.partitions.contains(&partition)
+    })
 }
 
 pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
@@ -36,9 +46,10 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
         if stable >= leader.high_watermark {
             continue;
         }
-        let is_external =
-            |(producer, _, first)| first <= stable && transactions.is_external_producer(producer);
-        let is_open = transactions.with_open().any(is_up) || view.log.open_transactions().any(is_external);
+        let blocking = || view.log.open_transactions().filter(|(_, _, first)| *first <= stable);
+        let is_open = blocking().any(|(producer, ..)| transactions.is_external_producer(producer))
+            || transactions.with_open().any(is_up)
+                && blocking().all(|(producer, ..)| awaits_marker(producer, committed_log.partition, nodes));
         let is_unwritable = !coordinators_can_write(history, nodes) || is_below_minimum(committed_log, nodes);
         if context.excuses(Exception::OpenTransaction, is_open)
             || context.excuses(Exception::Unwritable, is_unwritable)
