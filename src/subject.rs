@@ -53,11 +53,6 @@ impl Subject {
         Subject { offsets: Some(offsets), ..self }
     }
 
-    /// Adds the record.
-    pub fn with_record(self, record: &str) -> Subject {
-        Subject { record: Some(record.into()), ..self }
-    }
-
     /// Adds the group.
     pub fn with_group(self, group: &str) -> Subject {
         Subject { group: Some(group.into()), ..self }

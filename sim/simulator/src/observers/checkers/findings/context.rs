@@ -1,14 +1,12 @@
 //! What the checker of a property can read, and how it reports.
 
 use super::exception::ExceptionId;
-use super::finding::{Finding, Findings, Place};
+use super::finding::{Finding, Findings};
 use super::property::Property;
 use super::wording::Draft;
 use crate::base::facts::EventId;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::ledger::Ledger;
-use kafka::ids::{BrokerId, TopicPartition};
-use kafka::subject::Subject;
 use kafka::time::Time;
 
 /// The state that every property checker can read, and the list to which it adds the violations that it finds.
@@ -48,62 +46,20 @@ impl<'a> Context<'a> {
         self.force[property.number]
     }
 
-    /// Returns the name of the broker with this id.
-    pub(crate) fn broker_name(&self, broker: BrokerId) -> String {
-        match self.nodes.broker_node(broker) {
-            Some(node) => self.nodes.name(node).to_owned(),
-            None => format!("broker {broker}"),
-        }
-    }
-
-    /// Returns the subject that concerns the replica of a partition on the broker with this id.
-    pub(crate) fn replica(&self, partition: TopicPartition, broker: BrokerId) -> Subject {
-        Subject { node: self.nodes.broker_node(broker), ..Subject::of(partition) }
-    }
-
-    /// Reports a violation, if the property is checked in this run. `lines` makes its sentences only in that case.
-    pub(crate) fn report(
-        &mut self,
-        property: &Property,
-        subject: Subject,
-        lines: impl FnOnce() -> Vec<String>,
-    ) {
-        self.add_lines(None, property, subject, lines);
-    }
-
-    /// Like `report`, for a violation whose place is not the partition and the first offset of its subject.
-    pub(crate) fn report_under(
-        &mut self,
-        place: Place,
-        property: &Property,
-        subject: Subject,
-        lines: impl FnOnce() -> Vec<String>,
-    ) {
-        self.add_lines(Some(place), property, subject, lines);
-    }
-
-    /// Adds a violation that `report!` has worded.
+    /// Adds a violation that `report!` has worded, without its empty lines.
     #[cold]
-    pub(crate) fn add(&mut self, property: &Property, draft: Draft<&Nodes>, report: Vec<String>) {
-        self.add_lines(draft.listed_under, property, draft.subject, || report);
-    }
-
-    /// This function is not inlined, so that the checkers' frequently executed code stays small.
-    #[cold]
-    #[inline(never)]
-    fn add_lines(
-        &mut self,
-        listed_under: Option<Place>,
-        property: &Property,
-        subject: Subject,
-        lines: impl FnOnce() -> Vec<String>,
-    ) {
-        if self.in_force(property) {
-            let Context { at, event, .. } = *self;
-            let finding =
-                Finding { property: property.name, subject, listed_under, at, event, report: lines() };
-            self.findings.violations.push(finding);
-        }
+    pub(crate) fn add(&mut self, property: &Property, draft: Draft<&Nodes>, mut report: Vec<String>) {
+        report.retain(|line| !line.is_empty());
+        let Draft { subject, listed_under, .. } = draft;
+        let Context { at, event, .. } = *self;
+        self.findings.violations.push(Finding {
+            property: property.name,
+            subject,
+            listed_under,
+            at,
+            event,
+            report,
+        });
     }
 
     /// Called when a claim does not hold and the situation of an exception has occurred. Returns whether the exception

@@ -13,9 +13,7 @@
 
 use crate::observers::checkers::accounts::audit::{Audit, RecordFate};
 use crate::observers::checkers::accounts::ledger::Outcome;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Log, duplicate, find};
 use crate::observers::checkers::observation::history::{Change, History};
 use kafka::command::{Delivery, SendId};
@@ -28,7 +26,6 @@ pub(crate) const INFO: Property = Property {
          operator removes it",
     broken: "an acknowledged record is lost",
     also_called: "AckedDurable; Jepsen's `lost-write` anomaly",
-    class: PropertyClass::Cluster,
     scope: "In Kafka 1.0.0 and 1.0.1, the acknowledgement of an idempotent retry may lack its offset.",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::acked_durable)
@@ -70,15 +67,10 @@ pub fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context
     if context.excuses(Exception::DeposedLeader, has_dropped) {
         return;
     }
-    let name = entry.name();
-    let producer = context.nodes.name(entry.producer);
-    let subject = Subject::of(*partition).at(*offset).with_record(&name).with_node(entry.producer);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: {producer} got an ack for {name} at offset {offset}, but no leader's high \
-                 watermark has passed that offset."
-        )]
-    });
+    report!(context, &INFO,
+        { partition: *partition, offset: *offset, record: &entry.name(), node: entry.producer },
+        "{partition}: {node} got an ack for {record} at offset {offset}, but no leader's high watermark has \
+         passed that offset.");
 }
 
 /// Checks a produce acknowledgement that has no offset. A missing offset is normal with `acks=0`. Kafka 1.0.0 and 1.0.1
@@ -96,15 +88,9 @@ fn check_ack_without_offset(
         context.ledger.is_idempotent(entry.producer) && context.nodes.broker_node(broker).is_some_and(omits)
     };
     if entry.acks == Acks::All && !may_be_duplicate() {
-        let name = entry.name();
-        let producer = context.nodes.name(entry.producer);
-        let subject = Subject::of(partition).with_record(&name).with_node(entry.producer);
         let place = (partition, Offset::NONE);
-        context.report_under(place, &INFO, subject, || {
-            vec![format!(
-                "{partition}: {producer} reports {name} as written, but no broker has returned an offset for it."
-            )]
-        });
+        report!(context, &INFO, { partition, record: &entry.name(), node: entry.producer, place },
+            "{partition}: {node} reports {record} as written, but no broker has returned an offset for it.");
     }
 }
 
@@ -148,23 +134,14 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
         {
             continue;
         }
-        let record = context.ledger.name(committed_log.partition, &batch);
-        let drop = committed_log.last_drop(&batch).expect("the batch was just dropped");
-        let broker = context.nodes.name(drop.node);
-        let cause = drop.why.clone();
         let partition = committed_log.partition;
-        let offset = batch.base_offset;
-        let subject = Subject::of(partition)
-            .with_offsets(offset..=batch.last_offset)
-            .with_record(&record)
-            .with_node(drop.node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{record} ({partition} offset {offset}) was acked at {time} ms with acks=all, but {broker} \
-                 dropped the record's last copy due to {cause}.",
-                time = at.millis()
-            )]
-        });
+        let record = &context.ledger.name(partition, &batch);
+        let drop = committed_log.last_drop(&batch).expect("the batch was just dropped");
+        report!(context, &INFO,
+            { partition, offsets: batch.base_offset..=batch.last_offset, record, node: drop.node },
+            "{record} ({partition} offset {first}) was acked at {time} ms with acks=all, but {node} dropped the \
+             record's last copy due to {cause}.",
+            first = batch.base_offset, time = at.millis(), cause = drop.why);
     }
 }
 
@@ -182,16 +159,13 @@ pub fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
             (None, Some(offsets)) => (format!("#{}", offsets.start), Offset(offsets.start)),
             (None, None) => continue,
         };
-        let record_name = format!("{name} ({partition} offset {offset})");
-        let line = match record.acks {
-            Acks::All => format!("{record_name} was acked with acks=all, but the record is lost: {cause}."),
+        let promise = match record.acks {
+            Acks::All => "acked with acks=all",
             // With `acks=0` or `acks=1`, Kafka guarantees that a record is durable only after the high watermark has
             // passed the record.
-            Acks::Leader | Acks::None => {
-                format!("{record_name} was committed, but the record is lost: {cause}.")
-            }
+            Acks::Leader | Acks::None => "committed",
         };
-        let subject = Subject::of(partition).at(offset).with_record(&name);
-        context.report(&INFO, subject, || vec![line]);
+        report!(context, &INFO, { partition, offset, record: &name },
+            "{record} ({partition} offset {offset}) was {promise}, but the record is lost: {cause}.");
     }
 }

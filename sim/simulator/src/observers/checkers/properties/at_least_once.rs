@@ -16,9 +16,7 @@ use crate::observers::checkers::accounts::external::application_account::Applica
 use crate::observers::checkers::accounts::ledger::Ledger;
 use crate::observers::checkers::accounts::positions::resets_to_earliest;
 use crate::observers::checkers::accounts::spans::Spans;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::groups_seen::GroupsSeen;
 use crate::observers::checkers::observation::history::History;
@@ -36,7 +34,6 @@ pub(crate) const INFO: Property = Property {
          exists, are still processing it, or have skipped it with seek()",
     broken: "a consumer group skips records and never processes them",
     also_called: "AtLeastOnce",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::at_least_once)
 };
@@ -303,15 +300,9 @@ impl AtLeastOnce {
             if context.excuses(Exception::OffsetOfDeletedTopic, is_of_deleted_topic) {
                 return;
             }
-            let last = end + -1;
-            let offsets =
-                if start == last { format!("offset {start}") } else { format!("offsets {start} to {last}") };
-            let line = format!(
-                "group {group} has committed offset {committed} of {partition}, but no member has processed {offsets}, \
-                 and no member will."
-            );
-            let subject = Subject::of(partition).with_offsets(start..=last).with_group(group);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition, offsets: start..=end + -1, group },
+                "group {group} has committed offset {committed} of {partition}, but no member has processed \
+                 {offsets}, and no member will.");
             // Each skip is reported only once.
             work.done.add(start, end);
         }
@@ -341,12 +332,8 @@ pub fn on_application(account: &ApplicationAccount, context: &mut Context<'_>) {
     }
     for ((partition, group), (offset, count)) in skipped {
         let records = if count == 1 { "1 record".to_owned() } else { format!("{count} records") };
-        let subject = Subject::of(partition).at(offset).with_group(group);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "group {group} has committed past {records} of {partition} that the application never reported as \
-                 processed, from offset {offset} on."
-            )]
-        });
+        report!(context, &INFO, { partition, offset, group },
+            "group {group} has committed past {records} of {partition} that the application never reported as \
+             processed, from offset {offset} on.");
     }
 }

@@ -7,9 +7,7 @@
 
 use crate::base::groups::GroupView;
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::exchange::Exchange;
 use crate::observers::checkers::observation::history::History;
 use kafka::ids::{Offset, TopicPartition};
@@ -22,7 +20,6 @@ pub(crate) const INFO: Property = Property {
          the group",
     broken: "a consumer commits an offset for a partition that it does not own",
     also_called: "CommittedOffsetOwner",
-    class: PropertyClass::Cluster,
     scope: "It does not apply to a consumer that assigns its own partitions.",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::committed_offset_owner)
@@ -125,17 +122,10 @@ impl CommittedOffsetOwner {
                 context.count(exception);
                 continue;
             }
-            let consumer = context.nodes.name(exchange.client);
-            let line = format!(
-                "{consumer} committed offset {offset} of {partition}, but does not own the partition in {generation} \
-                 of group {group}."
-            );
-            let subject = Subject::of(partition)
-                .at(offset)
-                .with_group(&group)
-                .with_member(&member)
-                .with_node(exchange.client);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO,
+                { partition, offset, group: &group, member: &member, node: exchange.client },
+                "{node} committed offset {offset} of {partition}, but does not own the partition in {generation} \
+                 of group {group}.");
         }
     }
 }

@@ -7,7 +7,7 @@
 use crate::observers::checkers::accounts::ledger::{Ledger, Outcome, Send};
 use crate::observers::checkers::accounts::positions::{Positions, Reading};
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Deletion};
@@ -57,17 +57,11 @@ pub(crate) fn finish(positions: &Positions, history: &History, context: &mut Con
             if context.excuses(Exception::ReusedOffsets, is_in_other_history) {
                 continue;
             }
-            let line = format!(
-                "{partition}: {consumer} has read from offset {start} to offset {position}, but has not received \
-                 offset {offset}, which was acknowledged for {record} of {producer}.",
-                consumer = context.nodes.name(node),
-                start = offsets.start,
-                position = offsets.end,
-                record = send.name(),
-                producer = context.nodes.name(send.producer),
-            );
-            let subject = Subject::of(partition).at(offset).with_record(&send.name()).with_node(node);
-            context.report(&INFO, subject, || vec![line]);
+            let start = offsets.start;
+            let end = offsets.end;
+            report!(context, &INFO, { partition, offset, record: &send.name(), node, peer: send.producer },
+                "{partition}: {node} has read from offset {start} to offset {end}, but has not received offset \
+                 {offset}, which was acknowledged for {record} of {peer}.");
         }
     }
 }

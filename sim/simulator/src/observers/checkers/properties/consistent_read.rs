@@ -1,7 +1,7 @@
 //! `consistent-read`: a record that a consumer has read stays in the log.
 
 use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
+    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::committed_log::{Committed, CommittedLog};
 use crate::observers::checkers::observation::history::History;
@@ -63,14 +63,9 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
 }
 
 fn report(lost: &Committed, committed_log: &CommittedLog, context: &mut Context<'_>) {
-    let name = context.ledger.name(committed_log.partition, &lost.batch);
     let partition = committed_log.partition;
-    let offset = lost.batch.base_offset;
-    let subject = Subject::of(partition).at(offset).with_record(&name);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: a consumer has read {name} at offset {offset}, but the current leader does \
-             not have that record."
-        )]
-    });
+    let record = &context.ledger.name(partition, &lost.batch);
+    report!(context, &INFO, { partition, offset: lost.batch.base_offset, record },
+        "{partition}: a consumer has read {record} at offset {offset}, but the current leader does not have that \
+         record.");
 }

@@ -15,7 +15,7 @@
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::accounts::audit::Audit;
 use crate::observers::checkers::accounts::ledger::{Ledger, Outcome};
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, Subject, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
@@ -31,7 +31,6 @@ pub(crate) const INFO: Property = Property {
          the record never becomes visible",
     broken: "a record becomes visible although send() failed with an error that guarantees that it was not written",
     also_called: "NegAck; Jepsen's `G1a` (aborted read) anomaly",
-    class: PropertyClass::Cluster,
     ..Property::promise(PropertyIndex::definite_error)
 };
 
@@ -118,13 +117,8 @@ fn report(
         Some(reader) => format!("consumer {} has read the record", context.nodes.name(reader)),
         None => "the partition's leader has committed the record".to_owned(),
     };
-    let subject = Subject { node: reader, ..Subject::of(partition).at(offset).with_record(name) };
-    context.report(&INFO, subject, || {
-        vec![
-            format!("send() of {name} failed with an error that guarantees that the record was not written."),
-            format!(
-                "The record was written nevertheless, at offset {offset} of {partition}, and {evidence}."
-            ),
-        ]
-    });
+    let subject = Subject { node: reader, ..Subject::cluster() };
+    report!(context, &INFO, { partition, offset, record: name, ..subject },
+        "send() of {record} failed with an error that guarantees that the record was not written.";
+        "The record was written nevertheless, at offset {offset} of {partition}, and {evidence}.");
 }

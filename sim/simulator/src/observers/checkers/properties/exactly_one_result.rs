@@ -11,9 +11,7 @@
 use super::whole_transaction::incomplete_internal_partition;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::transactions::{Decided, Input, Written};
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use bytes::Bytes;
@@ -26,7 +24,6 @@ pub(crate) const INFO: Property = Property {
          record. It never commits the offset of an input record without committing the output record",
     broken: "an input record has two committed output records, or none",
     also_called: "Exactly-once semantics; Jepsen's `duplicate` and `lost-write` anomalies",
-    class: PropertyClass::Cluster,
     source: "KIP-98",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::exactly_one_result)
@@ -71,13 +68,10 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
             if context.excuses(Exception::LostCoordinatorState, has_lost_state) {
                 continue;
             }
-            let line = format!(
-                "the output record {value} for input offset {offset} of {partition} is committed a \
-                 second time, at offset {output_offset} of {output_partition}."
-            );
-            let subject = Subject::of(*partition).at(*offset).with_record(value).with_group(group);
             let place = (*output_partition, *output_offset);
-            context.report_under(place, &INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: *partition, offset: *offset, record: value, group, place },
+                "the output record {record} for input offset {offset} of {partition} is committed a second time, \
+                 at offset {output_offset} of {output_partition}.");
         } else if done.clone().count() > committed.len() + open {
             if context.excuses(Exception::LostCoordinatorState, has_lost_state) {
                 continue;
@@ -88,12 +82,9 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
                 context.count(Exception::RemovedRecord);
                 continue;
             };
-            let line = format!(
-                "group {group} has committed an offset past input offset {offset} of {partition}, \
-                     but the output record {value} for that input is not committed."
-            );
-            let subject = Subject::of(*partition).at(*offset).with_record(value).with_group(group);
-            context.report(&INFO, subject, || vec![line]);
+            report!(context, &INFO, { partition: *partition, offset: *offset, record: value, group },
+                "group {group} has committed an offset past input offset {offset} of {partition}, but the output \
+                 record {record} for that input is not committed.");
         }
     }
 }

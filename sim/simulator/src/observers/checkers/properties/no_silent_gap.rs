@@ -23,9 +23,7 @@
 
 use super::committed_read::reads_committed;
 use crate::observers::checkers::accounts::positions::Advance;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, Subject, exceptions, report};
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Declared};
 use crate::observers::checkers::observation::history::History;
@@ -41,7 +39,6 @@ pub(crate) const INFO: Property = Property {
          compacted, unless it seeks or gets an error or a position reset",
     broken: "a consumer skips a record without an error or a reset",
     also_called: "the property is also called NoSilentGap; Jepsen calls a violation `poll-skip`",
-    class: PropertyClass::Cluster,
     source: "KIP-320",
     scope: "It does not apply to a consumer with isolation.level=read_committed.",
     exceptions: Exception::ALL,
@@ -164,7 +161,6 @@ fn report(
     if context.excuses(Exception::ReusedEpoch, is_reused_in_same_epoch(skipped_offset, committed_log)) {
         return;
     }
-    let consumer = context.nodes.name(node);
     let partition = committed_log.partition;
     let committed = committed_log.committed_at(skipped_offset);
     let record = committed.map(|committed| context.ledger.name(partition, &committed.batch));
@@ -172,20 +168,10 @@ fn report(
         Some(record) => format!("{record} (offset {skipped_offset})"),
         None => format!("the record at offset {skipped_offset}"),
     };
-    let subject = Subject {
-        record: record.map(Arc::from),
-        ..Subject::of(partition).at(skipped_offset).with_node(node)
-    };
-    context.report(&INFO, subject, || {
-        let mut lines = vec![format!(
-            "{partition}: {consumer} continues to read at offset {from} and skips {skipped_record}, without \
-             an error or a position reset."
-        )];
-        if kept_position {
-            lines.push(format!(
-                "{consumer}: the consumer kept its position from a deleted topic with the same name."
-            ));
-        }
-        lines
-    });
+    let subject = Subject { record: record.map(Arc::from), ..Subject::cluster() };
+    let kept = "the consumer kept its position from a deleted topic with the same name";
+    report!(context, &INFO, { partition, offset: skipped_offset, node, ..subject },
+        "{partition}: {node} continues to read at offset {from} and skips {skipped_record}, without an error or a \
+         position reset.";
+        "{reason}", reason = if kept_position { format!("{node}: {kept}.") } else { String::new() });
 }

@@ -10,9 +10,7 @@
 //! application set is not checked until the consumer has read from it.
 
 use crate::observers::checkers::accounts::positions::Positions;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, Subject, exceptions,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use kafka::command::Delivery;
 use kafka::ids::NodeId;
 
@@ -21,7 +19,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a position that a consumer has reached by reading is reset for only two reasons: it was out of range on a \
          leader, or a leader lacked the last batch that the consumer read",
     broken: "a consumer's valid position is reset",
-    class: PropertyClass::Cluster,
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::reset_for_cause)
 };
@@ -44,13 +41,8 @@ pub fn on_delivery(node: NodeId, delivery: &Delivery, positions: &Positions, con
         && !last.was_invalid
         && !context.excuses(Exception::DeletedTopic, last.had_former_leader)
     {
-        let name = context.nodes.name(node);
-        let subject = Subject::of(partition).at(from).with_node(node);
-        context.report(&INFO, subject, || {
-            vec![format!(
-                "{partition}: the position of consumer {name} was reset, although that position (offset \
-                     {from}) was valid on every leader."
-            )]
-        });
+        report!(context, &INFO, { partition, offset: from, node },
+            "{partition}: the position of consumer {node} was reset, although that position (offset {offset}) \
+             was valid on every leader.");
     }
 }

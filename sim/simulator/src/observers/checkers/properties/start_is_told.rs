@@ -6,7 +6,7 @@
 //! topic with the same name is judged by `no-silent-gap`.
 
 use super::end_offset_monotone::EndOffsetMonotone;
-use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, Subject};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
@@ -17,7 +17,6 @@ pub(crate) const INFO: Property = Property {
     claim: "a consumer that requests the earliest offset never starts above the highest log start offset that any \
          replica has had",
     broken: "a consumer that requests the earliest offset receives an offset above the log start offset",
-    class: PropertyClass::Cluster,
     ..Property::promise(PropertyIndex::start_is_told)
 };
 
@@ -37,14 +36,9 @@ pub fn on_delivery(
     if *to <= start || ends.last(node, *partition) == Some(*to) {
         return;
     }
-    let name = context.nodes.name(node);
-    let subject = Subject::of(*partition).at(*to).with_node(node);
-    context.report(&INFO, subject, || {
-        vec![format!(
-            "{partition}: the consumer {name} starts reading at offset {to}, but the highest log \
-                 start offset of any replica is {start}."
-        )]
-    });
+    report!(context, &INFO, { partition: *partition, offset: *to, node },
+        "{partition}: the consumer {node} starts reading at offset {offset}, but the highest log start offset of \
+         any replica is {start}.");
 }
 
 /// Returns the highest log start offset that any replica of the partition has had.
