@@ -56,7 +56,7 @@ impl UnfencedIsr {
                 let unchanged = self.violations.iter().filter(is_unchanged).copied();
                 unchanged.chain(fenced_in_isrs(&**agreed, &changed)).collect_set()
             }
-            None => all_fenced_in_isrs(&**agreed),
+            None => fenced_in_isrs(&**agreed, &agreed.partitions()),
         };
         self.states_version = agreed.partition_states_version();
         self.unfenced_version = agreed.unfenced_version();
@@ -74,12 +74,6 @@ impl UnfencedIsr {
         }
         self.violations = Arc::new(violations);
     }
-}
-
-/// Returns the fenced brokers that are wrongly in an ISR. A fenced broker may stay in an ISR only if it is the last
-/// member and the partition has no leader.
-pub(crate) fn all_fenced_in_isrs(agreed: &dyn ControlPlane) -> SortedSet<(TopicPartition, BrokerId)> {
-    fenced_in_isrs(agreed, &agreed.partitions())
 }
 
 /// Returns the fenced brokers that are wrongly in the ISRs of these partitions.

@@ -6,6 +6,10 @@ use kafka::era::Release;
 /// The first release with share groups.
 const SINCE: Release = Release::new(4, 1, 0);
 
+const fn of_share_groups(property: Property) -> Property {
+    Property { class: PropertyClass::Reads, source: "KIP-932", ..property }
+}
+
 pub(crate) mod share_single_holder {
     use super::*;
 
@@ -15,9 +19,7 @@ pub(crate) mod share_single_holder {
              or after its lock or its holder's session has ended",
         broken: "two members of a share group hold the same record",
         also_called: "ShareSingleHolder",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::mechanism(PropertyIndex::share_single_holder, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_single_holder, SINCE))
     };
 }
 
@@ -30,9 +32,7 @@ pub(crate) mod share_delivery_count {
              exactly one, up to the limit, and nothing else changes the count",
         broken: "the delivery count of a record is wrong",
         also_called: "ShareDeliveryCount",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::mechanism(PropertyIndex::share_delivery_count, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_delivery_count, SINCE))
     };
 }
 
@@ -45,10 +45,8 @@ pub(crate) mod share_durable_acknowledgement {
              only after it is committed in __share_group_state",
         broken: "a leader confirms an acknowledgement that is not stored",
         also_called: "ShareDurableAcknowledgement",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
         exceptions: share_no_redelivery::INFO.exceptions.shared(),
-        ..Property::mechanism(PropertyIndex::share_durable_acknowledgement, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_durable_acknowledgement, SINCE))
     };
 }
 
@@ -61,10 +59,8 @@ pub(crate) mod share_no_redelivery {
              later epoch delivers it again, until an operator resets the group",
         broken: "a share group gets a record again although its acknowledgement was confirmed",
         also_called: "ShareNoRedelivery",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
         exceptions: Exception::ALL,
-        ..Property::promise(PropertyIndex::share_no_redelivery)
+        ..of_share_groups(Property::promise(PropertyIndex::share_no_redelivery))
     };
 
     exceptions! {
@@ -83,10 +79,8 @@ pub(crate) mod share_start_offset {
              or in the stored state, and passes only records that are finished or deleted",
         broken: "the start offset of a share-partition falls, or passes an unfinished record",
         also_called: "ShareStartOffset",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
         exceptions: share_no_redelivery::INFO.exceptions.shared(),
-        ..Property::mechanism(PropertyIndex::share_start_offset, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_start_offset, SINCE))
     };
 }
 
@@ -99,9 +93,7 @@ pub(crate) mod share_archive_cause {
              not in the log",
         broken: "a leader archives a record without a reason",
         also_called: "ShareArchiveCause",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::mechanism(PropertyIndex::share_archive_cause, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_archive_cause, SINCE))
     };
 }
 
@@ -115,9 +107,7 @@ pub(crate) mod share_committed_read {
              aborted ones",
         broken: "a share group gets an uncommitted or aborted record",
         also_called: "ShareCommittedRead",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::promise(PropertyIndex::share_committed_read)
+        ..of_share_groups(Property::promise(PropertyIndex::share_committed_read))
     };
 }
 
@@ -130,9 +120,7 @@ pub(crate) mod share_lock_limit {
              limit by less than one record batch",
         broken: "a share-partition has more in-flight records than its limit allows",
         also_called: "ShareLockLimit",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::mechanism(PropertyIndex::share_lock_limit, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_lock_limit, SINCE))
     };
 }
 
@@ -145,10 +133,8 @@ pub(crate) mod share_stored_state {
              coordinator loads the state that was committed",
         broken: "a share coordinator stores a fenced write, or loses state",
         also_called: "ShareStoredState",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
         exceptions: share_no_redelivery::INFO.exceptions.shared(),
-        ..Property::mechanism(PropertyIndex::share_stored_state, SINCE)
+        ..of_share_groups(Property::mechanism(PropertyIndex::share_stored_state, SINCE))
     };
 }
 
@@ -161,9 +147,7 @@ pub(crate) mod share_no_skip {
              its latest reset on",
         broken: "a share group skips records and never gets them",
         also_called: "ShareNoSkip",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
-        ..Property::promise(PropertyIndex::share_no_skip)
+        ..of_share_groups(Property::promise(PropertyIndex::share_no_skip))
     };
 }
 
@@ -176,10 +160,8 @@ pub(crate) mod share_progress {
              can serve and that was committed at least 20 seconds earlier, or has got records since then",
         broken: "a share group stops getting records",
         also_called: "ShareProgress",
-        class: PropertyClass::Reads,
-        source: "KIP-932",
         exceptions: Exception::ALL,
-        ..Property::liveness(PropertyIndex::share_progress)
+        ..of_share_groups(Property::liveness(PropertyIndex::share_progress))
     };
 
     exceptions! {

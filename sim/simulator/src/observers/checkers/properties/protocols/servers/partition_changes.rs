@@ -41,7 +41,7 @@ exceptions! {
     /// must have a replica of this very partition.
     SimultaneousFencing,
     /// The unclean cancellation of a reassignment changes the ISR without regard to the eligible replicas. The step
-    /// must alter a reassignment, or the partition must have had an ISR but no leader, as such a cancellation leaves it.
+    /// must alter a reassignment, or the partition must have had an ISR but no leader, as after a cancellation.
     UncleanCancellation,
 }
 
