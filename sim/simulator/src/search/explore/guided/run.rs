@@ -15,6 +15,8 @@ use crate::scenarios::words::Role;
 use crate::search::explore::draw::Random;
 use crate::search::explore::faults::table::FaultKind;
 use crate::search::explore::question::Question;
+use crate::search::explore::shape::node;
+use crate::search::explore::steps::slow_link;
 use crate::search::explore::transactions;
 use crate::search::explore::trial::{NEVER_ENDS, PATIENCE};
 use crate::search::explore::workload::Planned;
@@ -96,6 +98,12 @@ const CHECK_INTERVAL: Micros = Micros::from_millis(5_000);
 /// The additional recovery time after the root's ending. It is needed if an action has dropped a request, because the
 /// sender then waits for the default `request.timeout.ms`.
 const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
+
+/// A cluster that has more events than this between two recovery checks repeats a request without a backoff.
+const BUSY_EVENTS: u64 = 2_500;
+
+/// The latency that such a cluster gets. It is less than the jitter of many plans, so it cannot prevent a recovery.
+const BUSY_LATENCY_MS: u64 = 40;
 
 const GROUP_CONVERGES: &str = "group-converges";
 
@@ -309,13 +317,30 @@ impl<'a> Run<'a> {
             self.advance(end.min(self.now() + SHORTEST_RECOVERY), usize::MAX);
             self.restart_stopped_servers();
         }
+        let mut may_slow_links = self.root.is_generated;
         while self.now() < end && !self.has_failed() {
+            let events_before = self.world().events();
             self.advance(end.min(self.now() + CHECK_INTERVAL), usize::MAX);
             if let Some(result) = may_stop_early.then(|| self.result_if_recovered()).flatten() {
                 return result;
             }
+            if may_slow_links && self.world().events() - events_before > BUSY_EVENTS {
+                may_slow_links = false;
+                self.slow_all_links();
+            }
         }
         self.stepper.result()
+    }
+
+    /// Raises the latency of all links to servers. Kafka repeats some failed requests without a backoff, such as a
+    /// fetch with a stale leader epoch. In a cluster that does not recover, such a loop would be most of the work of
+    /// the trial, and of each rerun that looks for its cause.
+    fn slow_all_links(&mut self) {
+        let servers = self.root.shape.servers();
+        let clients = self.root.validated.scenario().cluster.clients.0.iter().map(|(name, _)| node(name));
+        let all = clients.chain(servers.clone()).collect();
+        let links = slow_link(all, servers, BUSY_LATENCY_MS, None);
+        self.start(vec![(Micros::ZERO, Step::SlowLink(links))], false);
     }
 
     fn restart_stopped_servers(&mut self) {
