@@ -5,6 +5,7 @@
 //! | `trial::kernel`     | debug | every event: kind, node, number, cause                              |
 //! | `trial::kernel`     | trace | each input of a node, in full, in the node's span                   |
 //! | `trial::net`        | trace | every packet: sent, arrived, held, lost                             |
+//! | `trial::search`     | info  | the rounds of a guided search, and the cost of each analysis        |
 //! | `trial::harness`    | debug | the phases of a run, its processes and faults, and what it awaits   |
 //! | `trial::gateway`    | debug | the connections of real programs, and the calls of the control API  |
 //! | `trial::gateway`    | trace | the size of each request and response, but not its content          |

@@ -111,7 +111,9 @@ impl<'a> GuidedSearch<'a> {
             self.history.push((0, self.restored));
         }
         let mut trials = self.run_batches(most, executor, stop);
+        tracing::info!(target: "trial::search", trials = trials.len(), "trials ended");
         self.analyse_failures(&mut trials, executor, stop, limit);
+        tracing::info!(target: "trial::search", "analyses ended");
         self.completed += trials.len() as u64;
         // Record a sample whenever the number of trials has grown by 1 %.
         if self.history.last().is_some_and(|(trials, _)| self.completed > trials + trials / 100) {
@@ -207,6 +209,7 @@ impl<'a> GuidedSearch<'a> {
         let selected: Vec<_> =
             selected.into_iter().map(|((index, property, _), was)| (index, property, was)).collect();
         for ((index, property, was_unexplained), (outcome, cost)) in selected.into_iter().zip(outcomes) {
+            tracing::info!(target: "trial::search", property, was_unexplained, events = cost, "analysed");
             triage.learn(property, was_unexplained, &outcome, cost);
             if outcome.failure.as_ref().is_some_and(|failure| failure.attribution.is_none()) {
                 skipped.push((index, property));

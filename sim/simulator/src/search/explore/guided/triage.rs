@@ -1,14 +1,14 @@
-//! Decides which failures of a guided search are analysed. A search that stays near a bug fails often, and finding the
-//! cause of one failure takes as long as about a hundred trials.
+//! Decides which failures of a guided search are analysed. A search that stays near a bug fails often. Finding the cause
+//! of one failure takes a few reruns if a node has marked a flaw, and dozens otherwise.
 //!
 //! 1. A failure is examined if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
-//!    twentieth of the search.
+//!    fiftieth of the search.
 //! 2. It is rerun once with the fixes for all causes that the search has established. If it still fails, it probably
 //!    has a new cause, and is analysed at once. After an analysis that finds nothing new, twice as many such failures
 //!    of that property are needed.
-//! 3. Other failures are analysed while steps 2 and 3 have taken less than a tenth of the search.
+//! 3. Other failures are analysed while steps 2 and 3 have taken less than a twentieth of the search.
 //! 4. A few analyses take twenty times as long as most. An analysis that exceeds its usual cost is abandoned when steps
-//!    2 and 3 reach a fifth of the search. Its failure then counts as not analysed.
+//!    2 and 3 reach a tenth of the search. Its failure then counts as not analysed.
 //!
 //! The decisions depend on counts of events, never on the clock, so they are the same on every machine. Only the end
 //! of the search also abandons the analyses that are in progress.
@@ -29,7 +29,20 @@ use kafka::collections::{SortedMap, SortedSet};
 use std::collections::BTreeSet;
 
 /// The estimated cost of an analysis, as a multiple of the events of the failing run.
-const RERUNS_PER_ANALYSIS: u64 = 80;
+const RERUNS_PER_ANALYSIS: u64 = 30;
+
+/// The runs that every analysis needs besides its reruns with a fix, which count themselves: one each to repeat the
+/// failure, to find the violation, to judge the triggers, and to find what the fix leaves.
+const OTHER_RUNS_PER_ANALYSIS: u64 = 4;
+
+/// Optional reruns with the established fixes take at most one event in this many.
+const RERUN_SHARE: u64 = 50;
+
+/// Those reruns and the optional analyses take at most one event in this many.
+const OPTIONAL_SHARE: u64 = 20;
+
+/// An expensive analysis is abandoned when all reruns and analyses take more than one event in this many.
+const LARGEST_SHARE: u64 = 10;
 
 /// The cost up to which an analysis is never abandoned, as a multiple of the events of an average trial.
 const TRIALS_PER_ANALYSIS: u64 = 200;
@@ -70,7 +83,7 @@ impl Triage {
         }
         let count = self.signatures.entry(candidate.signature).or_default();
         *count += 1;
-        let is_worth = count.is_power_of_two() || self.rerun_events * 20 <= search_events;
+        let is_worth = count.is_power_of_two() || self.rerun_events <= allowance(search_events, RERUN_SHARE);
         self.rerun_events += if is_worth { candidate.events } else { 0 };
         is_worth
     }
@@ -107,7 +120,7 @@ impl Triage {
         let is_urgent = is_new_property || is_unexplained && backoff.to_skip == 0;
         backoff.to_skip = backoff.to_skip.saturating_sub(u64::from(is_unexplained));
         let cost = RERUNS_PER_ANALYSIS * candidate.events;
-        is_urgent || (self.rerun_events + self.analysis_events + cost) * 9 <= search_events
+        is_urgent || self.events() + cost <= allowance(search_events, OPTIONAL_SHARE)
     }
 
     /// Returns the number of events after which each of a round's `analyses` is abandoned. There is no limit in the
@@ -116,8 +129,12 @@ impl Triage {
         if self.analysis_events == 0 {
             return u64::MAX;
         }
-        let unused_share = (search_events / 4).saturating_sub(self.rerun_events + self.analysis_events);
+        let unused_share = allowance(search_events, LARGEST_SHARE).saturating_sub(self.events());
         (unused_share / analyses.max(1) as u64).max(TRIALS_PER_ANALYSIS * search_events / trials.max(1))
+    }
+
+    fn events(&self) -> u64 {
+        self.rerun_events + self.analysis_events
     }
 
     /// Takes the result of an analysis, and the number of its events.
@@ -134,6 +151,11 @@ impl Triage {
             *backoff = Backoff { to_skip: 1 << backoff.fruitless.min(20), fruitless: backoff.fruitless + 1 };
         }
     }
+}
+
+/// Returns the number of events that are one in `share` of all, if the trials have simulated `search_events`.
+fn allowance(search_events: u64, share: u64) -> u64 {
+    search_events / (share - 1)
 }
 
 fn case(question: &Question, candidate: &Candidate) -> Case {
@@ -177,5 +199,6 @@ pub(super) fn analyse(
             failure.attribution = Some(complete);
         }
     }
-    (outcome, most_events - left)
+    let events = most_events - left + OTHER_RUNS_PER_ANALYSIS * outcome.events;
+    (outcome, events)
 }
