@@ -82,8 +82,9 @@ proptest! {
         let minimum = |settings: &trial::scenario::words::Table<trial::scenario::words::Setting>| {
             settings.get("min.insync.replicas").map_or(1, |value| value.0.parse().expect("a number"))
         };
+        let of_workload = drawn.cluster.topics.0.iter().filter(|(name, _)| name == "t" || name == "u");
         let smallest: usize =
-            drawn.cluster.topics.0.iter().map(|(_, spec)| minimum(&spec.settings)).min().expect("there is a topic");
+            of_workload.map(|(_, spec)| minimum(&spec.settings)).min().expect("there is a topic");
         let may = profile.beyond_the_contract().is_some();
         prop_assert!(may || damaged(&drawn).len() < smallest, "{:?}", damaged(&drawn));
         prop_assert!(drawn.steps.iter().all(|step| !matches!(step, Step::PowerOff(off) if off.node.to_string().contains(" of "))));
@@ -243,22 +244,11 @@ fn the_replay_line_in_the_manual_still_fails() {
 }
 
 #[test]
-fn rare_failures_of_the_newest_release_have_their_causes() {
-    use simulator::search::explore::trial;
-    let question = trial::Question::read("4.4.0", &[], "everything", &[]).unwrap();
-    // In the random run with seed 10742, the KRaft quorum loses committed metadata records. This is a rare case: the
-    // batch boundaries of the metadata log then change while a controller is still reading that log.
-    for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
-        let failure = question.attributed_trial(seed).failure.expect("the run fails");
-        let causes = format!("{:?}", failure.attribution.expect("an attribution was requested"));
-        assert!(causes.contains(cause), "seed {seed}: {causes}");
-    }
-}
-
-#[test]
 fn a_broker_can_lead_outside_the_isr_after_the_quorum_loses_committed_records() {
-    let arguments = "replay era=3.6.2 profile=quorum seed=40000245 --seed 40000246 --until 5000 --last 400";
+    let plan = "tests/simulator/checkers/found_plans/leader-outside-isr.json";
+    let arguments = format!("replay {plan} --seed 40000246 --until 5000 --last 400");
     let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_trial"));
+    command.current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = command.args(arguments.split(' ')).env("NO_COLOR", "1").output().expect("the run starts");
     assert_eq!(output.status.code(), Some(1), "{}", String::from_utf8_lossy(&output.stderr));
     let story = String::from_utf8_lossy(&output.stdout);

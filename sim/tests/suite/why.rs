@@ -258,17 +258,6 @@ fn a_rule_that_only_changes_the_timing_is_no_cause() {
     assert!(!said.contains("KAFKA-14145") && !said.contains("Known flaw"), "{said}");
 }
 
-#[test]
-fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
-    use simulator::search::explore::trial::Question;
-    let rules = [("reassignment-tool".to_owned(), "znode".to_owned())];
-    let question = Question::read("2.8", &rules, "log", &[]).unwrap();
-    for (seed, flaw) in [(1514, "deleted-producer-state"), (4354, "reused-offsets")] {
-        let attribution = question.attributed_trial(seed).failure.unwrap().attribution.unwrap();
-        assert_eq!(attribution.causes(), [&Cause::Known(flaw)], "seed {seed}");
-    }
-}
-
 const UNRELATED_LOSS: &str = r#"{
   "title": "A follower never rejoins the ISR, after an unrelated record was lost",
   "cluster": { "controllers": 1, "brokers": 2, "clients": { "producer-1": { "acks": 1 } },

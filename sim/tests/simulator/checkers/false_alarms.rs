@@ -168,15 +168,16 @@ fn the_loss_of_the_first_segment_is_judged_like_that_of_a_later_one() {
     assert_eq!(Vec::from_iter(result.audit.losses().map(|(record, _)| &*record.name)), ["m2"]);
 }
 
-/// A leader adds a replica to the ISR while its reassignment is cancelled, and a broker gets a StopReplica request for
-/// a replica without which it has started.
 #[test]
 fn races_with_the_requests_of_a_zookeeper_controller_are_no_violations() {
-    use simulator::search::explore::trial::Question;
-    for (release, profile, seed) in [("2.5.0", "elections", 2_000_001), ("2.7.2", "durability", 1_000_004)] {
-        let question = Question::read(release, &[], profile, &[]).unwrap().simplified();
-        let fails_by = question.searched_trial(seed).0.fails_by;
-        assert!(fails_by.is_empty(), "{release}: {fails_by:?}");
+    for (release, plan) in [
+        ("2.5.0", include_str!("found_plans/isr-grows-during-cancellation.json")),
+        ("2.7.2", include_str!("found_plans/stop-of-absent-replica.json")),
+    ] {
+        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse(release).unwrap(), scenario.seed.unwrap());
+        let violations = case.first(false).unwrap().result.violations;
+        assert!(violations.is_empty(), "{release}: {violations:?}");
     }
 }
 

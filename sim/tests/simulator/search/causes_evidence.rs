@@ -9,7 +9,7 @@ use simulator::scenarios::source::Source;
 use simulator::search::causes::attribution::causes;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::failure::names_of;
-use simulator::search::causes::fixing_changes::FixingChanges;
+use simulator::search::causes::fixing_changes::{Cause, FixingChanges};
 use simulator::search::causes::flaws::KNOWN;
 use simulator::search::causes::known::Known;
 use simulator::search::causes::replay::Run;
@@ -271,6 +271,37 @@ fn a_skip_by_an_offset_of_a_deleted_topic_is_attributed_to_the_kept_position() {
     ] {
         let causes = causes(&found(plan), &[property], &names_of);
         assert_eq!(causes.to_string(), format!("{property}: KIP-516 (kept-position)"));
+    }
+}
+
+#[test]
+fn rare_failures_of_the_newest_release_have_their_causes() {
+    for (plan, property, flaw) in [
+        (
+            include_str!("../checkers/found_plans/parts-of-batch-overtaken.json"),
+            "producer-order",
+            "overtaken-parts",
+        ),
+        (
+            include_str!("../checkers/found_plans/vote-lost-with-metadata-log.json"),
+            "one-quorum-leader",
+            "metadata-in-page-cache",
+        ),
+    ] {
+        assert_eq!(causes(&found(plan), &[property], &names_of).causes(), [&Cause::Known(flaw)]);
+    }
+}
+
+#[test]
+fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
+    for (plan, flaw) in [
+        (include_str!("../checkers/found_plans/deletion-of-producer-state.json"), "deleted-producer-state"),
+        (include_str!("../checkers/found_plans/deletion-at-reused-offsets.json"), "reused-offsets"),
+    ] {
+        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse("2.8").unwrap(), scenario.seed.unwrap());
+        let violated = names_of(&case.first(false).unwrap().result);
+        assert_eq!(causes(&case, &violated, &names_of).causes(), [&Cause::Known(flaw)]);
     }
 }
 
