@@ -3,11 +3,9 @@
 //! Not generated: partitioner settings, and clients whose release differs from that of the brokers.
 
 use super::draw::Random;
-use super::shape::{Shape, node, set};
-use super::steps::{heal_links, restore_link_speed};
+use super::shape::{Shape, set};
 use crate::scenarios::cluster::ClientSpec;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Role, Setting, Table};
+use crate::scenarios::words::{Setting, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 
@@ -49,23 +47,4 @@ fn vary_batching(random: &Random, settings: &mut Table<Setting>) {
         set(settings, "buffer.memory", 20_000);
         set(settings, "max.block.ms", 5_000);
     }
-}
-
-/// Returns whether [`heal`] has steps for the clients of this cluster.
-pub(super) fn are_healed(shape: &Shape) -> bool {
-    shape.has_keys || !shape.members.is_empty() || !shape.transactional.is_empty()
-}
-
-/// Returns the steps that restart the producers and heal the links between clients and brokers.
-pub fn heal(shape: &Shape) -> Vec<Step> {
-    if !are_healed(shape) {
-        return Vec::new();
-    }
-    let clients: Vec<Role> = shape.clients().iter().map(|name| node(name)).collect();
-    let mut steps = vec![
-        heal_links(shape.broker_roles(), clients.clone()),
-        restore_link_speed(shape.broker_roles(), clients),
-    ];
-    steps.extend(shape.producers.iter().map(|(name, _)| Step::Restart(node(name))));
-    steps
 }

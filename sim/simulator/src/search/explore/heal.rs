@@ -12,7 +12,7 @@ use super::draw::Draws;
 use super::faults::fault::Fault;
 use super::shape::{METADATA_AGE, READER, Shape, node};
 use super::steps::{disk, heal_links, includes, restore_link_speed};
-use super::{clients, groups, transactions};
+use super::{groups, transactions};
 use crate::scenarios::step::{Fault as DiskFault, Step};
 use crate::scenarios::words::{Role, Span};
 use kafka::time::Micros;
@@ -42,13 +42,13 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     if has(|step| matches!(step, Step::Hold(_) | Step::Delay(_) | Step::Drop(_))) {
         last.push(Step::Release("all".to_owned()));
     }
+    let peers: Vec<Role> =
+        shape.servers().into_iter().chain(shape.clients().iter().map(|name| node(name))).collect();
     if has(|step| matches!(step, Step::Cut(_))) {
-        let mut all = shape.servers();
-        all.extend(shape.producers.iter().map(|(name, _)| node(name)));
-        last.push(heal_links(shape.broker_roles(), all));
+        last.push(heal_links(shape.broker_roles(), peers.clone()));
     }
     if has(|step| matches!(step, Step::SlowLink(_))) {
-        last.push(restore_link_speed(shape.broker_roles(), shape.servers()));
+        last.push(restore_link_speed(shape.broker_roles(), peers));
     }
     for node in &shape.broker_roles() {
         if has(|step| matches!(step, Step::SlowCpu(_))) {
@@ -67,7 +67,7 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
         last.extend(restarted.iter().cloned().map(Step::Restart));
         last.extend(wait.map(|micros| Step::RunFor(Span(Micros(micros)))));
     }
-    last.extend(clients::heal(shape));
+    last.extend(shape.producers.iter().map(|(name, _)| Step::Restart(node(name))));
     last.extend(groups::heal(shape));
     last.extend(transactions::heal(shape));
     last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));

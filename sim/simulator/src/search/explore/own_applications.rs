@@ -6,8 +6,8 @@
 
 use super::base_cluster::{BaseCluster, Own};
 use super::draw::Random;
-use super::faults::fault::{Fault, Stop};
-use super::shape::{Shape, millis, node};
+use super::shape::{Shape, millis};
+use super::transforms::stop_instance;
 use super::workload::Planned;
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::condition::Condition;
@@ -62,13 +62,8 @@ pub(super) fn faults(own: &OwnApplications, random: &Random, window: Micros) -> 
     for (consumer, producer) in own.transform_instances() {
         let stops = Micros(random.up_to(window.0));
         let returns = stops + millis(random.of(&[500, 12_000, 50_000]));
-        let stop: Stop = match random.up_to(3) {
-            0 => Fault::kill,
-            1 => Fault::pause,
-            _ => continue,
-        };
-        for client in [consumer, producer] {
-            planned.extend(stop(&node(client)).between(stops, returns));
+        if random.one_in(2) {
+            planned.extend(stop_instance(random, [consumer, producer]).between(stops, returns));
         }
     }
     planned

@@ -31,7 +31,7 @@ use crate::scenarios::cluster::Cluster;
 use crate::scenarios::file::{Scenario, Ties, Verdict};
 use crate::scenarios::run::own_applications::OwnApplications;
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::format::{AUTO_CREATE_TOPICS, disable_topic_creation, may_lack_topics};
+use crate::scenarios::syntax::format::disable_topic_creation;
 use crate::scenarios::words::{Span, Table};
 use crate::scenarios::write::without_format;
 use kafka::collections::SharedSort;
@@ -222,13 +222,7 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     steps
 }
 
-/// Returns the hash of a generated scenario's text. The `may_miss` flag (which allows steps to have no effect) is left
-/// out of the hash. Every generated scenario sets that flag. So is the setting that disables topic creation, which the
-/// plans of earlier versions lack.
+/// Returns the hash of a plan's text, without the flag `may_miss`, which every generated scenario sets.
 pub fn hash(plan: &Scenario) -> u64 {
-    let mut plan = Scenario { may_miss: false, ..plan.clone() };
-    if may_lack_topics(&plan) {
-        plan.cluster.settings.0.retain(|(name, _)| name != AUTO_CREATE_TOPICS);
-    }
-    xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())
+    xxhash_rust::xxh3::xxh3_64(without_format(&Scenario { may_miss: false, ..plan.clone() }).as_bytes())
 }

@@ -6,95 +6,46 @@ use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use std::fmt;
 
-/// The kinds of fault and the workload with which trials test one area of Kafka.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
-pub enum Profile {
-    /// Leader and controller elections. Broker sessions expire, processes are killed or paused, and controller requests
-    /// and fetches are delayed.
-    Elections,
-    /// Machines lose power and disks fail.
-    Durability,
-    /// Network links are slowed down, delay messages, or are partitioned in one or both directions.
-    Network,
-    /// The faults of the profiles `elections`, `durability` and `network`.
+macro_rules! profiles {
+    ($($(#[$default:meta])? $profile:ident $name:literal $about:literal,)*) => {
+        /// The kinds of fault and the workload with which trials test one area of Kafka.
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+        pub enum Profile {
+            $(#[doc = $about] $(#[$default])? $profile,)*
+        }
+
+        impl Profile {
+            pub const ALL: [Profile; 11] = [$(Profile::$profile,)*];
+
+            /// The name of the profile on the command line.
+            pub fn name(self) -> &'static str {
+                [$($name,)*][self as usize]
+            }
+
+            /// A one-line description of the faults that this profile injects.
+            pub fn about(self) -> &'static str {
+                [$($about,)*][self as usize]
+            }
+        }
+    };
+}
+
+profiles! {
+    Elections "elections" "brokers are killed, sessions expire, controller requests are delayed",
+    Durability "durability" "machines lose power, disks fail",
+    Network "network" "network links are partitioned, slowed down or reset",
     #[default]
-    Everything,
-    /// Members of a consumer group join, leave and process records slowly, and the group coordinator moves.
-    Groups,
-    /// Producers have varied settings, and clients and their connections fail.
-    Clients,
-    /// Faults of the KRaft controller quorum. Needs Kafka 3.3 or later.
-    Quorum,
-    /// Transactional producers and `read_committed` consumers. Needs Kafka 0.11 or later.
-    Transactions,
-    /// Topics have compaction and short retention, while followers are unavailable and brokers crash.
-    Log,
-    /// Brokers have slow hardware and few threads, and are sometimes overloaded during faults.
-    Load,
-    /// Share groups.
-    Share,
+    Everything "everything" "all faults of the profiles elections, durability and network",
+    Groups "groups" "group members are killed, are slow, leave and rejoin; the group coordinator changes",
+    Clients "clients" "producers with varied settings are killed and lose their connections",
+    Quorum "quorum" "KRaft controllers are killed, are paused or lose their disks",
+    Transactions "transactions" "producers commit and abort transactions and fence each other; coordinators change",
+    Log "log" "records expire or are compacted; replicas have long outages, brokers crash during compaction",
+    Load "load" "small machines are overloaded; quotas and throttles apply; brokers crash or are cut off",
+    Share "share" "members of share groups fail or are slow; leaders and share coordinators change",
 }
 
 impl Profile {
-    /// All profiles.
-    pub const ALL: [Profile; 11] = [
-        Profile::Elections,
-        Profile::Durability,
-        Profile::Network,
-        Profile::Everything,
-        Profile::Groups,
-        Profile::Clients,
-        Profile::Quorum,
-        Profile::Transactions,
-        Profile::Log,
-        Profile::Load,
-        Profile::Share,
-    ];
-
-    /// The name of the profile on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            Profile::Elections => "elections",
-            Profile::Durability => "durability",
-            Profile::Network => "network",
-            Profile::Everything => "everything",
-            Profile::Groups => "groups",
-            Profile::Clients => "clients",
-            Profile::Quorum => "quorum",
-            Profile::Transactions => "transactions",
-            Profile::Log => "log",
-            Profile::Load => "load",
-            Profile::Share => "share",
-        }
-    }
-
-    /// A one-line description of the faults that this profile injects.
-    pub fn about(self) -> &'static str {
-        match self {
-            Profile::Elections => "brokers are killed, sessions expire, controller requests are delayed",
-            Profile::Durability => "machines lose power, disks fail",
-            Profile::Network => "network links are partitioned, slowed down or reset",
-            Profile::Everything => "all faults of the profiles elections, durability and network",
-            Profile::Groups => {
-                "group members are killed, are slow, leave and rejoin; the group coordinator changes"
-            }
-            Profile::Clients => "producers with varied settings are killed and lose their connections",
-            Profile::Quorum => "KRaft controllers are killed, are paused or lose their disks",
-            Profile::Transactions => {
-                "producers commit and abort transactions and fence each other; coordinators change"
-            }
-            Profile::Log => {
-                "records expire or are compacted; replicas have long outages, brokers crash during compaction"
-            }
-            Profile::Share => {
-                "members of share groups fail or are slow; leaders and share coordinators change"
-            }
-            Profile::Load => {
-                "small machines are overloaded; quotas and throttles apply; brokers crash or are cut off"
-            }
-        }
-    }
-
     /// Returns the profile with this name.
     ///
     /// # Errors

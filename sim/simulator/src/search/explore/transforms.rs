@@ -61,12 +61,15 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
             let (consumer, producer) = random.of(&INSTANCES);
             let stops = at + millis(random.between(3, 30));
             let goes_on = stops + millis(random.of(&[500, SESSION + 3_000, SESSION + 6_000]));
-            let stop: Stop = if random.one_in(4) { Fault::kill } else { Fault::pause };
-            for client in [consumer, producer] {
-                plan.inject(stop(&node(client)), stops, goes_on);
-            }
+            plan.inject(stop_instance(random, [consumer, producer]), stops, goes_on);
         }
     }
+}
+
+/// Pauses or kills the consumer and the producer of an instance, which are one process.
+pub(super) fn stop_instance(random: &Random, clients: [&str; 2]) -> Fault {
+    let stop: Stop = if random.one_in(3) { Fault::kill } else { Fault::pause };
+    Fault::all(clients.map(|client| stop(&node(client))))
 }
 
 /// Sends batches of several records to the application, if the plan has it.

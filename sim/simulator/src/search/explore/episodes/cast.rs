@@ -31,11 +31,10 @@ pub(super) const PAIR: [&str; 2] = ["consumer-35", "consumer-36"];
 pub(super) struct Permissions {
     pub deletes_topics: bool,
     pub adds_partitions: bool,
-    pub creates_topics: bool,
-    pub unregisters_brokers: bool,
+    /// Whether a change may need steps in the final phase, or a name that the cluster does not declare.
+    pub adapts_plan: bool,
     /// Whether an internal topic may refuse all batches as too large.
     pub refuses_writes: bool,
-    pub sends_strangers: bool,
     pub changes_voters: bool,
     /// The controller whose disk may be replaced. No other voter is then removed, so that a majority remains.
     pub replaced_controller: Option<Role>,

@@ -112,11 +112,10 @@ impl Script<'_> {
         match change {
             // The step that deletes a checkpoint would find only that of one log directory.
             DamagedSegment => cast.cluster.brokers.0.0.iter().all(|(_, it)| it.get("log.dirs").is_none()),
-            DamagedSnapshot => cast.permissions.creates_topics,
+            DamagedSnapshot | Unregistration => cast.permissions.adapts_plan,
             MovedReplica | FailedDirectory => cast.has_log_directories(),
             RecreatedTopic => cast.permissions.deletes_topics,
             AddedPartition => cast.permissions.adds_partitions,
-            Unregistration => cast.permissions.unregisters_brokers,
             NewVoters => cast.permissions.changes_voters,
             NewControllerDisk => cast.permissions.replaced_controller.is_some(),
             MissedMetadata => {
@@ -128,7 +127,7 @@ impl Script<'_> {
             }
             Expiry => self.expires_with_age(),
             Successor => cast.has_client(SUCCESSOR),
-            Stranger => cast.permissions.sends_strangers && cast.has_client(STRANGER),
+            Stranger => cast.permissions.adapts_plan && cast.has_client(STRANGER),
             NewSubscription => cast.shape.topics().0.len() > 1,
             _ => true,
         }

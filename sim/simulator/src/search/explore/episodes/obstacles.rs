@@ -22,8 +22,6 @@ enum Obstacle {
     TooFewReplicas,
     /// A follower is down, so it finds the changes when it starts.
     AbsentFollower,
-    /// The next leader has a slow CPU and disk, so it takes long to load, truncate or recover a log.
-    SlowSuccessor,
     /// The coordinator cannot append.
     RefusedWrites,
     /// The partition's leader learns of each change late.
@@ -53,7 +51,6 @@ impl Script<'_> {
             (StalledReplication, 3),
             (TooFewReplicas, 2),
             (AbsentFollower, if past.log == self.focus { 3 } else { 1 }),
-            (SlowSuccessor, if past.log == self.focus { 2 } else { 4 }),
             (RefusedWrites, 5 * u32::from(may_refuse)),
             (LaggingMetadata, if past.log == self.focus { 5 } else { 2 }),
             (StalledQuorum, 20 * is_quorum),
@@ -69,15 +66,6 @@ impl Script<'_> {
                 releases
             }
             AbsentFollower => self.start(Fault::kill_and_fence(&broker_role(past.follower))),
-            SlowSuccessor => {
-                let successor =
-                    broker_role(*self.replicas(past.log).iter().cycle().nth(1).expect("a log has replicas"));
-                let slow_cpu = Fault::slow_cpu(&successor, self.random.of(&[300, 2_000]));
-                let ending = self.start(Fault::all([slow_cpu, Fault::slow_disk(&successor, 20)]));
-                self.elect_next_replica(past.log);
-                self.work(past.subject);
-                ending
-            }
             RefusedWrites => self.refuse_writes(past),
             LaggingMetadata => self.delay_metadata(),
             StalledQuorum if self.random.one_in(3) => self.stall_voters(vec![past.controller.clone()]),

@@ -16,7 +16,7 @@ use crate::scenarios::words::Role;
 use crate::search::explore::faults::fault::Fault;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{READER, broker_role, millis, node};
-use crate::search::explore::steps::{by, is_led_by, requests_of, when_after};
+use crate::search::explore::steps::{by, is_led_by, requests_of, when};
 use crate::search::explore::transforms::INSTANCES;
 use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
@@ -272,10 +272,8 @@ impl Script<'_> {
             self.elect_next_replica(past.log);
             self.wait(ELECTION);
         }
-        // The broker learns of its election only with its next fetch of the metadata.
-        let delay = millis(self.random.up_to(4));
         let is_elected = is_led_by(past.log, &broker_role(past.first_leader));
-        self.add(when_after(is_elected, millis(ELECTION), delay, ending.to_vec()));
+        self.add(when(is_elected, millis(ELECTION), ending.to_vec()));
         self.elect(past.log, past.first_leader);
         self.wait(ELECTION);
     }

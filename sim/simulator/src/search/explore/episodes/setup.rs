@@ -6,9 +6,9 @@ use super::work::{LARGEST_REQUEST, SHORT_DELIVERY};
 use crate::scenarios::cluster::{ClientSpec, Cluster};
 use crate::scenarios::given::CLASSIC_ONLY;
 use crate::scenarios::step::Step;
-use crate::search::explore::clients;
 use crate::search::explore::draft::{Draft, Episodes};
 use crate::search::explore::draw::Random;
+use crate::search::explore::extras::transactions::start_near_last_epoch;
 use crate::search::explore::profile::Profile;
 use crate::search::explore::shape::{
     LOG_DIRS, METADATA_AGE, SEGMENT_BYTES, is_internal, node, replicate_fully, set,
@@ -40,9 +40,6 @@ pub(super) fn add_clients(random: &Random, plan: &mut Draft<'_>) {
     let shared = random.fork();
     add_producer(&shared.clone(), plan, WRITER, None);
     plan.cleanup.push(Step::Resume(node(WRITER)));
-    if !clients::are_healed(&plan.shape) {
-        plan.cleanup.push(Step::Restart(node(WRITER)));
-    }
     if !plan.shape.transactional.is_empty() {
         for name in RIVALS {
             add_producer(&shared.clone(), plan, name, Some(TRANSACTIONAL_ID));
@@ -194,11 +191,7 @@ pub(super) fn vary_servers(random: &Random, plan: &mut Draft<'_>) {
     // Empty fetches are most events of an idle broker.
     plan.cluster.settings.replace("replica.fetch.wait.max.ms", 1_000);
     if random.one_in(5) {
-        plan.cluster
-            .settings
-            .replace("trial.first.producer.epoch", random.of(&[32_762, 32_765, 32_766, 32_766]));
-        // Kafka throws exceptions for some requests in the last epoch.
-        plan.unchecked.push("expected-errors");
+        start_near_last_epoch(plan, random);
     }
     // The other disk faults of a plan name their files relative to a single log directory.
     if plan.profile.has_power_failures()
@@ -260,9 +253,7 @@ pub(super) fn permissions(random: &Random, plan: &mut Draft<'_>, episodes: Episo
             && !episodes.time_passes
             && !plan.has_step(|step| matches!(step, Step::DeleteTopic(_))),
         adds_partitions: !has_own_assignor && !plan.has_step(|step| matches!(step, Step::AddPartitions(_))),
-        creates_topics: true,
-        sends_strangers: true,
-        unregisters_brokers: true,
+        adapts_plan: true,
         refuses_writes: !plan.has_transform() && !episodes.has_other_faults && !episodes.time_passes,
         changes_voters,
         replaced_controller: (changes_voters && random.one_in(3)).then(|| node(&random.of(&controllers))),

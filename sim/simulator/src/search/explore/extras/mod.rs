@@ -12,7 +12,7 @@ pub(super) mod disks;
 mod lasting;
 mod members;
 mod topics;
-mod transactions;
+pub(super) mod transactions;
 
 use super::draft::Draft;
 use super::draw::{Draws, Random};

@@ -88,9 +88,9 @@ pub(super) fn add_lone_producer(
 
 /// Starts producer epochs close to their maximum value. A few transactions or producer restarts then exhaust the epoch,
 /// and the producer gets a new producer id.
-pub(super) fn start_near_last_epoch(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+pub(crate) fn start_near_last_epoch(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(!plan.shape.transactional.is_empty())?;
-    set(&mut plan.cluster.settings, "trial.first.producer.epoch", random.between(32_760, 32_766));
+    plan.cluster.settings.replace("trial.first.producer.epoch", random.of(&[32_762, 32_765, 32_766, 32_766]));
     // Kafka throws exceptions for some requests in the last epoch.
     plan.unchecked.push("expected-errors");
     Some(())

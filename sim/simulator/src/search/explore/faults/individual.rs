@@ -18,18 +18,16 @@ pub fn kinds_among(draws: &Draws, all: &[(FaultKind, u32)]) -> Vec<(FaultKind, u
     // Most trials enable only a few kinds of faults, so that the same combination of faults occurs repeatedly within
     // one run. Some trials enable many kinds.
     let wanted = random.weighed(&[(2, 1), (3, 3), (4, 3), (6, 3), (8, 2)]);
+    let mut left = all.to_vec();
     let mut chosen = Vec::new();
     for number in 0..all.len().min(wanted) {
-        let mut left: Vec<_> =
-            all.iter().filter(|row| !chosen.contains(*row)).map(|row| (*row, row.1)).collect();
         // Bugs are most likely when a leader changes while messages are delayed. Most runs therefore enable one kind of
         // fault that changes the leader and one that delays messages.
         let family = [Family::Change, Family::Late].get(number).copied();
-        let is_of_family = |((kind, _), _): &((FaultKind, u32), u32)| Some(kind.family()) == family;
-        if left.iter().any(is_of_family) && !random.one_in(4) {
-            left.retain(is_of_family);
-        }
-        chosen.push(random.weighed(&left));
+        let preferred: Vec<_> =
+            left.iter().filter(|(kind, _)| Some(kind.family()) == family).copied().collect();
+        let kind = random.weighed(if preferred.is_empty() || random.one_in(4) { &left } else { &preferred });
+        chosen.extend(left.extract_if(.., |(other, _)| *other == kind));
     }
     chosen
 }
