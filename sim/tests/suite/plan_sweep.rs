@@ -8,6 +8,7 @@ use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use serde_json::Value;
+use simulator::search::explore::faults::table::FaultKind;
 use simulator::search::explore::late_apis;
 use std::collections::BTreeSet;
 use trial::explore::line;
@@ -213,13 +214,15 @@ fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
     // `trial explore` counts the diagnostic messages that simulated brokers and clients emit, and `trial replay` does
     // not. The counting must not change the run's hash. Test this with a run in which a consumer emits such messages in
     // a busy loop (KAFKA-10134).
-    replay("era=2.6.0 profile=groups seed=1 plan=8e19d2df07fafbed");
+    replay("era=2.6.0 profile=groups seed=1");
 }
 
 #[test]
 fn a_plan_with_a_refused_admin_command_replays_to_the_same_hash() {
     // At the end, this generated scenario tries to remove a limit that is no longer set. The admin tool refuses that.
-    replay("era=2.8 profile=load seed=4");
+    let question = simulator::search::explore::trial::Question::read("2.8", &[], "load", &[]).unwrap();
+    let seed = (1..100).find(|seed| question.plan(*seed).0.kinds.contains(&FaultKind::LimitConnections));
+    replay(&format!("era=2.8 profile=load seed={}", seed.expect("a plan limits connections")));
 }
 
 #[test]

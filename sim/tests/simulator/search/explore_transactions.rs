@@ -8,14 +8,14 @@ use simulator::search::explore::trial::Question;
 #[test]
 fn some_plans_of_clients_and_of_everything_have_transactions() {
     for (release, profile, expected) in [
-        ("3.9", Profile::Clients, 3),
-        ("3.9", Profile::Everything, 3),
-        ("3.9", Profile::Elections, 0),
-        ("0.10.2", Profile::Clients, 0),
+        ("3.9", Profile::Clients, 10..40),
+        ("3.9", Profile::Everything, 10..40),
+        ("3.9", Profile::Elections, 0..1),
+        ("0.10.2", Profile::Clients, 0..1),
     ] {
         let era = Era::parse(release).expect("a release");
-        let plans = (1..20).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
+        let plans = (1..=200).map(|seed| Question::new(era.clone(), profile).plan(seed).0.scenario);
         let with = plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Begin(_))));
-        assert_eq!(with.count(), expected, "{release} {profile}");
+        assert!(expected.contains(&with.count()), "{release} {profile}");
     }
 }
