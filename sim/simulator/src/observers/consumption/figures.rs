@@ -68,8 +68,7 @@ impl RunEnd<'_> {
         for (partition, backlog) in &reader.backlogs {
             if let Some(((first, _), log)) = backlog.oldest.zip(self.accounts.history.get(*partition)) {
                 // Lag counts offsets, also those whose records compaction has removed.
-                let is_compacted =
-                    self.accounts.history.cleanups.get(*partition).is_some_and(|it| it.is_compacted());
+                let is_compacted = self.accounts.history.cleanups.is_compacted(*partition);
                 let least = if is_compacted { log.deleted } else { first };
                 let next =
                     reader.measurements.partitions.get(partition).map_or(first, |it| it.next.max(least));

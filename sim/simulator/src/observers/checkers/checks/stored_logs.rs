@@ -98,7 +98,7 @@ impl Checks {
     pub(crate) fn read_compacted_logs(&mut self, node: NodeId, nodes: &Nodes, disk: &SimDisk) {
         let Some(broker) = nodes.broker(node) else { return };
         for partition in broker.partitions() {
-            let is_compacted = self.history.cleanups.get(partition).is_some_and(CleanupHistory::is_compacted);
+            let is_compacted = self.history.cleanups.is_compacted(partition);
             if let Some(view) = nodes.replica(broker, partition).filter(|_| is_compacted) {
                 read_contents(view.log, disk, self.history.cleanups.get_mut(partition), nodes.now);
             }

@@ -11,7 +11,6 @@ use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::observers::checkers::accounts::ledger::{Outcome, Send};
 use crate::observers::checkers::accounts::positions::resets_to_earliest;
-use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::{CommittedLog, Seen};
 use crate::observers::checkers::observation::deleted_topics::partition_of;
 use crate::observers::checkers::properties::{
@@ -114,10 +113,7 @@ impl ClientResults {
                     self.given.remove(&(*node, *partition));
                     self.positions.remove(&(*node, *partition));
                 }
-                Handed::Records { .. }
-                | Handed::Deletion(..)
-                | Handed::TopicDeletion(_)
-                | Handed::Transaction(_) => {}
+                _ => {}
             }
         }
         let process_events =
@@ -222,8 +218,7 @@ impl ClientResults {
                 let leads =
                     view.role == Role::Leader || committed_log.appenders.iter().any(|(_, by)| *by == node);
                 let holds = |batch: &BatchInfo| (batch.base_offset, batch.epoch, batch.crc) == *last;
-                let is_compacted =
-                    checks.history.cleanups.get(*partition).is_some_and(CleanupHistory::is_compacted);
+                let is_compacted = checks.history.cleanups.is_compacted(*partition);
                 let logical = committed_log
                     .replica(node)
                     .filter(|_| is_compacted)
@@ -351,9 +346,8 @@ impl ClientResults {
     /// reported different violations. `excused` has the partitions in which the settings ever allowed a data loss.
     pub(crate) fn compare(&self, checks: &Incremental<'_>, excused: &BTreeSet<TopicPartition>) {
         let reads = self.reads();
-        for partition in checks.history.partitions() {
-            let committed_log =
-                checks.history.get(partition).expect("the partition is known to the checkers");
+        for committed_log in checks.history.committed_logs() {
+            let partition = committed_log.partition;
             let lossless = committed_log.unclean.is_none()
                 && committed_log.lost.is_empty()
                 && !excused.contains(&partition);
@@ -388,27 +382,18 @@ impl ClientResults {
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
             agree(start_is_told::INFO.name, of_this(&self.late_starts), true);
             agree(reset_for_cause::INFO.name, of_this(&self.unjustified_resets), true);
-            // Assert that the `committed-read` checker reported every uncommitted read that this test code found. The
-            // checker may report more reads, because it identifies records by their batch. This test code can identify
-            // a record only if its value is short, unique text.
-            let is_reported = |offset: &Offset| {
-                checks.judge.recorded.places.contains(&(committed_read::INFO.name, partition, *offset))
-            };
-            assert!(
-                of_this(&self.uncommitted).iter().all(is_reported),
-                "the incremental checker and the from-scratch check disagree about {} in {partition}",
-                committed_read::INFO.name
-            );
-            // The `definite-error` checker may report more violations than this test code finds. At the end of the run,
-            // the checker also searches the logs for failed records that no consumer has read.
-            let is_reported = |offset: &Offset| {
-                checks.judge.recorded.places.contains(&(definite_error::INFO.name, partition, *offset))
-            };
-            assert!(
-                of_this(&self.refused).iter().all(is_reported),
-                "the incremental checker missed a violation of {} in {partition}",
-                definite_error::INFO.name
-            );
+            // These two checkers may report more. `committed-read` identifies records by their batch, and this code only
+            // by a short, unique value. `definite-error` also searches the logs for records that nobody has read.
+            for (property, found) in
+                [(committed_read::INFO.name, &self.uncommitted), (definite_error::INFO.name, &self.refused)]
+            {
+                let is_reported =
+                    |offset: &Offset| checks.judge.recorded.places.contains(&(property, partition, *offset));
+                assert!(
+                    of_this(found).iter().all(is_reported),
+                    "the incremental checker missed a violation of {property} in {partition}"
+                );
+            }
             // Determine whether some replica's log has all acknowledged records, which may not be so with `acks=1`.
             // Only then does this test code require the `producer-order` checker to detect a reordering.
             let holds_all = |seen: &Seen| {

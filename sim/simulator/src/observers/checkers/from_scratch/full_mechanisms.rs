@@ -140,7 +140,6 @@ impl Mechanisms {
         let cleanup = checks.history.cleanups.get(partition);
         let batches: Vec<_> =
             batches.iter().map(|batch| cleanup.map_or(*batch, |cleanup| cleanup.original(batch))).collect();
-        let batches = &batches[..];
         let mut now = ReplicaCopy {
             incarnation: nodes.slot(node).life,
             role: view.role,
@@ -148,7 +147,7 @@ impl Mechanisms {
             end,
             start,
             flushed: view.log.recovery_point(),
-            batches: batches.to_vec(),
+            batches: batches.clone(),
             maximal_isr: view.maximal_isr.to_vec(),
             lost_power: false,
             grown: Vec::new(),
@@ -196,7 +195,7 @@ impl Mechanisms {
             if now.grown.last().is_none_or(|(_, known)| *known < end) {
                 now.grown.push((nodes.now, end));
             }
-            self.find_duplicates(partition, batches, checks, nodes, broken);
+            self.find_duplicates(partition, &batches, checks, nodes, broken);
             if nodes.broker(node).is_some_and(|broker| broker.has_completable_produce(partition)) {
                 broken.insert((completable_produce::INFO.name, Some(partition), None));
             }

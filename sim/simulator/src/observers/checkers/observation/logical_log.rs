@@ -58,6 +58,17 @@ impl CleanupHistories {
         if self.partitions.is_empty() { None } else { self.partitions.get(partition).map(Arc::as_ref) }
     }
 
+    /// Returns whether a partition is or was compacted.
+    pub fn is_compacted(&self, partition: TopicPartition) -> bool {
+        self.get(partition).is_some_and(CleanupHistory::is_compacted)
+    }
+
+    /// Returns whether compaction has removed a record at this offset on any replica.
+    pub fn has_compacted(&self, partition: TopicPartition, offset: Offset) -> bool {
+        self.get(partition)
+            .is_some_and(|cleanup| cleanup.compacted.range((offset, 0)..=(offset, u32::MAX)).next().is_some())
+    }
+
     /// Returns what retention and compaction have done to a partition, for modification.
     pub fn get_mut(&mut self, partition: TopicPartition) -> &mut CleanupHistory {
         Arc::make_mut(self.partitions.get_or_insert_with(partition, Arc::default))

@@ -283,13 +283,7 @@ impl AtLeastOnce {
         work.in_progress.retain(|node, _| !has_dropped_records(*node, partition, nodes));
         let unprocessed = work.unprocessed(committed, log, context.ledger);
         // A record that compaction has removed was replaced by a later one, and nobody has to process it.
-        let is_compacted = |offset: i64| {
-            let at_offset = (Offset(offset), 0)..(Offset(offset + 1), 0);
-            history
-                .cleanups
-                .get(partition)
-                .is_some_and(|cleanup| cleanup.compacted.range(at_offset).next().is_some())
-        };
+        let is_compacted = |offset| history.cleanups.has_compacted(partition, Offset(offset));
         let is_of_deleted_topic = log.is_made_anew
             && (!seen.stored.contains_key(&partition)
                 || work.of_deleted_topic.is_some()

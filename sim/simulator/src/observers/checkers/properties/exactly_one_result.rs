@@ -8,15 +8,16 @@
 //! Output records are matched to input records by value. Several input records may produce the same value. The checker
 //! then compares the numbers of input and output records for that value.
 
-use super::whole_transaction::incomplete_internal_partition;
+use super::whole_transaction::is_incomplete;
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::transactions::{Decided, Input, Written};
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
-use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
+use crate::observers::checkers::observation::groups_seen::{led_offsets_partition, offsets_partition};
 use crate::observers::checkers::observation::history::History;
 use bytes::Bytes;
 use kafka::collections::SortedMap;
 use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 pub(crate) const INFO: Property = Property {
     name: "exactly-one-result",
@@ -30,8 +31,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// `__transaction_state` or `__consumer_offsets` has lost or deleted records, or the settings allow it to have lost
-    /// some.
+    /// A coordinator has lost or deleted records, or the settings allow it to have lost some. They must be in
+    /// `__transaction_state`, or in the partition of `__consumer_offsets` that has a group which has read the input.
     LostCoordinatorState,
     /// An output record is missing because its input record was deleted or compacted before it could be read again, or
     /// because a partition of the output topic has no leader or has lost, deleted or compacted records.
@@ -54,18 +55,21 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
     if all.is_empty() {
         return;
     }
-    let has_lost_state = incomplete_internal_partition(history).is_some();
     let mut results = results(written);
     for ((topic, value), inputs) in all.iter() {
         let Results { committed, open } =
             results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
         let done = inputs.iter().filter(|input| committed_offset(input, history, nodes) > Some(input.offset));
         let deleted = context.ledger.transactions.deleted_inputs.get(&(*topic, value.clone()));
+        let has_lost_state = || {
+            let mut all = inputs.iter().chain(deleted.into_iter().flatten().map(|(_, input)| input));
+            all.any(|input| lacks_coordinator_state(&input.group, history, nodes))
+        };
         let last = inputs.last().or_else(|| deleted?.last().map(|(_, input)| input));
         if let (Some((output_partition, output_offset)), Some(Input { group, partition, offset })) =
             (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
         {
-            if context.excuses(Exception::LostCoordinatorState, has_lost_state) {
+            if context.excuses(Exception::LostCoordinatorState, has_lost_state()) {
                 continue;
             }
             let place = (*output_partition, *output_offset);
@@ -73,7 +77,7 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
                 "the output record {record} for input offset {offset} of {partition} is committed a second time, \
                  at offset {output_offset} of {output_partition}.");
         } else if done.clone().count() > committed.len() + open {
-            if context.excuses(Exception::LostCoordinatorState, has_lost_state) {
+            if context.excuses(Exception::LostCoordinatorState, has_lost_state()) {
                 continue;
             }
             let input = done.filter(|input| !is_removed(input, history)).nth(committed.len() + open);
@@ -87,6 +91,13 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
                  record {record} for that input is not committed.");
         }
     }
+}
+
+/// Returns whether a coordinator may lack the offsets of a group, or the outcome of a transaction.
+fn lacks_coordinator_state(group: &str, history: &History, nodes: &Nodes) -> bool {
+    let transactions =
+        history.committed_logs().filter(|log| log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
+    transactions.chain(offsets_partition(history, nodes, group)).any(is_incomplete)
 }
 
 fn results(written: &Written) -> SortedMap<(Topic, Bytes), Results> {
@@ -109,12 +120,8 @@ fn results(written: &Written) -> SortedMap<(Topic, Bytes), Results> {
 /// Returns whether retention, compaction or DeleteRecords has removed an input record. An application that has aborted
 /// the record's transaction may then be unable to read the record again.
 fn is_removed(input: &Input, history: &History) -> bool {
-    let at_offset = (input.offset, 0)..=(input.offset, u32::MAX);
     history.get(input.partition).is_some_and(|committed_log| input.offset < committed_log.deleted)
-        || history
-            .cleanups
-            .get(input.partition)
-            .is_some_and(|cleanup| cleanup.compacted.range(at_offset).next().is_some())
+        || history.cleanups.has_compacted(input.partition, input.offset)
 }
 
 /// Returns whether each partition of a topic has a leader that has every record that was ever committed.
@@ -130,7 +137,7 @@ fn has_all_records(topic: Topic, history: &History) -> bool {
 /// Given an input record of a consume-transform-produce application, returns the offset that the application's group
 /// has committed for that record's partition.
 fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
-    let offsets_partition = led_offsets_partition(history, nodes, &input.group)?;
-    let coordinator = nodes.broker(offsets_partition.leader()?.node)?.groups();
+    let log = led_offsets_partition(history, nodes, &input.group)?;
+    let coordinator = nodes.broker(log.leader()?.node)?.groups();
     Some(coordinator.group(&input.group)?.offsets.get(&input.partition)?.committed.offset)
 }

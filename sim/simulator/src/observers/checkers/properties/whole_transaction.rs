@@ -73,7 +73,7 @@ pub fn finish(
 
 /// Returns whether a partition of an internal topic has lost, or may have lost, records. Records that retention or
 /// DeleteRecords has removed count as lost, because a new coordinator cannot load them.
-fn is_incomplete(log: &CommittedLog) -> bool {
+pub(super) fn is_incomplete(log: &CommittedLog) -> bool {
     !log.lost.is_empty() || log.declared().is_some() || log.is_made_anew || log.deleted > Offset::ZERO
 }
 

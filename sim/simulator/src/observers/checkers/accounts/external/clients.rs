@@ -2,7 +2,7 @@
 
 use super::application::Application;
 use super::calls::Call;
-use super::consumers::Reads;
+use super::consumers::EndOffset;
 use super::failed_transactions::FailedTransactions;
 use super::producers::Writes;
 use super::reused_sequences::{DroppedBatch, TransactionalBatches};
@@ -26,7 +26,9 @@ pub struct External {
     /// The groups for which an external client has committed offsets.
     pub(crate) groups: BTreeSet<Arc<str>>,
     pub(crate) writes: Writes,
-    pub(crate) reads: Reads,
+    /// The latest end offset that each client has received for each partition. The key says whether the client asked
+    /// for the last stable offset.
+    pub(crate) end_offsets: SortedMap<(NodeId, TopicPartition, bool), EndOffset>,
     pub(crate) fetches: Fetches,
     pub application: Application,
     pub failed_transactions: FailedTransactions,
@@ -86,7 +88,7 @@ impl External {
             self.deleted_after.insert(partition, self.requests);
             self.has_deleted_topic = true;
             self.writes.topic_is_deleted(partition);
-            self.reads.topic_is_deleted(partition);
+            self.end_offsets.retain(|(_, of, _), _| *of != partition);
             self.fetches.topic_is_deleted(partition);
             self.application.topic_is_deleted(partition);
         }

@@ -1,15 +1,6 @@
 //! What is remembered about the end offsets that external consumers have received.
 
-use kafka::collections::SortedMap;
-use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
-
-/// What the checkers remember about external consumers.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct Reads {
-    /// The latest end offset that each client has received for each partition. The key says whether the client asked
-    /// for the last stable offset.
-    pub end_offsets: SortedMap<(NodeId, TopicPartition, bool), EndOffset>,
-}
+use kafka::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 /// An end offset that a client has received.
 #[derive(Copy, Clone, Debug)]
@@ -26,10 +17,4 @@ pub(crate) struct EndOffsetQuery {
     pub partition: TopicPartition,
     /// The end offset that the response must reach, and the broker that returned it.
     pub earlier: Option<(Offset, BrokerId)>,
-}
-
-impl Reads {
-    pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        self.end_offsets.retain(|(_, of, _), _| *of != partition);
-    }
 }

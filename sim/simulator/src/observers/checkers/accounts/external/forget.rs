@@ -3,7 +3,6 @@
 
 use super::traffic::Traffic;
 use crate::observers::checkers::accounts::ledger::{Outcome, Send};
-use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::{Collect, SortedSet};
 use kafka::ids::{Offset, TopicPartition};
@@ -48,8 +47,8 @@ impl Traffic<'_> {
         let start = |partition| starts.get(&partition).copied().unwrap_or(Offset::ZERO);
         let gone = ledger.forget_external(now, |send| is_deleted(send, start(send.partition), history));
         for send in &gone {
-            let is_compacted = history.cleanups.get(send.partition).is_some_and(CleanupHistory::is_compacted);
-            let is_committed = ledger.transactions.of(send.id).is_none_or(|of| of.is_committed());
+            let is_compacted = history.cleanups.is_compacted(send.partition);
+            let is_committed = ledger.is_committed(send);
             let place = match send.outcome {
                 Outcome::Acked(_, Some(offset)) if is_committed && !is_compacted && !send.is_deleted => {
                     Some((send.partition, offset))

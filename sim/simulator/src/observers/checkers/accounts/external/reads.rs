@@ -59,11 +59,8 @@ impl Traffic<'_> {
         partition: TopicPartition,
         isolation: IsolationLevel,
     ) -> EndOffsetQuery {
-        let earlier = self.external.reads.end_offsets.get(&(
-            node,
-            partition,
-            isolation == IsolationLevel::ReadCommitted,
-        ));
+        let earlier =
+            self.external.end_offsets.get(&(node, partition, isolation == IsolationLevel::ReadCommitted));
         let asked = self.history.get(partition).and_then(|committed_log| committed_log.replica_of(broker));
         let earlier =
             earlier.filter(|earlier| asked.is_some_and(|seen| seen.leader_epoch >= earlier.leader_epoch));
@@ -93,7 +90,6 @@ impl Traffic<'_> {
             }
             let key = (node, partition, isolation == IsolationLevel::ReadCommitted);
             self.external
-                .reads
                 .end_offsets
                 .insert(key, EndOffset { offset, broker, leader_epoch: state.leader_epoch });
             self.external.fetches.on_end_offset(node, partition, offset);

@@ -3,6 +3,7 @@
 //! A Fetch request does not name a group. A group's fetches are therefore those of the clients that have joined it or
 //! committed its offsets. If these clients never fetch, others read for the group, and all clients' fetches count.
 
+use crate::observers::checkers::accounts::spans::Spans;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use std::collections::BTreeSet;
@@ -36,39 +37,18 @@ pub struct Fetches {
 /// What one client has fetched from one partition.
 #[derive(Clone, Default, Debug)]
 struct Fetched {
-    /// The end of each range of offsets, by its start. No two ranges touch.
-    ranges: SortedMap<i64, i64>,
+    offsets: Spans<i64>,
     /// The end offsets that the client has received before it had fetched up to them.
     end_offsets: SortedSet<i64>,
 }
 
-impl Fetched {
-    fn add(&mut self, Range { mut start, mut end }: Range<i64>) {
-        while let Some((&from, &to)) = self.ranges.range(..=end).next_back().filter(|(_, to)| **to >= start) {
-            self.ranges.remove(&from);
-            (start, end) = (start.min(from), end.max(to));
-        }
-        self.ranges.insert(start, end);
-    }
-
-    fn add_end_offset(&mut self, end: i64) {
-        let is_reached = self.ranges.range(..end).next_back().is_some_and(|(_, to)| *to >= end);
-        if !is_reached && self.end_offsets.len() < MOST_STARTS {
-            self.end_offsets.insert(end);
-        }
-    }
-}
-
 /// Returns the parts of `offsets` that none of `readers` has fetched.
-fn gaps(readers: &[&Fetched], offsets: Range<i64>) -> Vec<Range<i64>> {
-    let mut ranges: Vec<_> = readers.iter().flat_map(|fetched| fetched.ranges.range(..offsets.end)).collect();
-    ranges.sort_unstable();
-    let (mut gaps, mut next) = (Vec::new(), offsets.start);
-    for (&from, &to) in ranges.into_iter().chain([(&offsets.end, &offsets.end)]) {
-        gaps.extend((next < from).then_some(next..from));
-        next = next.max(to);
+fn gaps(readers: &[&Fetched], offsets: &Range<i64>) -> Vec<(i64, i64)> {
+    let mut fetched = Spans::default();
+    for (from, to) in readers.iter().flat_map(|reader| reader.offsets.ranges()) {
+        fetched.add(*from, *to);
     }
-    gaps
+    fetched.missing(offsets.start, offsets.end)
 }
 
 impl Fetches {
@@ -84,13 +64,16 @@ impl Fetches {
     pub fn on_fetched(&mut self, client: NodeId, partition: TopicPartition, offsets: Range<i64>) {
         let of_partition = self.fetched.entry(partition).or_default();
         for reader in [Some(client), None] {
-            of_partition.entry(reader).or_default().add(offsets.clone());
+            of_partition.entry(reader).or_default().offsets.add(offsets.start, offsets.end);
         }
     }
 
     /// Stores that a client has received the end offset of a partition.
     pub fn on_end_offset(&mut self, client: NodeId, partition: TopicPartition, end: Offset) {
-        self.fetched.entry(partition).or_default().entry(Some(client)).or_default().add_end_offset(end.0);
+        let fetched = self.fetched.entry(partition).or_default().entry(Some(client)).or_default();
+        if !fetched.offsets.contains(end.0 - 1) && fetched.end_offsets.len() < MOST_STARTS {
+            fetched.end_offsets.insert(end.0);
+        }
     }
 
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
@@ -102,7 +85,7 @@ impl Fetches {
         for (partition, readers) in &mut self.fetched {
             let start = start(*partition).0;
             for fetched in readers.values_mut() {
-                fetched.ranges.retain(|_, end| *end > start);
+                fetched.offsets.remove(0, start);
                 fetched.end_offsets.retain(|end| *end > start);
             }
         }
@@ -115,13 +98,13 @@ impl Fetches {
         let own: Vec<&Fetched> = clients.clone().filter_map(|client| of(Some(*client))).collect();
         let has_consumer = clients.into_iter().any(|client| self.consumers.contains(client));
         let readers = if has_consumer { own.clone() } else { Vec::from_iter(of(None)) };
-        let skipped = |gap: Range<i64>| Skipped {
+        let skipped = |(from, to)| Skipped {
             group: Arc::clone(group),
             partition,
-            started_at_end: gap.start == offsets.start
-                && own.iter().any(|fetched| fetched.end_offsets.contains(&gap.end)),
-            offsets: gap,
+            started_at_end: from == offsets.start
+                && own.iter().any(|fetched| fetched.end_offsets.contains(&to)),
+            offsets: from..to,
         };
-        gaps(&readers, offsets.clone()).into_iter().map(skipped).collect()
+        gaps(&readers, &offsets).into_iter().map(skipped).collect()
     }
 }

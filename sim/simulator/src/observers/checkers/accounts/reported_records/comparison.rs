@@ -10,7 +10,6 @@ use crate::observers::checkers::accounts::external::application_account::{
 use crate::observers::checkers::accounts::external::reports::Reports;
 use crate::observers::checkers::accounts::external::skipped::Skipped;
 use crate::observers::checkers::accounts::view::Accounts;
-use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use kafka::collections::{Collect, SharedSort, SortedSet};
 use kafka::coordinator::is_internal;
@@ -24,8 +23,7 @@ impl<'a> Accounts<'a> {
         let mut all = Vec::new();
         for group in &self.external.groups {
             for &partition in self.groups.get(group).into_iter().flat_map(|seen| seen.committed.keys()) {
-                let is_compacted =
-                    self.history.cleanups.get(partition).is_some_and(CleanupHistory::is_compacted);
+                let is_compacted = self.history.cleanups.is_compacted(partition);
                 let log = self.history.get(partition).filter(|_| !is_compacted);
                 let Some((log, committed)) = log.zip(self.committed_offset(group, partition)) else {
                     continue;
@@ -110,11 +108,7 @@ impl<'a> Accounts<'a> {
             !is_internal(committed_log.partition.topic.name())
                 && (committed_log.deleted > Offset::ZERO
                     || committed_log.is_made_anew
-                    || self
-                        .history
-                        .cleanups
-                        .get(committed_log.partition)
-                        .is_some_and(CleanupHistory::is_compacted))
+                    || self.history.cleanups.is_compacted(committed_log.partition))
         };
         let knows_all_ids = !self.external.application.has_forgotten
             && (self.external.counts.unacknowledged == 0 || !self.history.committed_logs().any(has_deleted));

@@ -7,7 +7,6 @@ use crate::observers::checkers::accounts::external::log_records::{RecordState, l
 use crate::observers::checkers::accounts::external::record_id::{Ids, RecordId};
 use crate::observers::checkers::accounts::ledger::Outcome;
 use crate::observers::checkers::accounts::view::Accounts;
-use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
@@ -154,9 +153,8 @@ impl Accounts<'_> {
             else {
                 continue;
             };
-            let is_compacted =
-                self.history.cleanups.get(send.partition).is_some_and(CleanupHistory::is_compacted);
-            let is_committed = self.ledger.transactions.of(send.id).is_none_or(|of| of.is_committed());
+            let is_compacted = self.history.cleanups.is_compacted(send.partition);
+            let is_committed = self.ledger.is_committed(send);
             for (id, offset) in with_offsets(ids, *first) {
                 let (place, topic) = ((send.partition, offset), send.partition.topic);
                 match &record.fate {

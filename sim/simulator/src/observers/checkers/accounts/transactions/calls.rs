@@ -10,12 +10,12 @@ use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::{ClientError, SendId, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::ops::AddAssign;
 use std::sync::Arc;
 
 /// The state of the application that uses a transactional producer: its pending calls and its `transactional.id`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Application {
     transactional_id: Arc<str>,
     current: Option<usize>,
@@ -103,37 +103,25 @@ impl AddAssign for Count {
 
 impl Transactions {
     pub(crate) fn new(spec: &WorldSpec) -> Transactions {
-        let applications = spec.nodes.iter().enumerate().filter_map(|(index, node)| match &node.kind {
-            NodeKind::Producer(config) => {
-                let application = Application {
-                    transactional_id: config.transactional_id.clone()?,
-                    current: None,
-                    calls: VecDeque::new(),
-                    since: None,
-                    successor: None,
-                };
-                Some((NodeId(index as u16), application))
+        let mut ids = Vec::new();
+        for (index, node) in spec.nodes.iter().enumerate() {
+            if let NodeKind::Producer(config) = &node.kind
+                && let Some(id) = &config.transactional_id
+            {
+                ids.push((NodeId(index as u16), &**id));
             }
-            _ => None,
-        });
-        Transactions { applications: Arc::new(applications.collect_map()), ..Transactions::default() }
+        }
+        Transactions::of_producers(&ids)
     }
 
-    /// For tests: creates a transaction tracker that knows the given producers and their `transactional.id`s, and has
-    /// no transactions yet.
+    /// Creates the account for these producers and their `transactional.id`s.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
-        let application = |id: &str| Application {
-            transactional_id: id.into(),
-            current: None,
-            calls: VecDeque::new(),
-            since: None,
-            successor: None,
-        };
+        let application = |id: &str| Application { transactional_id: id.into(), ..Application::default() };
         let applications = ids.iter().map(|(node, id)| (*node, application(id)));
-        Transactions { applications: Arc::new(applications.collect()), ..Transactions::default() }
+        Transactions { applications: Arc::new(applications.collect_map()), ..Transactions::default() }
     }
 
     /// Called when an application calls its producer. Assigns a `send()` call to the current transaction, and tracks
@@ -179,18 +167,7 @@ impl Transactions {
         let all = Arc::make_mut(&mut self.all);
         match command {
             TransactionCommand::Begin => {
-                all.push(Transaction {
-                    producer,
-                    end: End::Open,
-                    offsets: BTreeMap::new(),
-                    was_struck: false,
-                    end_called_at: None,
-                    begun: now,
-                    ended: None,
-                    before: application.current,
-                    state: Begun::NotYet,
-                    is_abandoned: false,
-                });
+                all.push(Transaction { before: application.current, ..Transaction::new(producer, now) });
                 application.current = Some(all.len() - 1);
             }
             TransactionCommand::SendOffsets(group, offsets) => {

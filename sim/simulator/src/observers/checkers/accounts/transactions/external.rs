@@ -10,7 +10,6 @@ use super::transaction::{Begun, End, Transaction};
 use kafka::collections::{Collect, SortedSet};
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, ProducerIdAndEpoch, TopicPartition};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Transactions {
@@ -22,18 +21,7 @@ impl Transactions {
             return *key;
         }
         self.now += 1;
-        let transaction = Transaction {
-            producer: node,
-            end: End::Open,
-            offsets: BTreeMap::new(),
-            was_struck: false,
-            end_called_at: None,
-            begun: self.now,
-            ended: None,
-            before: None,
-            state: Begun::Yes,
-            is_abandoned: false,
-        };
+        let transaction = Transaction { state: Begun::Yes, ..Transaction::new(node, self.now) };
         external
             .all
             .insert(self.now, Observed { transaction, asked: [false; 2], unconfirmed: SortedSet::new() });

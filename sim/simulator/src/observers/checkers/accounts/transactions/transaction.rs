@@ -60,6 +60,21 @@ pub struct Transaction {
 }
 
 impl Transaction {
+    pub(super) fn new(producer: NodeId, begun: LogicalTime) -> Transaction {
+        Transaction {
+            producer,
+            end: End::Open,
+            offsets: BTreeMap::new(),
+            was_struck: false,
+            end_called_at: None,
+            begun,
+            ended: None,
+            before: None,
+            state: Begun::NotYet,
+            is_abandoned: false,
+        }
+    }
+
     /// Returns whether `read_committed` consumers are allowed to see the transaction's records. They are if
     /// `commitTransaction()` has succeeded, is still in progress, or threw and left the outcome unknown.
     pub fn may_count(&self) -> bool {
