@@ -58,7 +58,7 @@ pub struct Anomaly {
     pub by_loss: usize,
 }
 
-/// Returns the offsets that a `poll` has skipped or repeats. It starts at `from`, and the one before ended at `previous`.
+/// Returns where a `poll` skips or repeats offsets. It starts at `from`, and the one before ended at `previous`.
 pub(super) fn jumps(
     previous: Option<Offset>,
     from: Offset,

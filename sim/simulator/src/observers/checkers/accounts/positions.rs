@@ -73,7 +73,7 @@ pub struct Advance<'a> {
     pub expected: Offset,
     /// Whether the consumer has begun at a position of a deleted topic.
     pub has_kept_position: bool,
-    /// Whether the `poll` has returned a committed batch, and is the first to do so in its leader epoch or after a loss.
+    /// Whether the `poll` is the first to return a committed batch in its leader epoch, or after a loss.
     pub is_in_new_history: bool,
     /// Whether the partition has lost committed records since the consumer last received a committed batch.
     pub follows_loss: bool,

@@ -382,7 +382,7 @@ impl ClientResults {
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
             agree(start_is_told::INFO.name, of_this(&self.late_starts), true);
             agree(reset_for_cause::INFO.name, of_this(&self.unjustified_resets), true);
-            // These two checkers may report more. `committed-read` identifies records by their batch, and this code only
+            // These checkers may report more. `committed-read` identifies records by their batch, and this code only
             // by a short, unique value. `definite-error` also searches the logs for records that nobody has read.
             for (property, found) in
                 [(committed_read::INFO.name, &self.uncommitted), (definite_error::INFO.name, &self.refused)]

@@ -46,7 +46,7 @@ pub struct Ledger {
     unanswered: Unanswered,
     pub(crate) retried: RetriedBatches,
     pub(crate) rewritten: RewrittenBatches,
-    /// For each `send()` call without a result, and each offset with which a broker has acknowledged it: the batch there.
+    /// For each open `send()` call and each offset with which a broker has acknowledged it: the batch there.
     pub(super) acknowledged: SortedMap<(SendId, Offset), Stored>,
     /// The `send()` calls that were acknowledged with the offset of another batch, each with the CRCs of its own batch.
     pub(super) mistaken: SortedMap<SendId, Vec<u32>>,

@@ -220,7 +220,7 @@ fn offset_of_deleted_topic(run: &Run<'_>, violation: &Finding) -> Option<String>
                 // The consumer takes a position beyond the end of its leader epoch for a truncation.
                 Delivery::PositionReset { partition: reset, from, to } if *reset == partition => from
                     .as_ref()
-                    .filter(|from| positions.is_empty() && *from > to && *to > violation.offset()),
+                    .filter(|from| !positions.contains_key(node) && *from > to && *to > violation.offset()),
                 _ => None,
             };
             if let Some(from) = kept
