@@ -87,7 +87,10 @@ impl CauseSearch<'_> {
         known: &[&'static Known],
     ) -> Option<FixingChanges> {
         let holding = |known: &mut dyn Iterator<Item = &&'static Known>| {
-            let fixes = known.copied().map(FixingChanges::flaw);
+            // A flaw that lacks its mark cannot be named, so it needs no rerun.
+            let possible =
+                known.filter(|known| known.evidence.is_replayed() || self.evidence(known).is_some());
+            let fixes = possible.copied().map(FixingChanges::flaw);
             fixes.filter(|fix| self.holds(fix)).collect::<Vec<_>>()
         };
         let one_known = || holding(&mut known.iter());
@@ -162,9 +165,7 @@ impl CauseSearch<'_> {
         }
         // Also rerun the failing scenario on each later Kafka release as a whole. Applying only its behaviour changes
         // may not be enough, because they may need message fields that the older release lacks.
-        let releases = later_releases(self.base)
-            .skip(1)
-            .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
+        let releases = later_releases(self.base).skip(1).map(FixingChanges::upgrade);
         let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
         let holds = |fix: &FixingChanges| self.holds(fix);
         let mut fixes =
@@ -228,8 +229,8 @@ impl CauseSearch<'_> {
     /// timing too much to confirm an upgrade. An upgrade changes a run from its start. The change is therefore tested
     /// in the later release with all other rules as in the failing one, where the runs are equal until it decides.
     fn by_rule_with_later_requests(&self, changes: &[Change]) -> Option<FixingChanges> {
-        let upgrade = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
-        let releases = later_releases(self.base).skip(1).filter(|release| self.holds(&upgrade(*release)));
+        let releases =
+            later_releases(self.base).skip(1).filter(|release| self.holds(&FixingChanges::upgrade(*release)));
         for release in releases.take(MOST_TESTED) {
             let case = with_requests_of(self.base, release)?;
             let Some(search) = self.of_same_violation_in(&case) else { continue };
@@ -240,7 +241,7 @@ impl CauseSearch<'_> {
             self.events_left.set(search.events_left.get());
             if let Some(found) = found {
                 let support = search.support(&found);
-                let fix = FixingChanges { rules: found.rules, ..upgrade(release) };
+                let fix = FixingChanges { rules: found.rules, ..FixingChanges::upgrade(release) };
                 self.tested.borrow_mut().push((fix.clone(), support));
                 return Some(fix);
             }
@@ -257,10 +258,9 @@ impl CauseSearch<'_> {
     fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
-        let fix = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
         let before = later_releases(self.base).take_while(|release| *release != change.since).last()?;
-        let fixed = fix(change.since);
-        (!self.holds(&fix(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
+        let fixed = FixingChanges::upgrade(change.since);
+        (!self.holds(&FixingChanges::upgrade(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
             .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
@@ -316,14 +316,13 @@ impl CauseSearch<'_> {
     fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = later_releases(self.base).skip(1).take_while(|release| *release != last);
-        let mut earlier =
-            earlier.map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
+        let mut earlier = earlier.map(FixingChanges::upgrade);
         let fix =
             self.with_deciding_rules(earlier.find(|fix| self.holds(fix) && self.is_confirmed(fix))?, changes);
         (!fix.rules.is_empty() && fix.rules.len() < several.rules.len()).then_some(fix)
     }
 
-    /// Minimizes a candidate fix (`cure`) that consists of several changes, by removing the changes without which the
+    /// Minimizes a candidate fix that consists of several changes, by removing the changes without which the
     /// failing run still passes. Returns `None` if the fix does not reliably prevent the failure, which is tested by
     /// reruns with different timing.
     fn needed(&self, fix: FixingChanges) -> Option<FixingChanges> {
@@ -340,7 +339,7 @@ impl CauseSearch<'_> {
         self.is_confirmed(&fix).then(|| fewest(fix, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// Finds out why an upgrade to a later Kafka release (`cure`) makes the failing run pass. Reruns the test case on
+    /// Finds out why an upgrade to a later Kafka release makes the failing run pass. Reruns the test case on
     /// that release several times, each time with one of the release's behaviour changes undone. Returns the upgrade,
     /// with a list of the changes without which the failure comes back.
     fn with_deciding_rules(&self, fix: FixingChanges, changes: &[Change]) -> FixingChanges {
@@ -352,7 +351,7 @@ impl CauseSearch<'_> {
         };
         let with_rules =
             FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..fix.clone() };
-        // Cache the test results of `cure` for `with_rules` too, because their reruns would be identical. Both fixes
+        // Cache the test results of `fix` for `with_rules` too, because their reruns would be identical. Both fixes
         // upgrade to the same Kafka release. `with_rules` only adds the names of the behaviour changes that prevent the
         // failure.
         let support = self.support(&fix);

@@ -75,9 +75,7 @@ fn info(rule: &str) -> &'static RuleInfo {
 
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Change { rule: behaviour_name, to: new_value, source: kafka_issue, since: first_release, .. } =
-            self;
-        write!(f, "{behaviour_name}: {new_value} ({kafka_issue}, {first_release})")
+        write!(f, "{}: {} ({}, {})", self.rule, self.to, self.source, self.since)
     }
 }
 

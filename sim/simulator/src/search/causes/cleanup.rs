@@ -1,7 +1,7 @@
 //! Finds out whether a scenario deletes or compacts records, and changes it so that it deletes none.
 
 use super::case::Case;
-use super::prevention::replace_steps;
+use super::prevention::{all_steps, replace_steps};
 use crate::scenarios::file::Scenario;
 use crate::scenarios::step::Step;
 use crate::scenarios::words::Setting;
@@ -14,17 +14,13 @@ fn has_compacted_topic(plan: &Scenario) -> bool {
     let compacts =
         |policy: Option<&Setting>| policy.is_some_and(|Setting(policy)| policy.contains("compact"));
     let mut topics = plan.cluster.topics.0.iter().filter(|(name, _)| !name.starts_with("__"));
-    let mut is_compacted = compacts(plan.cluster.settings.get("log.cleanup.policy"))
-        || topics.any(|(_, spec)| compacts(spec.settings.get(POLICY)));
-    replace_steps(&plan.steps, &mut |step| {
-        is_compacted |= match step.bare() {
+    compacts(plan.cluster.settings.get("log.cleanup.policy"))
+        || topics.any(|(_, spec)| compacts(spec.settings.get(POLICY)))
+        || all_steps(&plan.steps).iter().any(|step| match step.bare() {
             Step::CreateTopic(create) => compacts(create.spec.settings.get(POLICY)),
             Step::Set(change) => compacts(change.settings.get(POLICY).and_then(Option::as_ref)),
             _ => false,
-        };
-        Vec::new()
-    });
-    is_compacted
+        })
 }
 
 /// Returns whether a scenario compacts an application's topic, or sets how long the internal topics keep tombstones.
@@ -49,11 +45,9 @@ fn is_retention_limit(name: &str) -> bool {
 pub(super) fn without_deletion(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     plan.cluster.settings.0.retain(|(name, _)| !is_retention_limit(name));
-    plan.cluster
-        .topics
-        .0
-        .iter_mut()
-        .for_each(|(_, topic)| topic.settings.0.retain(|(name, _)| !is_retention_limit(name)));
+    for (_, topic) in &mut plan.cluster.topics.0 {
+        topic.settings.0.retain(|(name, _)| !is_retention_limit(name));
+    }
     plan.steps = replace_steps(&plan.steps, &mut |step| {
         let mut step = step.clone();
         match step.bare_mut() {

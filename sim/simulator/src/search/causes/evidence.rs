@@ -136,6 +136,11 @@ impl Evidence {
         matches!(self.source, Source::Mark { .. })
     }
 
+    /// Returns whether finding this evidence takes a rerun.
+    pub(super) fn is_replayed(&self) -> bool {
+        matches!(self.source, Source::Replay(_) | Source::ReplayForAnyFailure(_))
+    }
+
     /// Searches a failing run for this evidence of `flaw`, which usually `violates` these properties.
     pub(super) fn find(&self, flaw: &str, violates: &[&str], run: &Run<'_>) -> Option<Shown> {
         let sentence = match self.source {

@@ -195,13 +195,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Violates(property) => write!(f, "{property}"),
-            Failure::Loses(loss) => {
-                write!(
-                    f,
-                    "the loss of records that {setting_or_fault} allows",
-                    setting_or_fault = loss.name()
-                )
-            }
+            Failure::Loses(loss) => write!(f, "the loss of records that {} allows", loss.name()),
         }
     }
 }

@@ -231,7 +231,7 @@ fn change_of_kafka(finding: &mut Finding, fallback: &Fallback<'_>) -> Option<Fix
     if let Some(default) = defaults.find(|default| default.since > run.case.release)
         && matches!(outcome_in(default.since), Some(RerunOutcome::Prevented { .. }))
     {
-        return Some(FixingChanges { release: Some(default.since), ..FixingChanges::default() });
+        return Some(FixingChanges::upgrade(default.since));
     }
     let newest = later_releases(run.case).last().expect("the release of the case can run it");
     if newest == run.case.release || outcome_in(newest) == Some(RerunOutcome::Fails) {

@@ -97,6 +97,11 @@ impl FixingChanges {
         FixingChanges { known: vec![known], ..FixingChanges::default() }
     }
 
+    /// Returns a fix that consists of an upgrade to a later release.
+    pub(super) fn upgrade(release: Release) -> FixingChanges {
+        FixingChanges { release: Some(release), ..FixingChanges::default() }
+    }
+
     /// Returns the test case with this fix applied. Returns `None` if the fix prevents a known Kafka bug that cannot
     /// occur in this test case.
     ///
@@ -142,10 +147,9 @@ impl fmt::Display for FixingChanges {
         if let (Some(release), true) = (release, rules.is_empty()) {
             parts.push(format!("an unidentified change in Kafka {release}"));
         }
-        parts.extend(known.iter().map(|known| {
-            let (bug_name, kafka_issue) = (known.name, known.source);
-            format!("avoiding the known Kafka flaw {bug_name} ({kafka_issue})")
-        }));
+        for Known { name, source, .. } in known {
+            parts.push(format!("avoiding the known Kafka flaw {name} ({source})"));
+        }
         f.write_str(&parts.join(" together with "))?;
         match (release, rules.is_empty()) {
             (Some(_), false) => {
@@ -202,10 +206,7 @@ impl fmt::Display for Reason {
             Reason::MendedBy(kafka_changes) => {
                 let is_only_known = kafka_changes.rules.is_empty() && kafka_changes.release.is_none();
                 match (&kafka_changes.known[..], is_only_known) {
-                    ([known], true) => {
-                        let (bug_name, kafka_issue) = (known.name, known.source);
-                        write!(f, "known flaw {bug_name} ({kafka_issue})")?;
-                    }
+                    ([known], true) => write!(f, "known flaw {} ({})", known.name, known.source)?,
                     _ => write!(f, "fixed by {kafka_changes}")?,
                 }
                 let mut links = kafka_changes.known.iter().map(|known| known.link());

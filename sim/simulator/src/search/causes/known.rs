@@ -177,14 +177,10 @@ impl Known {
                 format!("In Kafka {release} and later, newly created KRaft clusters do not have this flaw.")
             }
         };
+        let Known { name, source, about, .. } = self;
         vec![
-            format!(
-                "Known flaw {name} ({kafka_issue}): {description} {affected_releases}",
-                name = self.name,
-                kafka_issue = self.source,
-                description = self.about
-            ),
-            format!("Explanation and evidence: {documentation_link}", documentation_link = self.link()),
+            format!("Known flaw {name} ({source}): {about} {affected_releases}"),
+            format!("Explanation and evidence: {}", self.link()),
         ]
     }
 }

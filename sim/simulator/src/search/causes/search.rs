@@ -75,6 +75,8 @@ pub struct CauseSearch<'a> {
     /// The failing scenario is rerun unchanged, but with different timing, to see how reliably it fails. For each
     /// timing that has been tried, this cache stores whether the failure occurred again.
     pub(super) recurrences: RefCell<SortedMap<Variation, bool>>,
+    /// The candidate fixes with which the failing run has been repeated, and whether each has prevented the failure.
+    tried: RefCell<Vec<(FixingChanges, bool)>>,
     /// A cache of test results for candidate fixes. Each fix was tested by rerunning the failing scenario with
     /// different timing. The result is `None` if the reruns did not confirm the fix.
     pub(super) tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
@@ -124,26 +126,28 @@ impl<'a> CauseSearch<'a> {
     }
 
     /// Returns a new search for the same failure, for which a violation in another partition is no recurrence.
-    pub(super) fn in_partition(&self) -> CauseSearch<'a> {
+    pub(super) fn in_partition(&self) -> CauseSearch<'_> {
         CauseSearch {
             only_partition: self.violation.as_ref().map(Finding::partition),
-            events_left: self.events_left.clone(),
-            trusts_recognition: self.trusts_recognition,
-            limit: self.limit,
-            ..CauseSearch::prepare(self.base, self.left, self.judge, self.budget, self.ends_early)
+            ..self.for_case(self.base)
         }
     }
 
     /// Returns a search for this violation in another test case, if that violates the property in the same partition.
     pub(super) fn of_same_violation_in<'b>(&'b self, case: &'b Case) -> Option<CauseSearch<'b>> {
         let partition = self.violation.as_ref()?.subject.partition;
-        let search = CauseSearch {
+        let search = self.for_case(case);
+        (search.violation.as_ref()?.subject.partition == partition).then_some(search)
+    }
+
+    /// Returns a new search for the same failure in `case`, with the limits of this one.
+    fn for_case<'b>(&'b self, case: &'b Case) -> CauseSearch<'b> {
+        CauseSearch {
             events_left: self.events_left.clone(),
             trusts_recognition: self.trusts_recognition,
             limit: self.limit,
             ..CauseSearch::prepare(case, self.left, self.judge, self.budget, self.ends_early)
-        };
-        (search.violation.as_ref()?.subject.partition == partition).then_some(search)
+        }
     }
 
     fn prepare(
@@ -184,6 +188,7 @@ impl<'a> CauseSearch<'a> {
             schedule,
             alike: OnceCell::new(),
             recurrences: RefCell::default(),
+            tried: RefCell::default(),
             tested: RefCell::default(),
             events_left: Cell::new(u64::MAX),
             limit: Limit::NONE,
@@ -294,17 +299,22 @@ impl<'a> CauseSearch<'a> {
         })
     }
 
-    /// Reruns the failing scenario with a candidate fix (`cure`), such as a behaviour change of a later Kafka release.
+    /// Reruns the failing scenario with a candidate fix, such as a behaviour change of a later Kafka release.
     /// Returns whether the failure is gone.
     pub(super) fn holds(&self, fix: &FixingChanges) -> bool {
-        fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case))
+        if let Some((_, holds)) = self.tried.borrow().iter().find(|(tried, _)| tried == fix) {
+            return *holds;
+        }
+        let holds = fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case));
+        self.tried.borrow_mut().push((fix.clone(), holds));
+        holds
     }
 
-    /// Returns whether the candidate fix `cure` prevents the failure with every seed that is known to fail. That
+    /// Returns whether the candidate fix prevents the failure with every seed that is known to fail. That
     /// includes the original seed.
     pub(super) fn holds_from_other_seeds(&self, fix: &FixingChanges) -> bool {
         let Some(case) = fix.applied_to(self.base) else { return false };
-        self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed)))
+        self.holds(fix) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed)))
     }
 
     /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]). A run

@@ -133,12 +133,12 @@ impl FailingRun<'_> {
 /// Describes in a sentence how a record was lost. Returns `None` if it was not lost.
 fn how_lost(record: &AuditedRecord) -> Option<String> {
     let RecordFate::Lost { declared, how } = &record.fate else { return None };
-    let (record, how_it_was_lost) = (&record.name, how);
+    let record = &record.name;
     Some(match declared {
         Some(setting_or_fault) => {
-            format!("{record} is lost (allowed by {setting_or_fault}): {how_it_was_lost}.")
+            format!("{record} is lost (allowed by {setting_or_fault}): {how}.")
         }
-        None => format!("{record} is lost: {how_it_was_lost}."),
+        None => format!("{record} is lost: {how}."),
     })
 }
 
@@ -161,15 +161,21 @@ fn slice_lines(
     let (mut selected, seen_at) = events(&gone.result, failure, causes, deciding);
     let is_reported =
         |step: &Step| is_fault(step) || failure.is_of_liveness() && matches!(step, Step::Produce(_));
-    for (index, heading, at) in headings(gone) {
-        if at <= seen_at && needed.contains(&index.1) && is_reported(&steps[index.1]) {
-            let text = heading.to_owned();
-            let (event, who, decided, part, entry) = (None, String::new(), None, Part::Step, index.0);
-            selected.push((index.0, SliceEvent { at, event, who, text, decided, part, entry }));
+    let entries = gone.result.world.recorder.entries();
+    // A snapshot precedes each step, so the step's heading is among the entries between two snapshots.
+    for pair in gone.forks.windows(2) {
+        let step = pair[0].step;
+        let mut own = pair[0].world.recorder.entries().len()..pair[1].world.recorder.entries().len();
+        if let Some(index) = own.find(|index| matches!(entries[*index], Entry::Step { .. }))
+            && needed.contains(&step)
+            && is_reported(&steps[step])
+        {
+            selected
+                .extend(Some(of_entry(index, &entries[index], Part::Step)).filter(|step| step.at <= seen_at));
         }
     }
-    selected.shared_sort_by_key(|(index, one)| (one.at, *index));
-    shorten(selected.into_iter().map(|(_, one)| one).collect(), deciding)
+    selected.shared_sort_by_key(|event| (event.at, event.entry));
+    shorten(selected, deciding)
 }
 
 /// Returns the events that led to a failure, taken from the event log of a finished run. The result does not include
@@ -177,17 +183,17 @@ fn slice_lines(
 pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<SliceEvent> {
     let deciding = deciding_event(result, failure);
     let (selected, _) = events(result, failure, causes, deciding);
-    shorten(selected.into_iter().map(|(_, one)| one).collect(), deciding)
+    shorten(selected, deciding)
 }
 
-/// Returns the events that led to a failure, and the time at which the failure was detected. Each event comes with its
-/// index in the list of all recorded events of the run. `deciding` is the index of the event that decided the failure.
+/// Returns the events that led to a failure, and the time at which the failure was detected. `deciding` is
+/// the index of the event that decided the failure.
 fn events(
     result: &RunResult,
     failure: &Failure,
     causes: &BTreeMap<EventId, EventId>,
     deciding: Option<usize>,
-) -> (Vec<(usize, SliceEvent)>, Time) {
+) -> (Vec<SliceEvent>, Time) {
     let entries = result.world.recorder.entries();
     let name = record(result, failure);
     let violation = failure.first_violation(result);
@@ -298,14 +304,12 @@ fn events(
             give(index, if line.is_of(LEADS) { Part::Election } else { Part::Cause });
         }
     }
-    let mut selected: Vec<(usize, SliceEvent)> =
-        parts.iter().map(|(index, part)| (*index, of_entry(*index, &entries[*index], *part))).collect();
+    let mut selected: Vec<SliceEvent> =
+        parts.iter().map(|(index, part)| of_entry(*index, &entries[*index], *part)).collect();
     let more =
         result.violations.iter().filter(|own| *failure == Failure::Violates(own.property)).skip(1).count();
-    let claim = format!("VIOLATED {}", failure.name());
-    if let Some((_, first)) =
-        selected.iter_mut().find(|(_, one)| one.part == Part::Claim && one.text.starts_with(&claim))
-    {
+    let is_claim = |event: &&mut SliceEvent| matches!(&entries[event.entry], Entry::Violated { property, .. } if *property == failure.name());
+    if let Some(first) = selected.iter_mut().find(is_claim) {
         match more {
             0 => {}
             1 => first.text += " (this property is violated 1 more time later)",
@@ -359,46 +363,31 @@ fn chain(roots: &SortedSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> Sor
     chain
 }
 
-/// Returns the line for the entry at `index` of the run's event log, which must be an event or a violation.
+/// Returns the line for the entry at `index` of the run's event log, which must be an event, a step or a violation.
 pub fn of_entry(index: usize, story: &Entry, part: Part) -> SliceEvent {
-    let entry = index;
+    let plain = |at, text| SliceEvent {
+        at,
+        event: None,
+        who: String::new(),
+        text,
+        decided: None,
+        part,
+        entry: index,
+    };
     match story {
-        Entry::Line(line) => {
-            let Line { at, event, who, decided, .. } = line;
-            let text = line.text();
-            SliceEvent {
-                at: *at,
-                event: Some(*event),
-                who: who.clone(),
-                text,
-                decided: *decided,
-                part,
-                entry,
-            }
-        }
+        Entry::Line(line) => SliceEvent {
+            event: Some(line.event),
+            who: line.who.clone(),
+            decided: line.decided,
+            ..plain(line.at, line.text())
+        },
+        Entry::Step { at, heading } => plain(*at, heading.clone()),
         Entry::Violated { at, property, report } => {
             let text = report.last().map_or(String::new(), |last| format!(": {last}"));
-            let text = format!("VIOLATED {property}{text}");
-            SliceEvent { at: *at, event: None, who: String::new(), text, decided: None, part, entry }
+            plain(*at, format!("VIOLATED {property}{text}"))
         }
-        _ => unreachable!("the explanation of a failure contains only recorded events and violations"),
+        _ => unreachable!("the explanation of a failure contains only recorded events, steps and violations"),
     }
-}
-
-/// Finds the heading that marks the start of each scenario step in the run's event log. Returns `((index in the event
-/// log, index of the step), heading text, time)` for each heading.
-fn headings(gone: &Gone) -> Vec<((usize, usize), &str, Time)> {
-    let entries = gone.result.world.recorder.entries();
-    let before = gone.forks.iter().map(|fork| (fork.step, fork.world.recorder.entries().len()));
-    let places: Vec<(usize, usize)> = before.collect();
-    let heading = |pair: &[(usize, usize)]| {
-        let ((step, from), (_, until)) = (pair[0], pair[1]);
-        entries[from..until].iter().enumerate().find_map(|(place, entry)| match entry {
-            Entry::Step { at, heading } => Some(((from + place, step), heading.as_str(), *at)),
-            _ => None,
-        })
-    };
-    places.windows(2).filter_map(heading).collect()
 }
 
 /// Returns whether a step acts on the cluster (a fault or an operator action), rather than letting time pass or sending
