@@ -10,6 +10,7 @@ use super::deciding_event::{decision_of, marked_event};
 use super::failing_run::{FailingRun, is_routine, lines};
 use super::failure::{Failure, names_of};
 use super::fixing_changes::{FixingChanges, Reason};
+use super::known::Known;
 use super::rerun::{RerunOutcome, Reruns};
 use super::scenario_causes::adjustment::{Adjustment, adjusted};
 use super::scenario_causes::fallback::Fallback;
@@ -18,6 +19,7 @@ use super::search::CauseSearch;
 use super::slice::{Part, SliceEvent, of_entry};
 use super::support::Support;
 use super::triggers::WrongTriggers;
+use crate::observers::marks::Mark;
 use crate::observers::trace::Zoom;
 use crate::scenarios::run::RunResult;
 use kafka::collections::{Collect, SortedSet};
@@ -274,17 +276,36 @@ fn describe(
         Some([without, with]) => Some((without, with)),
         None => fixed.as_ref().map(|fixed| (run.result(), fixed)),
     };
-    let mut shown = changes.known.iter().filter_map(|known| search.evidence(known).flatten());
-    let marked = shown.find_map(|shown| marked_event(run.result(), &shown.mark?));
-    let performed = marked.or_else(|| decision_of(run.result(), failure, &changes.rules));
+    let marked = |known: &&Known| Some(event_of_mark(run.result(), known, &search.evidence(known)??.mark?));
+    let decided = |index: usize| of_entry(index, &run.result().world.recorder.entries()[index], Part::Cause);
+    let performed = changes.known.iter().find_map(marked);
+    let performed = performed.or_else(|| decision_of(run.result(), failure, &changes.rules).map(decided));
     Fix {
         changes,
         support,
         remaining: fixed.as_ref().map(Failure::all),
-        performed: performed
-            .map(|index| of_entry(index, &run.result().world.recorder.entries()[index], Part::Cause)),
+        performed,
         only_without: compared.and_then(|(without, with)| first_only_in(without, with)),
         only_with: compared.and_then(|(without, with)| first_only_in(with, without)),
+    }
+}
+
+/// Returns the event in which a node has marked a flaw. If the story has no line for it, the flaw's name stands in.
+fn event_of_mark(result: &RunResult, known: &Known, mark: &Mark) -> SliceEvent {
+    let entries = result.world.recorder.entries();
+    if let Some(index) = marked_event(result, mark) {
+        return of_entry(index, &entries[index], Part::Cause);
+    }
+    SliceEvent {
+        at: mark.at,
+        event: Some(mark.event),
+        who: result.world.nodes.name(mark.node).to_owned(),
+        text: format!("performs the known flaw {}", known.name),
+        decided: None,
+        part: Part::Cause,
+        entry: lines(result)
+            .find(|(_, line)| line.event > mark.event)
+            .map_or(entries.len(), |(index, _)| index),
     }
 }
 

@@ -97,7 +97,7 @@ fn cause(why: &Why, finding: &Finding) -> Vec<String> {
     let Some(fix) = finding.fix.as_ref().filter(|_| !finding.is_fixed_by_default()) else { return lines };
     let deciding = why.deciding_event(&finding.failure);
     let events = match &fix.performed {
-        Some(event) if deciding.is_some_and(|deciding| deciding.entry == event.entry) => Vec::new(),
+        Some(event) if deciding.is_some_and(|deciding| deciding.event == event.event) => Vec::new(),
         Some(_) => vec![("The event in which this happens", &fix.performed)],
         None if deciding.is_some() => Vec::new(),
         None => vec![
