@@ -87,13 +87,16 @@ pub(super) fn marked_event(result: &RunResult, mark: &Mark) -> Option<usize> {
 }
 
 /// Returns the index of the last recorded line before a failure that one of the changed rules has decided. Prefers the
-/// partition of the failure.
+/// deciding event, and then the partition of the failure.
 pub(super) fn decision_of(result: &RunResult, failure: &Failure, changes: &[Change]) -> Option<usize> {
     let violation = failure.first_violation(result)?;
     let is_changed = |decided: Decided| changes.iter().any(|change| change.rule == decided.rule);
     let decisions =
         lines(result).filter(|(_, line)| line.at <= violation.at && line.decided.is_some_and(is_changed));
-    decisions.max_by_key(|(_, line)| is_about(line, violation.partition)).map(|(index, _)| index)
+    let deciding = deciding_event(result, failure);
+    let rank =
+        |(index, line): &(usize, &Line)| (Some(*index) == deciding, is_about(line, violation.partition));
+    decisions.max_by_key(rank).map(|(index, _)| index)
 }
 
 /// Returns whether a line can concern a partition, because not all of its facts name another one.
