@@ -46,14 +46,6 @@ fn a_find_does_not_depend_on_the_number_of_jobs_and_replays_from_its_file() {
 }
 
 #[test]
-fn a_cause_is_found_although_skipped_steps_keep_the_failure_from_recurring() {
-    let directory = tempfile::tempdir().unwrap();
-    let lines = search(directory.path(), "--era 4.4 --seed 409000000 --trials 33");
-    let find = lines.iter().find(|line| line["seed"] == 409_000_032).expect("the last trial fails");
-    assert_eq!(find["attributed"][0]["causes"][0]["source"], "KIP-966", "{find}");
-}
-
-#[test]
 fn a_search_continues_from_the_corpus_of_all_parts() {
     let directory = tempfile::tempdir().unwrap();
     let run = |arguments: &str| {
@@ -89,9 +81,10 @@ fn a_search_continues_from_the_corpus_of_all_parts() {
 #[test]
 fn the_sum_lists_the_saved_failures_that_were_not_analysed() {
     let directory = tempfile::tempdir().unwrap();
-    let part = search(directory.path(), "--era 2.0.0 --profile durability --seed 800 --trials 40 --part 1/1")
-        .pop()
-        .unwrap();
+    // Nearly every trial fails without this check, and a round analyses only one failure of each property.
+    let arguments =
+        "--era 4.4 --profile elections --rule missing-check=replica/fetch-high-watermark --trials 16";
+    let part = search(directory.path(), &format!("{arguments} --part 1/1")).pop().unwrap();
     let file = part["not_analysed"][0]["file"].as_str().expect("a failure was not analysed");
     assert!(directory.path().join("found").join(file).is_file());
     let sum: Value = serde_json::from_slice(&trial(directory.path(), "sum --format json").stdout).unwrap();

@@ -10,14 +10,17 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::write::write;
 use simulator::search::causes::executor::Alone;
+use simulator::search::causes::limit::Limit;
 use simulator::search::explore::draw::Draws;
-use simulator::search::explore::guided::batch::Batch;
+use simulator::search::explore::guided::batch::{Batch, Candidate};
 use simulator::search::explore::guided::corpus::{Corpus, MOST_PLANS, MOST_STARTS};
 use simulator::search::explore::guided::root::Root;
 use simulator::search::explore::guided::run::{GuidedPlan, Run};
 use simulator::search::explore::guided::search::GuidedSearch;
 use simulator::search::explore::guided::states::{Area, Moment};
+use simulator::search::explore::guided::triage::analyse;
 use simulator::search::explore::part::Part;
+use simulator::search::explore::plan::GeneratedPlan;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::{BUDGET, Question};
 use std::sync::Arc;
@@ -125,4 +128,16 @@ fn an_aged_group_loses_its_offsets_only_in_an_old_release() {
     };
     assert!(failures("2.0") > 0);
     assert_eq!(failures("3.9"), 0);
+}
+
+#[test]
+fn a_cause_is_found_although_skipped_steps_keep_the_failure_from_recurring() {
+    let plan = include_str!("../checkers/found_plans/skipped-steps-hide-cause.json");
+    let scenario = Scenario::clone(&parse(Source::of("found.json", plan)).unwrap().scenario);
+    let generated = GeneratedPlan { heals_at: scenario.steps.len(), scenario, kinds: Default::default() };
+    let candidate = Candidate { generated, signature: 0, events: 0 };
+    let question = Question::read("4.4", &[], "everything", &[]).unwrap();
+    let (outcome, _) = analyse(&question, &candidate, u64::MAX, Limit::NONE);
+    let attribution = outcome.failure.expect("the run fails").attribution.expect("the analysis has no limit");
+    assert_eq!(attribution.to_string(), "at-least-once: KIP-966 (last-leader)");
 }

@@ -30,6 +30,6 @@ pub mod run;
 pub mod saved;
 pub mod search;
 pub mod states;
-mod triage;
+pub mod triage;
 
 pub use search::GuidedSearch;

@@ -176,7 +176,7 @@ pub(super) fn rerun(question: &Question, candidate: &Candidate) -> Outcome {
 
 /// Runs the scenario of a failure from the start, and looks for its causes for at most `most_events` events, and
 /// until `limit` is reached. Returns the outcome of that run, and the number of events of the analysis.
-pub(super) fn analyse(
+pub fn analyse(
     question: &Question,
     candidate: &Candidate,
     most_events: u64,
