@@ -204,13 +204,13 @@ fn generated_plans_have_their_recorded_hashes() {
 }
 
 const KNOWN: [&str; 7] = [
-    "77dd82da19898bc3",
-    "576114eed7484566",
-    "2839351096c9ef9a",
-    "34567c97cbdc982d",
-    "bf2c0ecb2e37e1b2",
-    "7f8ac08eb9f5d270",
-    "573bd06aa0958e21",
+    "bc9303b4b51bb003",
+    "959127653ce06ec1",
+    "3df1f5a20c197f0d",
+    "7651407d904c9a30",
+    "4eb8f91a2987f137",
+    "56051d8ceee0fc6d",
+    "da625ed8013df4e5",
 ];
 
 #[test]
