@@ -299,9 +299,11 @@ fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
         (include_str!("../checkers/found_plans/deletion-at-reused-offsets.json"), "reused-offsets"),
     ] {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
-        let case = Case::of(&scenario, &Era::parse("2.8").unwrap(), scenario.seed.unwrap());
-        let violated = names_of(&case.first(false).unwrap().result);
-        assert_eq!(causes(&case, &violated, &names_of).causes(), [&Cause::Known(flaw)]);
+        let question = Question::read("2.8", &[], "log", &[]).unwrap();
+        let case = Case::of(&scenario, &question.era, scenario.seed.unwrap());
+        let violated = question.fails_by(&case.first(false).unwrap().result);
+        let attribution = causes(&case, &violated, &|result| question.fails_by(result));
+        assert_eq!(attribution.causes(), [&Cause::Known(flaw)]);
     }
 }
 
