@@ -3,7 +3,6 @@
 //! The other liveness properties of groups judge only members. They would not notice a coordinator that admits nobody.
 
 use super::excuse::{can_write, is_blocked_transform, knows_nobody};
-use super::expected_errors;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::groups_seen::{GroupsSeen, current, offsets_partition};
@@ -33,8 +32,8 @@ exceptions! {
     /// GROUP_ID_NOT_FOUND has ended the membership, because the group is deleted, lost or classic. A consumer group
     /// must have existed, and a share group must have had a permitted loss in `__consumer_offsets`.
     GroupNotFound,
-    /// UNKNOWN_SERVER_ERROR has ended a consumer's membership. The run must check `expected-errors`, which judges that
-    /// error when the coordinator sends it.
+    /// UNKNOWN_SERVER_ERROR has ended a consumer's membership. `expected-errors` judges that error when the coordinator
+    /// sends it.
     ServerError,
 }
 
@@ -56,8 +55,9 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
             Absence::Refused(ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID) => {
                 context.excuses(Exception::TakenInstanceId, !is_shared)
             }
-            Absence::Refused(ErrorCode::UNKNOWN_SERVER_ERROR) => context
-                .excuses(Exception::ServerError, !is_shared && context.in_force(&expected_errors::INFO)),
+            Absence::Refused(ErrorCode::UNKNOWN_SERVER_ERROR) => {
+                context.excuses(Exception::ServerError, !is_shared)
+            }
             Absence::Refused(ErrorCode::GROUP_ID_NOT_FOUND) => {
                 let may_be_gone =
                     if is_shared { log.has_declared_loss() } else { groups.get(group).is_some() };
