@@ -177,11 +177,21 @@ impl KafkaController {
         let is_in_sync = |replica: &BrokerId| {
             may_be_outdated || known.is_some_and(|known| known.state.isr.contains(replica))
         };
-        if current.adding.iter().any(|replica| !target.contains(replica) && is_in_sync(replica)) {
+        // If all original replicas are in sync, they have as many copies as there were before the reassignment.
+        let mut original = current.replicas.iter().filter(|replica| !current.adding.contains(replica));
+        if !may_be_outdated && original.all(is_in_sync) {
+            return Ok(());
+        }
+        for replica in
+            current.adding.iter().filter(|replica| !target.contains(replica) && is_in_sync(replica))
+        {
             if self.era.rules.abandoned_reassignment.is_refused() {
                 return refuse(KafkaError::InvalidReplicaAssignment, "An in-sync replica would be deleted.");
             }
-            flaw::mark("abandoned-reassignment", Subject::of(partition));
+            flaw::mark(
+                "abandoned-reassignment",
+                Subject { broker: Some(*replica), ..Subject::of(partition) },
+            );
         }
         Ok(())
     }

@@ -374,7 +374,10 @@ impl QuorumController {
                         let message = "An in-sync replica would be deleted.";
                         return refuse(KafkaError::InvalidReplicaAssignment, message);
                     }
-                    flaw::mark("abandoned-reassignment", Subject::of(partition));
+                    for replica in state.adding.iter().filter(|replica| state.isr.contains(replica)) {
+                        let subject = Subject { broker: Some(*replica), ..Subject::of(partition) };
+                        flaw::mark("abandoned-reassignment", subject);
+                    }
                 }
                 if change.isr.is_empty() && self.allows_unclean(partition.topic) {
                     // Cancelling the reassignment leaves the ISR empty, and the topic allows unclean leader election.

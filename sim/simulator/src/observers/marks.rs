@@ -1,16 +1,13 @@
 //! Keeps the marks with which the nodes of a run have reported that they performed a known flaw ([`kafka::flaw`]).
 
+use super::checkers::observation::history::History;
+use super::checkers::observation::shared_list::SharedList;
 use crate::base::facts::EventId;
 use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::subject::Subject;
 use kafka::time::Time;
-use std::collections::VecDeque;
 use std::sync::Arc;
-
-/// The number of marks that are kept for one flaw and partition. The oldest are dropped, so that the memory of a long
-/// run is bounded. A follower that copies a compacted log can make dozens of marks in one step.
-const KEPT: usize = 256;
 
 /// One occurrence of a known flaw.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,6 +16,8 @@ pub struct Mark {
     pub subject: Subject,
     /// The node that performed the flaw.
     pub node: NodeId,
+    /// The incarnation of that node's process.
+    pub life: u32,
     /// The virtual time at which it did.
     pub at: Time,
     /// The event in which it did.
@@ -30,26 +29,36 @@ impl Mark {
     pub(crate) fn covers(&self, offset: Offset) -> bool {
         self.subject.offsets.as_ref().is_some_and(|offsets| offsets.contains(&offset))
     }
+
+    /// Returns whether the topic of the marked partition has not been deleted since. A new topic of the same name has
+    /// other logs.
+    pub(crate) fn is_of_current_topic(&self, history: &History) -> bool {
+        let new_topic = self.subject.partition.and_then(|partition| history.deleted.get(partition));
+        new_topic.is_none_or(|topic| topic.since <= self.at)
+    }
 }
 
 /// The name of a flaw, and the partition of its subject.
 type Key = (&'static str, Option<TopicPartition>);
 
-/// The latest marks of a run. A clone shares them.
+/// All marks of a run. The earliest can be the cause of a violation, so none is dropped. A clone shares them.
 #[derive(Clone, Default, Debug)]
-pub struct Marks(Arc<SortedMap<Key, Arc<VecDeque<Mark>>>>);
+pub struct Marks(Arc<SortedMap<Key, SharedList<Mark>>>);
 
 impl Marks {
-    /// Adds the marks that `node` has made in one step.
+    /// Adds the marks that the incarnation `life` of `node` has made in one step.
     #[cold]
-    pub fn add(&mut self, marked: Vec<(&'static str, Subject)>, node: NodeId, at: Time, event: EventId) {
+    pub fn add(
+        &mut self,
+        marked: Vec<(&'static str, Subject)>,
+        node: NodeId,
+        life: u32,
+        at: Time,
+        event: EventId,
+    ) {
         for (flaw, subject) in marked {
-            let marks =
-                Arc::make_mut(Arc::make_mut(&mut self.0).entry((flaw, subject.partition)).or_default());
-            if marks.len() == KEPT {
-                marks.pop_front();
-            }
-            marks.push_back(Mark { subject, node, at, event });
+            let marks = Arc::make_mut(&mut self.0).entry((flaw, subject.partition)).or_default();
+            marks.push(Mark { subject, node, life, at, event });
         }
     }
 

@@ -509,8 +509,9 @@ impl World {
             }
         }
         self.simplified.add_reported(node, now);
-        if let Some(marked) = flaw::take_marked() {
-            self.marks.add(marked, node, now, id);
+        // A cluster that serves real clients must run in bounded memory, and no search for a cause reads its marks.
+        if let Some(marked) = flaw::take_marked().filter(|_| !self.recorder.is_live()) {
+            self.marks.add(marked, node, slot.life, now, id);
         }
         self.checks.on_effects(node, &effects);
         if self.checks.follows_protocols() {

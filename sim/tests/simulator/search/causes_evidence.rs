@@ -79,6 +79,38 @@ fn what_happened_to_another_offset_or_group_is_no_evidence() {
 }
 
 #[test]
+fn a_deleted_replica_or_skipped_tombstone_is_no_evidence_for_another_record() {
+    for (name, release, flaw, offset) in [
+        ("isr/cancelled-reassignment", "2.8", "abandoned-reassignment", 1_000),
+        // The cleaner has also skipped offset 0, but that record is no tombstone.
+        ("log/deleted-key-returns-after-crash", "4.4", "skipped-tombstone", 0),
+    ] {
+        let case = builtin(name, release);
+        let mut violation = violations_of(&case).remove(0);
+        assert!(evidence(flaw, &case, Some(&violation)).is_some(), "{name}");
+        violation.subject = violation.subject.clone().at(Offset(offset));
+        assert_eq!(evidence(flaw, &case, Some(&violation)), None, "{name}");
+    }
+}
+
+#[test]
+fn the_first_of_hundreds_of_marks_is_evidence() {
+    let story = include_str!("../../../../scenarios/log/replicas-differ-deleted-key-returns.json");
+    let long_absence = story
+        .replace(r#""internal.segment.bytes": 100"#, r#""internal.segment.bytes": 19200"#)
+        .replace(
+            r#""count": 100, "distribution": "round-robin""#,
+            r#""count": 1200, "distribution": "uniform""#,
+        )
+        .replace(r#""every": "1500ms", "count": 6"#, r#""every": "10ms", "count": 2400"#)
+        .replace(r#""run_for": "10s""#, r#""run_for": "28s""#);
+    let case = found(&long_absence);
+    let violation = violations_of(&case).remove(0);
+    assert!(evidence("missed-tombstone", &case, Some(&violation)).is_some());
+    assert_eq!(evidence("missed-epoch-start", &case, Some(&violation)), None);
+}
+
+#[test]
 fn the_lost_marker_of_another_producer_is_no_evidence() {
     let text = r#"{ "title": "Only the second producer's marker is lost",
           "cluster": { "controller_at": "broker-0", "brokers": 3,

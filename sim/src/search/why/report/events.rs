@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::{PAGE, harmless};
-use simulator::search::causes::slice::SliceEvent;
+use simulator::search::causes::slice::{Part, SliceEvent};
 
 /// Formats the events that led to a failure as lines of the report.
 pub fn event_lines(selected: &[SliceEvent]) -> Vec<String> {
@@ -25,7 +25,7 @@ fn line(selected: &SliceEvent, width: usize) -> String {
         format!("   rule {kafka_behaviour_name}: {value_in_this_run}")
     });
     let (time_ms, node_name, event_text) = (selected.at.millis(), &selected.who, &selected.text);
-    let is_violation = selected.text.starts_with("VIOLATED");
+    let is_violation = selected.part == Part::Claim && selected.who.is_empty();
     let text = match selected.who.is_empty() {
         true => {
             let dashes = if selected.event.is_none() && !is_violation { "── " } else { "" };

@@ -9,6 +9,7 @@ use kafka::command::Delivery;
 use kafka::error::KafkaError;
 use kafka::ids::{CallId, ConnectionId, NodeId, Offset, TopicPartition};
 use kafka::messages::Response;
+use kafka::time::Time;
 
 /// Identifies a response while it is in flight.
 pub(crate) type ResponseId = (ConnectionId, CallId);
@@ -22,6 +23,8 @@ pub(crate) struct DeletedTopics {
 /// What the topic that replaces a deleted one has sent for a partition. All else comes from the deleted topic.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct NewTopic {
+    /// The time at which the previous topic was deleted.
+    pub since: Time,
     /// The responses that have not arrived.
     in_flight: SortedSet<ResponseId>,
     /// The clients whose latest response comes from the new topic.
@@ -50,8 +53,8 @@ impl DeletedTopics {
     }
 
     /// Called when the topic of a partition has just been deleted.
-    pub fn add(&mut self, partition: TopicPartition) {
-        self.partitions.insert(partition, NewTopic::default());
+    pub fn add(&mut self, partition: TopicPartition, now: Time) {
+        self.partitions.insert(partition, NewTopic { since: now, ..NewTopic::default() });
     }
 
     /// Called when a broker sends a response. `is_new` says whether its replica of a partition is of the new topic.

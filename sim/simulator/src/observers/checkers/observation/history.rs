@@ -209,7 +209,7 @@ impl History {
         for &partition in &gone {
             let committed_log =
                 self.committed_logs.get_mut(partition).expect("the partition was just listed");
-            self.deleted.add(partition);
+            self.deleted.add(partition, nodes.now);
             self.cleanups.remove(partition);
             self.reused.remove(partition);
             // Reset the checkers' state of the deleted partition, but keep the offset that DeleteRecords requested.

@@ -7,8 +7,9 @@ use crate::search::causes::replaced_settings::in_force_in;
 pub const FLAW: Known = Known {
     name: "expired-producer",
     source: "KIP-854",
-    about: "A leader forgets a producer whose last batch is older than producer.id.expiration.ms, even if that \
-        producer is still retrying the batch. The leader then appends the retry a second time.",
+    about: "A leader forgets a producer whose last batch is older than producer.id.expiration.ms (up to 3.3: \
+        transactional.id.expiration.ms), even if that producer is still retrying the batch. The leader then appends \
+        the retry a second time.",
     end: End::Never,
     subject: Subject::Producing,
     violates: &["exactly-once-append"],
@@ -24,7 +25,7 @@ pub const FLAW: Known = Known {
 pub const DETAILS: Details = Details {
     consequence: "a record is written twice",
     needs: "a retry of a batch that is older than `producer.id.expiration.ms`",
-    clusters: "from 3.4",
+    clusters: "from 0.11",
     description: "A leader forgets a producer when the timestamp of its last batch is older than \
         `producer.id.expiration.ms` (1 day). It accepts any sequence number from a producer that it does not know, so \
         it appends a retry of that batch a second time. A short expiration, old timestamps or a jump of the clock can \
@@ -33,8 +34,8 @@ pub const DETAILS: Details = Details {
         `ProducerAppendInfo.checkSequence` accepts the first batch of an unknown producer.",
     scenarios: &["producer/retry-after-expiry"],
     prevention: "keep `producer.id.expiration.ms` above `delivery.timeout.ms`, as the documentation of that setting \
-        advises.",
-    test: "the plan with the longest expiration. In the failing run, a replica must have forgotten the \
+        advises. Up to 3.3, the setting is `transactional.id.expiration.ms` (7 days).",
+    test: "the plan with the longest expiration. In the failing run, the leader must have forgotten the \
         producer after the first copy of the batch.",
     real_brokers: "4.4.0 wrote the record twice too.",
 };
@@ -48,7 +49,12 @@ fn without_expiry(case: &Case) -> Option<Case> {
     Some(Case { plan, ..case.clone() })
 }
 
-/// Returns whether the first copy of the violation's duplicate is among the batches that a replica has forgotten.
+/// Returns whether the first copy of the violation's duplicate is among the batches that the leader, which appended
+/// the second copy, has forgotten.
 fn is_forgotten_batch_repeated(mark: &Mark, violation: &Finding, world: &World) -> bool {
-    earlier_copies(world, violation).iter().any(|first| mark.covers(first.last_offset))
+    let history = &world.checks.history;
+    let Some(log) = history.get(violation.partition()) else { return false };
+    log.committed_at(violation.offset()).is_some_and(|again| log.has_led(mark.node, again.batch.epoch))
+        && mark.is_of_current_topic(history)
+        && earlier_copies(world, violation).iter().any(|first| mark.covers(first.last_offset))
 }

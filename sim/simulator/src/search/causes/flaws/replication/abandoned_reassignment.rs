@@ -14,7 +14,8 @@ pub const FLAW: Known = Known {
     evidence: Evidence::marked(
         &[Part::Partition],
         "At {millis} ms {node} agreed to delete an in-sync replica that a reassignment had added to {partition}.",
-    ),
+    )
+    .only_if(had_missing_record),
     without: |case| with_rule(case, "abandoned-reassignment", "refuses"),
 };
 
@@ -31,6 +32,25 @@ pub const DETAILS: Details = Details {
         With KRaft, `PartitionReassignmentRevert` checks only that the ISR does not become empty.",
     scenarios: &["isr/cancelled-reassignment"],
     prevention: "cancel or replace a reassignment only while `min.insync.replicas` original replicas are in the ISR.",
-    test: "`--rule abandoned-reassignment=refuses`.",
+    test: "`--rule abandoned-reassignment=refuses`. In the failing run, the deleted replica must have had the record.",
     real_brokers: "not reproduced.",
 };
+
+/// Returns whether the abandoned replica had the record that a violation misses. A broker that has not received its
+/// StopReplica request still has the record.
+fn had_missing_record(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let history = &world.checks.history;
+    if !mark.is_of_current_topic(history) {
+        return false;
+    }
+    if !FLAW.violates.contains(&violation.property) {
+        return true;
+    }
+    let Some(log) = history.get(violation.partition()) else { return false };
+    let Some(node) = mark.subject.broker.and_then(|broker| world.nodes.broker_node(broker)) else {
+        return false;
+    };
+    let offset = violation.offset();
+    log.cut_at(node, offset).any(|drop| drop.at >= mark.at)
+        || log.replica(node).is_some_and(|seen| offset < seen.end)
+}

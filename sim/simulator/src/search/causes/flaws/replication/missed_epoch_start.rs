@@ -2,6 +2,7 @@
 
 use crate::search::causes::cleanup::relies_on_compaction;
 use crate::search::causes::flaws::prelude::*;
+use kafka::broker::replica::view::Role;
 use kafka::ids::Offset;
 
 pub const FLAW: Known = Known {
@@ -47,10 +48,17 @@ fn without_compaction(case: &Case) -> Option<Case> {
 }
 
 /// Returns whether a leader epoch has started within the marked gap. If logs differ, they must do so in that gap.
+/// Any other violation needs the follower to have led since, because only a leader reports where an epoch ends.
 fn has_epoch_begun_earlier(mark: &Mark, violation: &Finding, world: &World) -> bool {
     let Some(gap) = &mark.subject.offsets else { return false };
     let Some(log) = world.checks.history.get(violation.partition()) else { return false };
     let epoch_before = |offset: &Offset| log.committed_with(Offset(offset.0 - 1)).map(|old| old.batch.epoch);
-    let is_related = !FLAW.violates.contains(&violation.property) || gap.contains(&violation.offset());
-    is_related && epoch_before(gap.start()) < epoch_before(gap.end())
+    let missed_epoch = epoch_before(gap.end());
+    let is_related = if FLAW.violates.contains(&violation.property) {
+        gap.contains(&violation.offset())
+    } else {
+        log.replica(mark.node).is_some_and(|seen| seen.role == Role::Leader)
+            || log.appenders.iter().any(|(epoch, node)| *node == mark.node && Some(*epoch) > missed_epoch)
+    };
+    is_related && epoch_before(gap.start()) < missed_epoch && mark.is_of_current_topic(&world.checks.history)
 }

@@ -14,6 +14,7 @@ pub const FLAW: Known = Known {
         &[Part::Partition, Part::Offsets, Part::Node, Part::Property],
         "The cleaner of {node} skipped the deleted offsets {offset} to {last_offset} of {partition}.",
     )
+    .only_if(is_restored_tombstone)
     .explaining(&["compaction-keeps-latest"]),
     without: |case| with_rule(case, "restored-records", "at-once"),
 };
@@ -33,3 +34,13 @@ pub const DETAILS: Details = Details {
         tombstone while it was below the log start offset.",
     real_brokers: "reproduced on 4.4.0.",
 };
+
+/// Returns whether the violation concerns a tombstone that has expired, and the broker has restarted since it skipped
+/// that tombstone. Only a restart restores deleted records.
+fn is_restored_tombstone(mark: &Mark, violation: &Finding, world: &World) -> bool {
+    let history = &world.checks.history;
+    let Some(cleanup) = history.cleanups.get(violation.partition()) else { return false };
+    cleanup.expired_tombstones.values().any(|offsets| offsets.contains(&violation.offset()))
+        && world.nodes.slot(mark.node).life > mark.life
+        && mark.is_of_current_topic(history)
+}

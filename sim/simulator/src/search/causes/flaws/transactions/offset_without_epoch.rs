@@ -58,11 +58,16 @@ fn with_committed_epochs(case: &Case) -> Option<Case> {
 }
 
 /// Returns whether the rejected position is past the repeated input record, and its records were committed by then.
-/// Only a former leader can lack them.
+/// Unless they were deleted, only a former leader can lack them.
 fn was_position_valid(mark: &Mark, violation: &Finding, world: &World) -> bool {
     let Some((partition, position)) = mark.subject.partition.zip(mark.subject.offset()) else { return false };
-    let last_read =
-        world.checks.history.get(partition).and_then(|log| log.committed_with(Offset(position.0 - 1)));
+    let history = &world.checks.history;
+    let Some(log) = history.get(partition) else { return false };
+    let retained_from = history.cleanups.get(partition).map_or(Offset::ZERO, |cleanup| cleanup.retained_from);
+    if position < log.deleted.max(retained_from) {
+        return false;
+    }
+    let last_read = log.committed_with(Offset(position.0 - 1));
     violation.subject.offset().is_some_and(|repeated| repeated < position)
         && last_read.is_some_and(|committed| committed.at <= mark.at)
 }
