@@ -92,7 +92,7 @@ impl Broker {
     /// Handles a request, unless a client quota delays it. The handler responds now or in a later step.
     fn handle(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
         if self.data.security.is_some() {
-            if self.lacks_entities_for(context) {
+            if self.lacks_entities() && self.data.user_of(context).is_some() {
                 return self.parked.push((context, request));
             } else if !self.authenticate(context, &request, env) {
                 return;

@@ -60,7 +60,9 @@ use crate::config::{BrokerConfig, LogDirsConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
-use crate::ids::{BrokerEpoch, BrokerId, CallId, ControllerEpoch, NodeId, Offset, TopicPartition};
+use crate::ids::{
+    BrokerEpoch, BrokerId, CallId, ConnectionId, ControllerEpoch, NodeId, Offset, TopicPartition,
+};
 use crate::log::partition_log::PartitionLog;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, EpochQuestion};
@@ -226,12 +228,16 @@ impl Broker {
         self.control.is_running() && !self.control.is_closing()
     }
 
-    /// Returns whether the broker serves requests, and neither a client quota nor a login can delay one.
+    /// Returns whether a quota or a login may keep the next request on a connection from its handler, for a time or
+    /// for good.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn handles_requests_at_once(&self) -> bool {
-        self.is_serving() && self.data.security.is_none() && self.data.replicas.client_quotas.is_none()
+    #[inline]
+    pub fn holds_back_request(&self, client: NodeId, connection: ConnectionId) -> bool {
+        let security = self.data.security.as_deref();
+        self.muted_until(connection).is_some()
+            || security.is_some_and(|security| self.lacks_entities() || !security.admits(client, connection))
     }
 
     /// Returns whether the broker has closed its ports to shut down.

@@ -17,7 +17,7 @@ use crate::common::sasl::{Accounts, Mechanism};
 use crate::config::SecurityConfig;
 use crate::era::{Era, Release, ReleaseRange};
 use crate::error::ErrorCode;
-use crate::ids::ConnectionId;
+use crate::ids::{ConnectionId, NodeId};
 use crate::messages::api_error::ApiError;
 use crate::messages::api_versions::ApiVersionsResponse;
 use crate::messages::error_codes::{ErrorCodes, ErrorField};
@@ -136,6 +136,20 @@ impl Logins {
 
     pub fn deadline(&self) -> Option<Time> {
         self.failures.front().map(|(at, ..)| *at)
+    }
+}
+
+impl Security {
+    /// Returns whether the next request on a connection is sure to pass the login. A session with an end may be over.
+    pub fn admits(&self, client: NodeId, connection: ConnectionId) -> bool {
+        let own = self.logins.connections.get(&connection);
+        if let Some(own) = own.filter(|own| matches!(own.stage, Stage::Anything | Stage::Nothing)) {
+            return matches!(own.on_request_in_session(Time::NEVER), Verdict::Handle);
+        }
+        match self.accounts.simulated.get(&client) {
+            Some(user) => !self.accounts.invalid.contains(user),
+            None => !(self.accounts.has_sasl() && self.accounts.real.contains(&client)),
+        }
     }
 }
 

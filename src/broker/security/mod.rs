@@ -214,13 +214,10 @@ impl Broker {
         Access::of(user, &self.data.stored, (&self.data.config, &self.data.era, has_zookeeper))
     }
 
-    /// Returns whether a request must wait, because the broker has not read the ACLs and credentials from ZooKeeper
-    /// yet.
-    pub(super) fn lacks_entities_for(&self, context: RequestContext) -> bool {
+    /// Returns whether the broker needs ACLs or credentials, and has not read them from ZooKeeper yet.
+    pub(super) fn lacks_entities(&self) -> bool {
         let needs_them = self.data.config.security.has_authorizer || !self.data.initial_users().is_empty();
-        needs_them
-            && self.with_zookeeper().is_some_and(|control| !control.has_read_entities())
-            && self.data.user_of(context).is_some()
+        needs_them && self.with_zookeeper().is_some_and(|control| !control.has_read_entities())
     }
 
     /// Handles as much of a request as its user may do.

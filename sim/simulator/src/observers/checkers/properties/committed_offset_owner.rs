@@ -20,7 +20,8 @@ pub(crate) const INFO: Property = Property {
          the group",
     broken: "a consumer commits an offset for a partition that it does not own",
     also_called: "CommittedOffsetOwner",
-    scope: "It does not apply to a consumer that assigns its own partitions.",
+    scope: "It does not apply to a consumer that assigns its own partitions, nor to a commit that a quota \
+         delays.",
     exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::committed_offset_owner)
 };
@@ -70,7 +71,9 @@ impl CommittedOffsetOwner {
         self.foreign.retain(|commit| commit.exchange.client != exchange.client);
         let membership = nodes.member(exchange.client).map(|member| &member.membership);
         let Some(membership) = membership.filter(|membership| !membership.is_alone()) else { return };
-        let broker = nodes.broker(exchange.server).filter(|broker| broker.handles_requests_at_once());
+        let broker = nodes
+            .broker(exchange.server)
+            .filter(|broker| broker.is_serving() && !exchange.is_held_back(nodes));
         let Some(group) = broker.and_then(|broker| GroupView::of(broker.groups(), &request.group)) else {
             return;
         };

@@ -97,7 +97,7 @@ pub fn add_demands(server: &Process, (request, version): (&Request, i16), demand
         }
     }
     let Process::Broker(broker) = server else { return };
-    if !broker.handles_requests_at_once() {
+    if !broker.is_serving() {
         return;
     }
     match request {
@@ -147,6 +147,9 @@ impl Exchanges {
         let server = nodes.slot(exchange.server);
         self.latest = Some((exchange.reply_to, event));
         self.immediate.clear();
+        if exchange.is_held_back(nodes) {
+            return;
+        }
         add_demands(&server.process, request, &mut self.immediate);
         if self.immediate.iter().all(|demand| demand.required.is_only_for_immediate_response()) {
             return;

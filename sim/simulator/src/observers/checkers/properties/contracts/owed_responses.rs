@@ -34,10 +34,9 @@ impl OwedResponse {
     fn of(exchange: Exchange, request: &Request, nodes: &Nodes) -> Option<OwedResponse> {
         let api = request.api();
         let may_wait = matches!(api, ApiKey::JoinGroup | ApiKey::SyncGroup | ApiKey::TxnOffsetCommit);
-        let group = group_of(request).filter(|_| !may_wait)?;
+        let group = group_of(request).filter(|_| !may_wait && !exchange.is_held_back(nodes))?;
         let server = nodes.slot(exchange.server);
-        let groups =
-            nodes.broker(exchange.server).filter(|broker| broker.handles_requests_at_once())?.groups();
+        let groups = nodes.broker(exchange.server).filter(|broker| broker.is_serving())?.groups();
         let partition = partition_of_group(groups, group);
         (server.era.rules.group_coordinator.is_new() && groups.coordinates(partition.partition))
             .then(|| OwedResponse { exchange, life: server.life, api, group: Arc::clone(group), partition })
@@ -73,8 +72,7 @@ impl OwedResponses {
     /// Reports the requests that a node has not answered in its last step, although they have nothing to wait for.
     pub fn check(&mut self, node: NodeId, context: &mut Context<'_>) {
         let nodes = context.nodes;
-        let broker =
-            nodes.broker(node).filter(|broker| broker.handles_requests_at_once() && !broker.is_closing());
+        let broker = nodes.broker(node).filter(|broker| broker.is_serving());
         self.0.retain(|owed| {
             if owed.exchange.server != node {
                 return true;

@@ -64,7 +64,9 @@ pub(super) struct Arrival {
 pub(super) struct Waiting {
     pub reply_to: ReplyTo,
     pub request: Request,
-    /// The partitions whose logs the request concerns. It is empty if the broker may handle the request later.
+    /// Whether the broker may handle the request in a later step than that of its arrival, or never.
+    pub is_held_back: bool,
+    /// The partitions whose logs the request concerns. It is empty if the request is held back.
     pub arrivals: Vec<Arrival>,
     pub objection: Option<Objection>,
     /// An error that `rebalance-protocol` forbids for the request, with a clause that follows "although".

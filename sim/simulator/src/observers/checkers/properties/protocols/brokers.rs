@@ -16,6 +16,7 @@ use crate::observers::checkers::properties::requests::{led, session_of, subject_
 use kafka::broker::Broker;
 use kafka::collections::SortedSet;
 use kafka::coordinator::is_internal;
+use kafka::ids::NodeId;
 use kafka::messages::{Request, Response};
 use kafka::node::{Effect, Input, ReplyTo};
 use kafka::share::{Change, SharePartitionKey};
@@ -40,7 +41,9 @@ impl BrokerSeen {
         let ProcessInput::Other(input) = input else { return };
         match input {
             Input::Request { request: Request::Fetch(_) | Request::Produce(_), .. } => {}
-            Input::Request { reply_to, request, .. } => self.on_request(*reply_to, request, broker, now),
+            Input::Request { reply_to, from, request, .. } => {
+                self.on_request(*from, *reply_to, request, broker, now)
+            }
             Input::Answer { call, answer } => {
                 self.markers.on_answer(*call, answer.as_ref().ok(), &mut self.logs)
             }
@@ -49,29 +52,42 @@ impl BrokerSeen {
         }
     }
 
-    fn on_request(&mut self, reply_to: ReplyTo, request: &Request, broker: &Broker, now: Time) {
+    fn on_request(
+        &mut self,
+        client: NodeId,
+        reply_to: ReplyTo,
+        request: &Request,
+        broker: &Broker,
+        now: Time,
+    ) {
         match request {
             Request::DeleteGroups(it) => self.deleted_groups.extend([it.group.clone()]),
             Request::OffsetDelete(it) => self.deleted_groups.extend([it.group.clone()]),
             _ => {}
         }
         let mut arrivals = coordinator_responses::arrivals(request, broker, &self.logs);
+        let is_held_back = !broker.is_serving() || broker.holds_back_request(client, reply_to.connection);
         let mut objection = match session_of(request) {
-            Some(session) => self.shares.on_request(reply_to, session, broker),
+            Some(session) => {
+                let is_order_known =
+                    !is_held_back && self.waiting.iter().all(|earlier| !earlier.is_held_back);
+                self.shares.on_request(reply_to, session, is_order_known)
+            }
             None if arrivals.is_empty() => return,
             None => rebalance_protocol::objection(request, broker.groups()),
         };
         let mut misleading_error = None;
-        if broker.handles_requests_at_once() {
-            misleading_error = rebalance_protocol::misleading_error(request, broker.groups());
-            self.kept = Kept::of(request, broker.groups(), now);
-        } else {
+        if is_held_back {
             arrivals.clear();
             objection = None;
+        } else {
+            misleading_error = rebalance_protocol::misleading_error(request, broker.groups());
+            self.kept = Kept::of(request, broker.groups(), now);
         }
         self.waiting.push(Waiting {
             reply_to,
             request: request.clone(),
+            is_held_back,
             arrivals,
             objection,
             misleading_error,

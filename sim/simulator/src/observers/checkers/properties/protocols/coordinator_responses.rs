@@ -34,7 +34,7 @@ pub(crate) const INFO: Property = Property {
          the epoch of a new leader, and refuses older epochs. A leader confirms only committed markers",
     broken: "a coordinator confirms something that is not committed in its log",
     source: "KIP-98, KIP-447, KIP-848, KIP-932",
-    scope: "Brokers before 4.0, and brokers with quotas or an authorizer, are not checked.",
+    scope: "Brokers before 4.0, and requests that a quota delays, are not checked.",
     exceptions: Exception::ALL,
     ..Property::protocol(PropertyIndex::coordinator_responses, Part::Answering)
 };

@@ -169,9 +169,9 @@ impl Protocols {
                 if let Some(responses) = &mut self.responses {
                     responses.before_step(node, slot, input);
                 }
-                server.before_step(input);
+                server.before_step(input, &slot.process);
             }
-            (ProcessSeen::Controller(server), _) => server.before_step(input),
+            (ProcessSeen::Controller(server), _) => server.before_step(input, &slot.process),
             _ => {}
         }
     }

@@ -29,8 +29,8 @@ pub(crate) const INFO: Property = Property {
          until its session ends, unless it leaves, is replaced, or is evicted by a step",
     broken: "a group coordinator does not follow the rebalance protocol",
     source: "KIP-345, KIP-848, KIP-932",
-    scope: "Brokers before 3.9 are not checked. Only the sessions are checked in 3.9, and with quotas or an \
-         authorizer.",
+    scope: "Brokers before 3.9 and requests that a quota delays are not checked. Only the sessions are checked in \
+         3.9.",
     exceptions: Exception::ALL,
     ..Property::protocol(PropertyIndex::rebalance_protocol, Part::Coordinators)
 };

@@ -95,12 +95,13 @@ impl ShareSessions {
         self.members.entry((group.clone(), member.clone())).or_default()
     }
 
-    /// Returns why the request must fail, if it must.
+    /// Returns why the request must fail, if it must. `is_order_known` says whether the broker handles it at once,
+    /// and holds back no earlier request.
     pub fn on_request(
         &mut self,
         reply_to: ReplyTo,
         request: &ShareAcknowledgeRequest,
-        broker: &Broker,
+        is_order_known: bool,
     ) -> Option<Objection> {
         for (partition, batches) in &request.acknowledgements {
             let key = SharePartitionKey { group: request.group.clone(), partition: *partition };
@@ -129,8 +130,8 @@ impl ShareSessions {
                 return sessions.next_epoch.map(|_| Objection { property: &INFO, because, exception: None });
             }
         }
-        // Such a broker may refuse or delay the request, so it is unknown which session it has.
-        if !broker.handles_requests_at_once() {
+        // A request that is held back may open or close a session at any time.
+        if !is_order_known {
             sessions.next_epoch = None;
             sessions.ended = sessions.opened;
         }

@@ -22,8 +22,10 @@ use kafka::broker::Broker;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
+use kafka::messages::Request;
+use kafka::messages::produce::Acks;
 use kafka::metadata::image::MetadataImage;
-use kafka::node::Effect;
+use kafka::node::{Effect, Input, ReplyTo};
 use kafka::quorum::QuorumController;
 use std::sync::Arc;
 use step::{Received, ReplicaState, ReplicaStep, ServerStep};
@@ -33,6 +35,8 @@ use step::{Received, ReplicaState, ReplicaStep, ServerStep};
 pub(super) struct ServerSeen {
     /// The input of the current step.
     received: Received,
+    /// The unanswered Produce requests with `acks=1` that a quota or a login has held back.
+    held_back: Vec<ReplyTo>,
     voter: quorum_voters::Voter,
     leadership: quorum_leadership::Leadership,
     responses: committed_responses::Responses,
@@ -60,8 +64,17 @@ struct Replica {
 }
 
 impl ServerSeen {
-    pub fn before_step(&mut self, input: &ProcessInput) {
+    pub fn before_step(&mut self, input: &ProcessInput, process: &Process) {
         self.received = Received::of(input);
+        if let ProcessInput::Other(Input::Request {
+            reply_to, from, request: Request::Produce(produce), ..
+        }) = input
+            && produce.acks == Acks::Leader
+            && let Process::Broker(broker) = process
+            && broker.holds_back_request(*from, reply_to.connection)
+        {
+            self.held_back.push(*reply_to);
+        }
     }
 
     pub fn after_step(&mut self, finished: &FinishedStep<'_>, history: &History, report: &mut Report<'_>) {
@@ -121,7 +134,8 @@ impl ServerSeen {
     ) {
         let has_led =
             |partition| self.replicas.get(&partition).is_some_and(|known| known.state.role == Role::Leader);
-        replication_steps::check_acknowledgements(step, broker, &has_led, report);
+        replication_steps::check_acknowledgements(step, broker, &has_led, &self.held_back, report);
+        self.held_back.retain(|request| step.responses().all(|(to, _)| to != *request));
         for partition in step.changed {
             let Some(view) = broker.replica(*partition).filter(|_| !broker.is_replica_offline(*partition))
             else {

@@ -15,6 +15,7 @@ use kafka::log::leader_epochs::EpochEntry;
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::Response;
 use kafka::messages::fetch::FetchedPartition;
+use kafka::node::ReplyTo;
 use kafka::time::Time;
 
 pub(crate) const INFO: Property = Property {
@@ -27,8 +28,7 @@ pub(crate) const INFO: Property = Property {
          the last stable offset",
     broken: "a replica acts on outdated or incomplete knowledge",
     source: "KIP-497, KIP-841, KAFKA-13194, KAFKA-18991",
-    scope: "Brokers before 3.9 are not checked, and the epoch of a follower's request only from Kafka 4.0.1 on. \
-         Acknowledgements are not checked with quotas or logins.",
+    scope: "Brokers before 3.9 are not checked, and the epoch of a follower's request only from Kafka 4.0.1 on.",
     exceptions: Exception::ALL,
     ..Property::protocol(PropertyIndex::replication_steps, Part::Committing)
 };
@@ -189,17 +189,19 @@ fn needless_truncation(
 }
 
 /// Checks the Produce responses of a step. `has_led` says whether the broker led a partition before that step.
+/// `held_back` has the requests with `acks=1` that the broker did not handle when they arrived.
 pub(super) fn check_acknowledgements(
     step: &ServerStep<'_>,
     broker: &Broker,
     has_led: &dyn Fn(TopicPartition) -> bool,
+    held_back: &[ReplyTo],
     report: &mut Report<'_>,
 ) {
     for (to, response) in step.responses() {
         let Response::Produce(response) = response else { continue };
         let is_unreplicated =
             matches!(step.received, Received::UnreplicatedProduce(request) if *request == to);
-        if is_unreplicated || !broker.handles_requests_at_once() {
+        if is_unreplicated || held_back.contains(&to) || !broker.is_serving() {
             continue;
         }
         for outcome in &response.partitions {
