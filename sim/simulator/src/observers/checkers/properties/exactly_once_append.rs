@@ -10,9 +10,7 @@
 //! The property is checked only for idempotent producers, unless a scenario explicitly enables it for all producers.
 
 use crate::observers::checkers::accounts::ledger::Ledger;
-use crate::observers::checkers::findings::{
-    Context, Property, PropertyClass, PropertyIndex, exceptions, report,
-};
+use crate::observers::checkers::findings::{Context, Property, PropertyClass, PropertyIndex, report};
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::Change;
 use kafka::era::Release;
@@ -29,15 +27,8 @@ pub(crate) const INFO: Property = Property {
     scope: "A producer without idempotence is checked only if the scenario enables this property, and not with \
          LogAppendTime. A real producer is not checked in a topic that has LogAppendTime or changes the \
          compression.",
-    exceptions: Exception::ALL,
     ..Property::mechanism(PropertyIndex::exactly_once_append, Release::NEXT)
 };
-
-exceptions! {
-    /// A broker need not recognize a real producer's retry of a batch that it has deleted. The first copy must be below
-    /// the log start offset.
-    DeletedBatch,
-}
 
 #[inline]
 pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mut Context<'_>) {
@@ -45,33 +36,26 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
         return;
     }
     for index in change.committed_from..committed_log.committed.len() {
-        let Some((first, offset)) = problem(committed_log, index, context) else { continue };
+        let Some((first, offset)) = problem(committed_log, index, context.ledger) else { continue };
         report!(context, &INFO, { partition: committed_log.partition, offset },
             "{partition}: the batch at offset {first} is committed a second time at offset {offset}.");
     }
 }
 
 /// Returns the offsets of the original and the duplicate, if the committed batch at `index` repeats an earlier batch.
-fn problem(
-    committed_log: &mut CommittedLog,
-    index: usize,
-    context: &mut Context<'_>,
-) -> Option<(Offset, Offset)> {
-    let ledger = context.ledger;
+fn problem(committed_log: &mut CommittedLog, index: usize, ledger: &Ledger) -> Option<(Offset, Offset)> {
     let partition = committed_log.partition;
     let again = ledger.rewritten.as_sent(partition, &committed_log.committed.get(index)?.batch);
     let other_attempts = ledger.retried.other_attempts(partition, again.crc);
-    let first = if !other_attempts.is_empty() || ledger.once_for_all {
-        committed_log.first_copy(index, &other_attempts, ledger)?
-    } else {
-        // An external idempotent producer has sent the batch several times with the same sequence number.
-        ledger.attempts(partition, &again).filter(|attempts| attempts.is_idempotent && attempts.sent > 1)?;
-        let first = committed_log.first_copy(index, &[], ledger)?;
-        if context.excuses(Exception::DeletedBatch, first < committed_log.deleted) {
-            return None;
-        }
-        first
-    };
+    // An external idempotent producer keeps the sequence number of a batch, and so its CRC, when it retries.
+    let is_retried = !other_attempts.is_empty()
+        || ledger
+            .attempts(partition, &again)
+            .is_some_and(|attempts| attempts.is_idempotent && attempts.sent > 1);
+    if !is_retried && !ledger.once_for_all {
+        return None;
+    }
+    let first = committed_log.first_copy(index, &other_attempts, ledger)?;
     Some((first, again.base_offset))
 }
 

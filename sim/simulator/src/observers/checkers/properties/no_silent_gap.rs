@@ -9,7 +9,8 @@
 //!    because a consumer does that when it detects log truncation (KIP-320).
 //! 2. Records that a consumer has read are replaced by others at the same offsets. That happens if committed records
 //!    are lost, or if the consumer reads from a deposed leader. Up to Kafka 2.2, consumers do not validate leader
-//!    epochs. The consumer therefore keeps its position and skips the new records below it (KAFKA-7440).
+//!    epochs. The consumer therefore keeps its position and skips the new records below it (KAFKA-7440). So does
+//!    any consumer if a leader reuses the offsets of lost records within one leader epoch (known flaw `page-cache`).
 //! 3. A topic is deleted and created again. In every release the consumer keeps its position. If the new log reaches
 //!    that position before the next fetch, the consumer skips the records below it.
 //!
@@ -23,14 +24,13 @@
 
 use super::committed_read::reads_committed;
 use crate::observers::checkers::accounts::positions::Advance;
-use crate::observers::checkers::findings::{Context, Property, PropertyIndex, Subject, exceptions, report};
+use crate::observers::checkers::findings::{Context, Property, PropertyIndex, Subject, report};
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
-use crate::observers::checkers::observation::committed_log::{CommittedLog, Declared};
+use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::history::History;
 use kafka::command::Delivery;
 use kafka::ids::{NodeId, Offset};
 use kafka::log::batch::RecordBatch;
-use kafka::log::partition_log::BatchInfo;
 use std::sync::Arc;
 
 pub(crate) const INFO: Property = Property {
@@ -41,15 +41,8 @@ pub(crate) const INFO: Property = Property {
     also_called: "the property is also called NoSilentGap; Jepsen calls a violation `poll-skip`",
     source: "KIP-320",
     scope: "It does not apply to a consumer with isolation.level=read_committed.",
-    exceptions: Exception::ALL,
     ..Property::promise(PropertyIndex::no_silent_gap)
 };
-
-exceptions! {
-    /// After a permitted loss by a power failure, a new record has the offset and the leader epoch of a lost one, so a
-    /// consumer cannot tell them apart. Both must match at the first skipped offset.
-    ReusedEpoch,
-}
 
 pub fn on_poll(
     node: NodeId,
@@ -140,16 +133,6 @@ fn first_record(committed_log: &CommittedLog, cleanup: Option<&CleanupHistory>) 
     Some(first.base_offset.max(committed_log.deleted))
 }
 
-/// Returns whether offset `gap` was reused within one leader epoch, after a power failure.
-fn is_reused_in_same_epoch(gap: Offset, committed_log: &CommittedLog) -> bool {
-    let Some(now) = committed_log.committed_at(gap).map(|committed| committed.batch) else { return false };
-    let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
-    committed_log
-        .lost
-        .iter()
-        .any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
-}
-
 fn report(
     node: NodeId,
     from: Offset,
@@ -158,9 +141,6 @@ fn report(
     committed_log: &CommittedLog,
     context: &mut Context<'_>,
 ) {
-    if context.excuses(Exception::ReusedEpoch, is_reused_in_same_epoch(skipped_offset, committed_log)) {
-        return;
-    }
     let partition = committed_log.partition;
     let committed = committed_log.committed_at(skipped_offset);
     let record = committed.map(|committed| context.ledger.name(partition, &committed.batch));

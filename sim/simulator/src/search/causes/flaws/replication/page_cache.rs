@@ -12,7 +12,13 @@ pub const FLAW: Known = Known {
         stays in the ISR, and may be elected without the record.",
     end: End::In(Release::new(4, 1, 0)),
     subject: Subject::Committing,
-    violates: &["acked-durable", "leader-completeness", "candidate-completeness", "end-offset-monotone"],
+    violates: &[
+        "acked-durable",
+        "leader-completeness",
+        "candidate-completeness",
+        "end-offset-monotone",
+        "no-silent-gap",
+    ],
     evidence: Evidence::replayed_for_any_failure(|run| trusted_after_loss(run, Readmission::StayedInIsr))
         .explaining(OF_A_MISSING_RECORD),
     without: written_back,
