@@ -294,10 +294,10 @@ impl Wire {
     fn violated(&self) -> Vec<&'static str> {
         let audit = self.audit();
         let mut findings = Findings::default();
-        let Checks { history, ledger, judge, consumed, clocks, .. } = &self.checks;
+        let Checks { history, ledger, judge, clocks, .. } = &self.checks;
         let mut context = first_event(&self.nodes, ledger, &judge.force, &mut findings);
         acked_durable::finish(&audit, history, &mut context);
-        whole_transaction::finish(&audit, consumed, history, clocks, &mut context);
+        whole_transaction::finish(&audit, history, clocks, &mut context);
         committed_read::finish(&audit.written, &mut context);
         audit.application.iter().for_each(|account| at_least_once::on_application(account, &mut context));
         let all = self
@@ -391,6 +391,19 @@ fn a_batch_is_appended_at_most_as_often_as_it_was_sent_and_once_with_idempotence
         let mut wire = Wire::new();
         (0..sent).for_each(|_| _ = wire.send(&batch, Acks::All));
         (0..2).for_each(|_| _ = wire.append(&batch, true));
+        assert_eq!(wire.violated(), violated);
+    }
+}
+
+#[test]
+fn the_retry_of_a_deleted_batch_is_a_duplicate_but_the_next_batch_is_not() {
+    for (sequence, violated) in [(0, &["exactly-once-append"][..]), (1, &[][..])] {
+        let mut wire = Wire::new();
+        wire.send(&numbered("a", 0), Acks::All);
+        wire.append(&numbered("a", 0), true);
+        wire.checks.history.committed_log_mut(partition()).deleted = Offset(1);
+        wire.send(&numbered("a", sequence), Acks::All);
+        wire.append(&numbered("a", sequence), true);
         assert_eq!(wire.violated(), violated);
     }
 }

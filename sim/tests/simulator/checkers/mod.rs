@@ -42,6 +42,7 @@ mod clients;
 mod consumed;
 mod consumption_rebalances;
 mod contracts;
+mod exception_bounds;
 mod exceptions;
 mod external;
 mod external_frameworks;

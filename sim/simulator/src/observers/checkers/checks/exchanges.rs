@@ -39,6 +39,7 @@ impl Checks {
         match request.0 {
             Request::Produce(produce) => self.ledger.rewritten.on_request(exchange.server, produce, nodes),
             Request::OffsetCommit(commit) => {
+                self.ledger.transactions.on_plain_commit(commit);
                 self.checkers.committed_offset_owner.on_request(exchange, commit, &self.history, nodes);
             }
             _ => {}

@@ -11,7 +11,7 @@ use kafka::time::Time;
 impl Checks {
     /// Checks the properties that can be decided only at the end of the run.
     pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &Audit) {
-        let Checks { history, groups, consumed, clocks, positions, .. } = self;
+        let Checks { history, groups, clocks, positions, .. } = self;
         let context = &mut self.judge.context(Moment { at, event, nodes }, &self.ledger);
         acked_durable::finish(audit, history, context);
         leader_completeness::finish(history, context);
@@ -31,7 +31,7 @@ impl Checks {
         fetch_progress::finish(history, context);
         share::final_state::finish(&audit.shares, history, context);
         metadata_arrives::finish(context);
-        whole_transaction::finish(audit, consumed, history, clocks, context);
+        whole_transaction::finish(audit, history, clocks, context);
         stable_offset_arrives::finish(history, context);
         committed_read::finish(&audit.written, context);
         complete_read::finish(positions, history, context);

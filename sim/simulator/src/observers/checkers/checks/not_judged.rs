@@ -10,12 +10,14 @@
 
 use super::state::Checks;
 use crate::base::nodes::Nodes;
+use crate::observers::checkers::accounts::transactions::CoordinatorLogs;
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::properties::{
     committed_metadata, compacted_replicas_agree, compaction_keeps_latest, isr_refills, one_quorum_leader,
     protocols, quorum_high_watermark, retention_allows, unfenced_isr, whole_transaction,
 };
+use kafka::collections::Collect;
 use kafka::config::TopicConfig;
 use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
@@ -107,15 +109,17 @@ impl Checks {
                 );
             }
         }
-        if self.ledger.transactions.with_offsets().next().is_some() {
-            all.extend(whole_transaction::incomplete_internal_partition(&self.history).map(|partition| {
-                NotJudged {
-                    property: whole_transaction::INFO.name,
-                    partition,
-                    reason: "records were lost or deleted, so the offsets of transactions were not checked",
-                }
-            }));
-        }
+        let transactions = &self.ledger.transactions;
+        let keys = transactions.with_offsets().flat_map(|transaction| transaction.offsets.keys());
+        let groups = keys.map(|(group, _)| &**group).collect_set();
+        let loss = groups.iter().find_map(|group| {
+            CoordinatorLogs::of(group, transactions, &self.history, nodes).loss_behind_offsets()
+        });
+        all.extend(loss.map(|partition| NotJudged {
+            property: whole_transaction::INFO.name,
+            partition,
+            reason: "records were lost or deleted, so the offsets of transactions were not checked",
+        }));
         all
     }
 }

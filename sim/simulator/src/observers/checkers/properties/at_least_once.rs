@@ -39,8 +39,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A reset of a member's position passes over records that still exist. The record at the old position must be
-    /// deleted, `auto.offset.reset` must be `latest`, and only the records up to the new position may be skipped.
+    /// `auto.offset.reset=latest` passes over records that still exist, as documented. The run reports that as damage.
+    /// The record at the old position must be deleted, and only the records below the new position may be skipped.
     OffsetReset,
     /// The committed offset belongs to a deleted topic with the same name. It must have been removed, be above all
     /// that the group has polled from the new topic, or be unchanged with no member having continued from it.

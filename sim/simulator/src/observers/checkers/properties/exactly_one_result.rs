@@ -8,16 +8,15 @@
 //! Output records are matched to input records by value. Several input records may produce the same value. The checker
 //! then compares the numbers of input and output records for that value.
 
-use super::whole_transaction::is_incomplete;
 use crate::base::nodes::Nodes;
-use crate::observers::checkers::accounts::transactions::{Decided, Input, Written};
+use crate::observers::checkers::accounts::transactions::{CoordinatorLogs, Decided, Input, Written};
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
-use crate::observers::checkers::observation::groups_seen::{led_offsets_partition, offsets_partition};
+use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use bytes::Bytes;
-use kafka::collections::SortedMap;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::ids::{Offset, Topic, TopicPartition};
-use kafka::transaction::TRANSACTION_STATE_TOPIC;
+use kafka::time::Time;
 
 pub(crate) const INFO: Property = Property {
     name: "exactly-one-result",
@@ -31,8 +30,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A coordinator has lost or deleted records, or the settings allow it to have lost some. They must be in
-    /// `__transaction_state`, or in the partition of `__consumer_offsets` that has a group which has read the input.
+    /// A coordinator has lost or deleted records before the markers that decided the outcome. They must be in the
+    /// group's partition of `__consumer_offsets`, or in that of `__transaction_state` of one of its producers.
     LostCoordinatorState,
     /// An output record is missing because its input record was deleted or compacted before it could be read again, or
     /// because a partition of the output topic has no leader or has lost, deleted or compacted records.
@@ -47,29 +46,36 @@ struct Results {
     committed: Vec<(TopicPartition, Offset)>,
     /// The number of output records whose transaction is still open: the log has no commit or abort marker for it yet.
     open: usize,
+    /// When the commit marker of each of those records was committed.
+    commit_times: Vec<Time>,
+    /// When the last abort marker of the copies was committed.
+    aborted_at: Option<Time>,
 }
 
 pub(crate) fn finish(written: &Written, history: &History, context: &mut Context<'_>) {
-    let all = &context.ledger.transactions.inputs;
+    let transactions = &context.ledger.transactions;
+    let all = &transactions.inputs;
     let nodes = context.nodes;
     if all.is_empty() {
         return;
     }
-    let mut results = results(written);
+    let mut results = results(written, history);
     for ((topic, value), inputs) in all.iter() {
-        let Results { committed, open } =
+        let Results { committed, open, mut commit_times, aborted_at } =
             results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
         let done = inputs.iter().filter(|input| committed_offset(input, history, nodes) > Some(input.offset));
-        let deleted = context.ledger.transactions.deleted_inputs.get(&(*topic, value.clone()));
-        let has_lost_state = || {
-            let mut all = inputs.iter().chain(deleted.into_iter().flatten().map(|(_, input)| input));
-            all.any(|input| lacks_coordinator_state(&input.group, history, nodes))
-        };
+        let deleted = transactions.deleted_inputs.get(&(*topic, value.clone()));
+        let all_inputs = inputs.iter().chain(deleted.into_iter().flatten().map(|(_, input)| input));
+        let mut coordinator_logs =
+            all_inputs.map(|input| CoordinatorLogs::of(&input.group, transactions, history, nodes));
+        let expected = inputs.len() + deleted.map_or(0, |deleted| deleted.len());
         let last = inputs.last().or_else(|| deleted?.last().map(|(_, input)| input));
         if let (Some((output_partition, output_offset)), Some(Input { group, partition, offset })) =
-            (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
+            (committed.get(expected), last)
         {
-            if context.excuses(Exception::LostCoordinatorState, has_lost_state()) {
+            commit_times.shared_sort();
+            let follows_loss = coordinator_logs.any(|logs| logs.lost_by(commit_times[expected]).is_some());
+            if context.excuses(Exception::LostCoordinatorState, follows_loss) {
                 continue;
             }
             let place = (*output_partition, *output_offset);
@@ -77,7 +83,11 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
                 "the output record {record} for input offset {offset} of {partition} is committed a second time, \
                  at offset {output_offset} of {output_partition}.");
         } else if done.clone().count() > committed.len() + open {
-            if context.excuses(Exception::LostCoordinatorState, has_lost_state()) {
+            let follows_loss = coordinator_logs.any(|logs| {
+                let decided_at = aborted_at.max(logs.last_marker_at());
+                decided_at.and_then(|at| logs.lost_by(at)).is_some()
+            });
+            if context.excuses(Exception::LostCoordinatorState, follows_loss) {
                 continue;
             }
             let input = done.filter(|input| !is_removed(input, history)).nth(committed.len() + open);
@@ -93,23 +103,26 @@ pub(crate) fn finish(written: &Written, history: &History, context: &mut Context
     }
 }
 
-/// Returns whether a coordinator may lack the offsets of a group, or the outcome of a transaction.
-fn lacks_coordinator_state(group: &str, history: &History, nodes: &Nodes) -> bool {
-    let transactions =
-        history.committed_logs().filter(|log| log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
-    transactions.chain(offsets_partition(history, nodes, group)).any(is_incomplete)
-}
-
-fn results(written: &Written) -> SortedMap<(Topic, Bytes), Results> {
+fn results(written: &Written, history: &History) -> SortedMap<(Topic, Bytes), Results> {
     let mut all: SortedMap<_, Results> = SortedMap::new();
     for (partition, batches) in written {
+        // A leader may have a marker that the history does not list as committed.
+        let time_of = |marker: &Offset| {
+            let committed = history.get(*partition).and_then(|log| log.committed_at(*marker));
+            committed.map_or(Time::NEVER, |committed| committed.at)
+        };
         for (batch, decided) in batches {
             for record in batch.records().map_while(Result::ok) {
                 let results = all.entry((partition.topic, record.value.unwrap_or_default())).or_default();
                 match decided {
-                    Decided::Committed(_) => results.committed.push((*partition, record.offset)),
+                    Decided::Committed(marker) => {
+                        results.committed.push((*partition, record.offset));
+                        results.commit_times.push(time_of(marker));
+                    }
                     Decided::Open => results.open += 1,
-                    Decided::Aborted(_) => {}
+                    Decided::Aborted(marker) => {
+                        results.aborted_at = results.aborted_at.max(Some(time_of(marker)))
+                    }
                 }
             }
         }

@@ -11,20 +11,16 @@
 //! the group coordinator then removes them.
 
 use crate::observers::checkers::accounts::audit::{Audit, RecordFate};
-use crate::observers::checkers::accounts::consumed::Consumed;
-use crate::observers::checkers::accounts::transactions::{End, Transaction};
+use crate::observers::checkers::accounts::transactions::{CoordinatorLogs, End, Transaction};
 use crate::observers::checkers::findings::{
     Context, Property, PropertyClass, PropertyIndex, exceptions, report,
 };
 use crate::observers::checkers::observation::clocks::Clocks;
-use crate::observers::checkers::observation::committed_log::CommittedLog;
 use crate::observers::checkers::observation::groups_seen::led_offsets_partition;
 use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
-use kafka::coordinator::is_internal;
 use kafka::group::metadata::Group;
 use kafka::ids::{Offset, TopicPartition};
-use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 pub(crate) const INFO: Property = Property {
     name: "whole-transaction",
@@ -40,23 +36,17 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// A commit outside a transaction may have replaced the offset. A consumer of the run must have sent such a commit.
+    /// A commit outside a transaction may have replaced the offset. It must be for this group and partition.
     PlainCommit,
-    /// `__transaction_state`, or this group's partition of `__consumer_offsets`, has lost or deleted records, or the
-    /// settings allow it to have lost some.
+    /// A coordinator has lost or deleted records. They must be in this group's partition of `__consumer_offsets`, or
+    /// lost before its last marker in the partition of `__transaction_state` of one of its producers.
     LostCoordinatorState,
     /// The coordinator has removed the offset. Its topic must have been deleted since the transaction began, or the
     /// offset must be absent after `offsets.retention.minutes`.
     RemovedOffset,
 }
 
-pub fn finish(
-    audit: &Audit,
-    consumed: &Consumed,
-    history: &History,
-    clocks: &Clocks,
-    context: &mut Context<'_>,
-) {
+pub fn finish(audit: &Audit, history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     if !context.ledger.transactions.are_possible() {
         return;
     }
@@ -68,22 +58,10 @@ pub fn finish(
             "the record {record} (offset {offset} of {partition}) was reported to the application as committed, \
              but its transaction has an abort marker at offset {marker}.");
     }
-    offsets(consumed, history, clocks, context);
+    offsets(history, clocks, context);
 }
 
-/// Returns whether a partition of an internal topic has lost, or may have lost, records. Records that retention or
-/// DeleteRecords has removed count as lost, because a new coordinator cannot load them.
-pub(super) fn is_incomplete(log: &CommittedLog) -> bool {
-    !log.lost.is_empty() || log.declared().is_some() || log.is_made_anew || log.deleted > Offset::ZERO
-}
-
-/// Returns a partition of an internal topic that has lost, or may have lost, records.
-pub(crate) fn incomplete_internal_partition(history: &History) -> Option<TopicPartition> {
-    let mut internal = history.committed_logs().filter(|log| is_internal(log.partition.topic.name()));
-    internal.find(|log| is_incomplete(log)).map(|log| log.partition)
-}
-
-fn offsets(consumed: &Consumed, history: &History, clocks: &Clocks, context: &mut Context<'_>) {
+fn offsets(history: &History, clocks: &Clocks, context: &mut Context<'_>) {
     let transactions = &context.ledger.transactions;
     let nodes = context.nodes;
     let mut sent = SortedMap::<_, Vec<(&Transaction, Offset)>>::new();
@@ -118,12 +96,9 @@ fn offsets(consumed: &Consumed, history: &History, clocks: &Clocks, context: &mu
         let wanted =
             missing(&own, stored).filter(|_| !context.excuses(Exception::RemovedOffset, !is_required));
         let Some(offset) = wanted.or(stored.filter(|stored| is_unwanted(&own, *stored))) else { continue };
-        let has_plain_commit = consumed.commits > 0 || !consumed.failed_commits.is_empty();
-        let of_transactions =
-            history.committed_logs().filter(|log| log.partition.topic.name() == TRANSACTION_STATE_TOPIC);
-        let has_lost_state = of_transactions.chain([offsets_partition]).any(is_incomplete);
-        if context.excuses(Exception::PlainCommit, has_plain_commit)
-            || context.excuses(Exception::LostCoordinatorState, has_lost_state)
+        let loss = CoordinatorLogs::of(name, transactions, history, nodes).loss_behind_offsets();
+        if context.excuses(Exception::PlainCommit, transactions.has_plain_commit(key))
+            || context.excuses(Exception::LostCoordinatorState, loss.is_some())
         {
             continue;
         }

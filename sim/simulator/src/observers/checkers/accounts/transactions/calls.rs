@@ -9,6 +9,7 @@ use crate::observers::checkers::accounts::FIRST_EXTERNAL;
 use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::command::{ClientError, SendId, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
+use kafka::messages::offset_commit::OffsetCommitRequest;
 use kafka::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::AddAssign;
@@ -74,6 +75,8 @@ pub struct Transactions {
     /// The partitions for which the latest consumer `poll` returned records of a deleted topic. A new topic with the
     /// same name may already exist.
     polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
+    /// The groups and partitions for which a simulated client has sent a commit outside a transaction.
+    plain_commits: Arc<SortedSet<(Arc<str>, TopicPartition)>>,
     pub(super) now: LogicalTime,
     pub(super) external: ExternalTransactions,
 }
@@ -368,6 +371,26 @@ impl Transactions {
     /// Returns whether any producer has a `transactional.id`.
     pub fn are_possible(&self) -> bool {
         !self.applications.is_empty() || self.external.is_used()
+    }
+
+    /// Returns the `transactional.id` of a simulated producer.
+    pub(crate) fn id_of(&self, producer: NodeId) -> Option<&str> {
+        Some(&self.applications.get(&producer)?.transactional_id)
+    }
+
+    /// Called when a broker receives a commit outside a transaction.
+    pub(crate) fn on_plain_commit(&mut self, request: &OffsetCommitRequest) {
+        for commit in &request.partitions {
+            let key = (request.group.clone(), commit.partition);
+            if !self.has_plain_commit(&key) {
+                Arc::make_mut(&mut self.plain_commits).insert(key);
+            }
+        }
+    }
+
+    /// Returns whether a commit outside a transaction may have set a group's offset for a partition.
+    pub(crate) fn has_plain_commit(&self, key: &(Arc<str>, TopicPartition)) -> bool {
+        self.plain_commits.contains(key)
     }
 
     /// Returns the transaction to which a `send()` call belongs, if any.

@@ -10,12 +10,14 @@
 //! checker compares the two outcomes.
 
 mod calls;
+mod coordinator_logs;
 mod external;
 mod markers;
 mod of_clients;
 mod transaction;
 
 pub use calls::{Count, Input, Transactions};
+pub(crate) use coordinator_logs::CoordinatorLogs;
 pub use markers::{Decided, decided};
 pub(crate) use markers::{Written, written};
 pub(crate) use of_clients::TransactionKey;
