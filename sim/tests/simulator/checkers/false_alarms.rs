@@ -124,6 +124,7 @@ fn plans_of_the_guided_search_raise_no_false_alarm() {
         ("share-progress", include_str!("found_plans/lock-expires-on-deposed-leader.json")),
         ("share-start-offset", include_str!("found_plans/uncommitted-load-of-deposed-coordinator.json")),
         ("coordinator-responses", include_str!("found_plans/tombstones-too-large.json")),
+        ("compaction-keeps-latest", include_str!("found_plans/compaction-by-deposed-leader.json")),
     ];
     for (property, plan) in plans {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;

@@ -325,6 +325,20 @@ fn rare_failures_of_the_newest_release_have_their_causes() {
 }
 
 #[test]
+fn failures_with_zookeeper_have_their_causes() {
+    for (release, plan, cause) in [
+        ("3.9", include_str!("../checkers/found_plans/marker-of-deposed-leader.json"), "lost-marker"),
+        ("2.8.0", include_str!("../checkers/found_plans/diverged-follower-wins-race.json"), "KAFKA-13141"),
+    ] {
+        let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
+        let case = Case::of(&scenario, &Era::parse(release).unwrap(), scenario.seed.unwrap());
+        let property = violations_of(&case)[0].property;
+        let attribution = causes(&case, &[property], &names_of).to_string();
+        assert!(attribution.contains(cause), "{}: {attribution}", scenario.title);
+    }
+}
+
+#[test]
 fn a_later_rule_that_only_shifts_a_deletion_is_not_the_cause() {
     for (plan, flaw) in [
         (include_str!("../checkers/found_plans/deletion-of-producer-state.json"), "deleted-producer-state"),

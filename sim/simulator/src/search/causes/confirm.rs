@@ -52,6 +52,9 @@ const PATIENT_ROUNDS: u64 = 8;
 /// The maximum number of rounds in the test of a candidate fix. A round tries each kind of [`Timing`] at most once,
 /// both with and without the fix.
 const MOST_ROUNDS: u64 = 48;
+/// The same number if the fix first has an effect shortly before the violation. The failure then needs only a race
+/// after that point, which few reruns may win, and each of them is short.
+const MOST_ROUNDS_OF_RACE: u64 = 160;
 /// The amounts of jitter that reruns with [`Timing::Delays`] add to every network link. Each pair of reruns uses one
 /// amount. Randomly generated scenarios use the same amounts of jitter.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
@@ -178,7 +181,10 @@ impl CauseSearch<'_> {
         let count = |failures: &[Timing], timing| failures.iter().filter(|own| **own == timing).count();
         let mut pairs: Vec<Timing> = Vec::new();
         let mut untried = Vec::new();
-        for round in 0..MOST_ROUNDS {
+        let failed_at = self.schedule.last().map_or(Time::NEVER, |(at, _)| *at);
+        let is_race = pair.at_decision.is_some() && failed_at <= same_until + LEAD;
+        let most_rounds = if is_race { MOST_ROUNDS_OF_RACE } else { MOST_ROUNDS };
+        for round in 0..most_rounds {
             for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
                 // A candidate fix is tested in rounds of reruns with changed timing. The first rounds try every kind of
                 // timing change. Later rounds use only the kinds that have reproduced the failure, or all kinds if none
@@ -194,7 +200,7 @@ impl CauseSearch<'_> {
             let rounds = round + 1;
             let least = if is_direct_effect && rounds >= PATIENT_ROUNDS { 0 } else { RECURRENCES };
             let needed = |with_fix: &[Timing]| least + PENALTY * with_fix.len();
-            let expected = (without_fix.len() as u64 + 1) * MOST_ROUNDS / rounds;
+            let expected = (without_fix.len() as u64 + 1) * most_rounds / rounds;
             if rounds >= PATIENT_ROUNDS && expected < needed(&with_fix) as u64 {
                 break;
             }

@@ -266,7 +266,8 @@ impl<'a> Check<'a> {
         if let Some(&later) = occurrences.get(occurrences.partition_point(|(other, _)| *other <= offset)) {
             // The log cleaner reads no key in the active segment or in an open transaction. If the later record is
             // there, or is not committed, a tombstone whose time has passed counts as expired and not as replaced.
-            let is_committed = was_committed(&later.1, self.committed_log);
+            let is_committed =
+                was_committed(&later.1, self.committed_log) || self.is_committed_by_deposed_leader(&later.1);
             let is_settled = is_committed && later.0 < self.first_unread && !self.open.contains(&later.1);
             if is_settled
                 || !(entry.is_tombstone && earlier_value.is_none() && self.has_expired(held, context))
@@ -295,6 +296,14 @@ impl<'a> Check<'a> {
         }
         self.outcome.expired_tombstones.push((key.clone(), offset));
         RemovalCause::ExpiredTombstone
+    }
+
+    /// Returns whether the cleaning replica has taken a batch for committed after an unclean election had replaced its
+    /// leader. That election loses the batch, as it loses the committed ones.
+    fn is_committed_by_deposed_leader(&self, batch: &BatchInfo) -> bool {
+        let replica = self.committed_log.replica(self.cleaning.node);
+        self.committed_log.is_of_a_deposed_leader(batch)
+            && replica.is_some_and(|seen| batch.last_offset < seen.high_watermark)
     }
 
     /// Returns whether `delete.retention.ms` may have passed for the tombstones or the transaction marker in a batch.

@@ -8,7 +8,7 @@
 //! The `send()` calls of the second batch are *mistaken*.
 
 use super::calls::Ledger;
-use super::send::Send;
+use super::send::{Send, Stored};
 use crate::observers::checkers::observation::committed_log::{CommittedLog, holding};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::SendId;
@@ -16,16 +16,6 @@ use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::producer::batches::ProducerBatch;
 use kafka::time::Time;
-
-/// What a broker had at an offset when it acknowledged records of a `send()` call with that offset.
-#[derive(Clone, Debug)]
-pub(super) enum Stored {
-    Own(BatchInfo),
-    /// A batch with other records. The call's own batch has had these CRCs.
-    Other {
-        sent_crcs: Vec<u32>,
-    },
-}
 
 impl Ledger {
     /// Called when the broker on `server` sends the acknowledgement of a batch, with the batch's first offset in `log`.

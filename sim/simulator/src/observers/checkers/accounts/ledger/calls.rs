@@ -1,8 +1,7 @@
 //! Enters each `send()` call and its result into the [`Ledger`], and looks them up.
 
-use super::acked_batches::Stored;
 use super::attempts::ExternalSends;
-use super::send::{Order, Outcome, Send};
+use super::send::{Order, Outcome, Send, Stored};
 use crate::base::facts::Handed;
 use crate::base::record_name::RecordName;
 use crate::base::spec::{NodeKind, WorldSpec};

@@ -159,3 +159,13 @@ impl Send {
         self.id >= FIRST_EXTERNAL
     }
 }
+
+/// What a broker had at an offset when it acknowledged records of a `send()` call with that offset.
+#[derive(Clone, Debug)]
+pub(super) enum Stored {
+    Own(BatchInfo),
+    /// A batch with other records. The call's own batch has had these CRCs.
+    Other {
+        sent_crcs: Vec<u32>,
+    },
+}

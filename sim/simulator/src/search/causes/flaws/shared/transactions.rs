@@ -3,13 +3,13 @@
 
 use crate::search::causes::flaws::prelude::*;
 use crate::search::causes::replay::can_explain;
+use kafka::broker::replica::view::Role;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
-use kafka::log::partition_log::BatchInfo;
+use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::time::Time;
 use kafka::transaction::metadata::TransitMetadata;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A transaction in the log of one partition.
@@ -27,12 +27,13 @@ pub struct Observer<'a> {
     pub ids: SortedMap<i64, (Arc<str>, TopicPartition)>,
     /// The transactions that were open in the log of a leader.
     pub opened: SortedSet<Transaction>,
-    /// The transactions that a marker has ended in the log of a leader, each with that marker.
+    /// The transactions that a marker has ended in the log of a leader, each with that marker. A leader that has been
+    /// replaced without knowing it counts too, because it can acknowledge a marker after an unclean election.
     pub ended: Vec<(Transaction, BatchInfo)>,
-    /// The end offset of each partition's leader, as last observed.
-    log_ends: BTreeMap<TopicPartition, Offset>,
-    /// The transactions that are open in the log of each leader.
-    open: SortedMap<(NodeId, TopicPartition), Vec<Transaction>>,
+    /// The end offset and the open transactions of each replica that acts as a leader, as last observed.
+    led_logs: SortedMap<(NodeId, TopicPartition), (Offset, Vec<Transaction>)>,
+    /// The transactions that are open in the logs of the elected leaders.
+    open: Vec<Transaction>,
     /// The producers that have appended a record at the offset of the violation, each with the time of that append.
     pub authors: SortedMap<i64, Time>,
     /// For each producer id and partition, the epoch of the newest coordinator that has had it in a transaction.
@@ -46,8 +47,8 @@ impl<'a> Observer<'a> {
             ids: SortedMap::new(),
             opened: SortedSet::new(),
             ended: Vec::new(),
-            log_ends: BTreeMap::new(),
-            open: SortedMap::new(),
+            led_logs: SortedMap::new(),
+            open: Vec::new(),
             authors: SortedMap::new(),
             coordinator_epochs: SortedMap::new(),
         }
@@ -67,42 +68,50 @@ impl<'a> Observer<'a> {
                 }
             }
         }
-        let before = std::mem::take(&mut self.open);
+        self.open.clear();
+        let before = std::mem::take(&mut self.led_logs);
         for log in
             world.checks.history.committed_logs().filter(|log| can_explain(log.partition, self.violation))
         {
             let partition = log.partition;
-            let Some(leader) = log.current_leader().map(|index| log.replicas[index].node) else { continue };
-            let Some(view) = world.nodes.broker(leader).and_then(|broker| broker.replica(partition)) else {
-                continue;
-            };
-            let open: Vec<Transaction> = view
-                .log
-                .open_transactions()
-                .map(|(producer, _, first)| Transaction { partition, producer, first })
-                .collect();
-            self.opened.extend(&open);
-            let earlier_end = self.log_ends.insert(partition, view.log.end_offset()).unwrap_or(Offset::ZERO);
-            for ended in
-                before.get(&(leader, partition)).into_iter().flatten().filter(|it| !open.contains(it))
-            {
-                for marker in view.log.batches_from(earlier_end).iter().filter(|batch| batch.is_control) {
-                    self.ended.push((*ended, *marker));
-                }
-            }
-            self.open.insert((leader, partition), open);
-            if partition == self.violation.partition() {
-                for (producer, entry) in view.log.producers().known() {
-                    let mut offsets = entry
-                        .batches
-                        .iter()
-                        .map(|it| it.last_offset.0 - i64::from(it.offset_delta)..=it.last_offset.0);
-                    if entry.transaction.is_some()
-                        && offsets.any(|offsets| offsets.contains(&self.violation.offset().0))
-                    {
-                        self.authors.entry(*producer).or_insert(world.now());
+            for seen in log.replicas.iter().filter(|seen| seen.alive && seen.role == Role::Leader) {
+                let Some(view) = world.nodes.broker(seen.node).and_then(|broker| broker.replica(partition))
+                else {
+                    continue;
+                };
+                let open: Vec<Transaction> = view
+                    .log
+                    .open_transactions()
+                    .map(|(producer, _, first)| Transaction { partition, producer, first })
+                    .collect();
+                if let Some((earlier_end, earlier_open)) = before.get(&(seen.node, partition)) {
+                    for ended in earlier_open.iter().filter(|transaction| !open.contains(transaction)) {
+                        let markers =
+                            view.log.batches_from(*earlier_end).iter().filter(|batch| batch.is_control);
+                        self.ended.extend(markers.map(|marker| (*ended, *marker)));
                     }
                 }
+                if log.leader().is_some_and(|elected| elected.node == seen.node) {
+                    self.opened.extend(&open);
+                    self.open.extend(&open);
+                    if partition == self.violation.partition() {
+                        self.find_authors(view.log, world.now());
+                    }
+                }
+                self.led_logs.insert((seen.node, partition), (view.log.end_offset(), open));
+            }
+        }
+    }
+
+    fn find_authors(&mut self, log: &PartitionLog, now: Time) {
+        let offset = self.violation.offset().0;
+        for (producer, entry) in log.producers().known() {
+            let mut offsets = entry
+                .batches
+                .iter()
+                .map(|batch| batch.last_offset.0 - i64::from(batch.offset_delta)..=batch.last_offset.0);
+            if entry.transaction.is_some() && offsets.any(|offsets| offsets.contains(&offset)) {
+                self.authors.entry(*producer).or_insert(now);
             }
         }
     }
@@ -133,7 +142,7 @@ impl<'a> Observer<'a> {
     pub fn blocks_readers(&self, producer: i64) -> bool {
         let partition = self.violation.partition();
         let offset = self.violation.offset();
-        let mut open = self.open.values().flatten();
+        let mut open = self.open.iter();
         self.violation.property == "stable-offset-arrives"
             && open.any(|it| it.producer == producer && it.partition == partition && it.first <= offset)
     }

@@ -44,12 +44,13 @@ pub const DETAILS: Details = Details {
     real_brokers: "not reproduced.",
 };
 
-/// Returns the batches that an unclean election has removed from a partition.
+/// Returns the batches that an unclean election has removed from a partition, including those that the replaced leader
+/// appended before it learned of the election.
 fn lost_uncleanly(log: &CommittedLog) -> impl Iterator<Item = BatchInfo> {
-    log.lost
-        .iter()
-        .filter(|(_, declared)| *declared == Some(Declared::UncleanElection))
-        .map(|(lost, _)| lost.batch)
+    let committed = log.lost.iter().filter(|(_, declared)| *declared == Some(Declared::UncleanElection));
+    let of_deposed_leader =
+        log.drops.iter().map(|drop| drop.batch).filter(|batch| log.is_of_a_deposed_leader(batch));
+    committed.map(|(lost, _)| lost.batch).chain(of_deposed_leader)
 }
 
 /// Searches the failing run for an unclean election that made a transaction's coordinator and partition disagree: the
