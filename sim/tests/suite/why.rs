@@ -290,13 +290,6 @@ fn a_lost_record_is_not_the_subject_of_a_liveness_violation() {
 }
 
 #[test]
-fn a_producer_rule_is_not_the_cause_of_a_position_from_a_deleted_topic() {
-    let question = trial::explore::trial::Question::read("3.1.0", &[], "clients", &[]).unwrap();
-    let attribution = question.attributed_trial(40_001_103).failure.unwrap().attribution.unwrap();
-    assert_eq!(attribution.causes(), [&Cause::Known("kept-position")]);
-}
-
-#[test]
 fn a_skip_before_the_first_commit_is_recognized_after_earlier_offsets_have_expired() {
     let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" },
       "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]] } },

@@ -329,6 +329,11 @@ fn failures_with_zookeeper_have_their_causes() {
     for (release, plan, cause) in [
         ("3.9", include_str!("../checkers/found_plans/marker-of-deposed-leader.json"), "lost-marker"),
         ("2.8.0", include_str!("../checkers/found_plans/diverged-follower-wins-race.json"), "KAFKA-13141"),
+        (
+            "3.1.0",
+            include_str!("../checkers/found_plans/position-beside-producer-rule.json"),
+            "kept-position",
+        ),
     ] {
         let scenario = parse(Source::of("found.json", plan)).unwrap().scenario;
         let case = Case::of(&scenario, &Era::parse(release).unwrap(), scenario.seed.unwrap());

@@ -3,8 +3,8 @@
 //!
 //! A generated scenario is called a [`plan`], and has the same form as a hand-written one. Its cluster and settings are
 //! generated, or given by the user ([`base_cluster`]). It has a [`workload`], individual [`faults`], [`bursts`] of
-//! related faults, optional [`extras`] and [`episodes`], and a final phase that heals the faults ([`heal`]). All work on a
-//! [`draft`]. The [`profile`] selects the kinds of fault, [`budget`] limits how many machines may lose data, and
+//! related faults, optional [`extras`] and [`episodes`], and a final phase that heals the faults ([`heal`]). All work
+//! on a [`draft`]. The [`profile`] selects the kinds of fault, [`budget`] limits how many machines may lose data, and
 //! [`draw`] supplies all random numbers. The [`question`] has the parameters of a search.
 //!
 //! [`trial`] runs one generated scenario. [`search`] summarizes many runs, and [`coverage`] counts what occurred

@@ -1,5 +1,5 @@
-//! Decides which failures of a guided search are analysed. A search that stays near a bug fails often. Finding the cause
-//! of one failure takes a few reruns if a node has marked a flaw, and dozens otherwise.
+//! Decides which failures of a guided search are analysed. A search that stays near a bug fails often. Finding the
+//! cause of one failure takes a few reruns if a node has marked a flaw, and dozens otherwise.
 //!
 //! 1. A failure is examined if it is the 1st, 2nd, 4th, 8th, … with its signature, or if step 2 has taken less than a
 //!    fiftieth of the search.
@@ -8,7 +8,7 @@
 //!    of that property are needed.
 //! 3. Other failures are analysed while steps 2 and 3 have taken less than a twentieth of the search.
 //! 4. A few analyses take twenty times as long as most. An analysis that exceeds its usual cost is abandoned when steps
-//!    2 and 3 reach a tenth of the search. Its failure then counts as not analysed.
+//!    2 and 3 reach a fifth of the search. Its failure then counts as not analysed.
 //!
 //! The decisions depend on counts of events, never on the clock, so they are the same on every machine. Only the end
 //! of the search also abandons the analyses that are in progress.
@@ -42,7 +42,7 @@ const RERUN_SHARE: u64 = 50;
 const OPTIONAL_SHARE: u64 = 20;
 
 /// An expensive analysis is abandoned when all reruns and analyses take more than one event in this many.
-const LARGEST_SHARE: u64 = 10;
+const LARGEST_SHARE: u64 = 5;
 
 /// The cost up to which an analysis is never abandoned, as a multiple of the events of an average trial.
 const TRIALS_PER_ANALYSIS: u64 = 200;
