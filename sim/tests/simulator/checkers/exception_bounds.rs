@@ -129,7 +129,8 @@ fn only_its_own_group_and_partition_excuse_the_lost_offset_of_a_transaction() {
     for (group, topic, is_reported) in
         [("other", "orders", true), ("billing", "bills", true), ("billing", "orders", false)]
     {
-        let steps = json!([{ "close": "consumer-1" }, { "produce": { "to": "orders-0", "value": "m3", "by": "producer-3" } },
+        let steps = json!([{ "close": "consumer-1" },
+            { "produce": { "to": "orders-0", "value": "m3", "by": "producer-3" } },
             { "subscribe": { "by": "consumer-2", "to": topic } }, { "run_for": "15s" }]);
         let mut written = extended(story, steps);
         written["cluster"]["topics"]["bills"] = json!({ "assignment": [[0]] });
