@@ -408,7 +408,10 @@ impl RaftClient {
         let now = env.now;
         let stops = self.stops_at.is_some();
         match &self.role {
-            Role::Unattached { until } if *until <= now && !stops => self.start_election(env),
+            // A node that has removed itself from the voters still grants votes, which starts its election timer.
+            Role::Unattached { until } if *until <= now && !stops && self.is_voter() => {
+                self.start_election(env)
+            }
             Role::Follower { until, .. } if *until <= now && !stops && self.is_voter() => {
                 return self.on_fetch_timeout(env);
             }

@@ -142,6 +142,11 @@ fn a_restarted_quorum_leader_sends_a_snapshot_for_an_epoch_that_it_has_deleted()
 }
 
 #[test]
+fn a_controller_that_is_no_voter_starts_no_election() {
+    assert_no_violation(include_str!("found_plans/removed-voter-grants-vote.json"));
+}
+
+#[test]
 fn a_commit_at_the_end_of_the_run_need_not_be_complete() {
     assert_no_violation(
         r#"{ "title": "The run ends while a marker is on its way",
