@@ -42,12 +42,15 @@ enum Ending {
     /// The results match with the file's own seed, but not with one of the further seeds.
     OnlyWithOwnSeed,
     WithStepsWithoutEffect,
+    /// Only the verdict differs, as it does if Trial has corrected it since the file was written.
+    OtherVerdict,
     Different,
 }
 
 fn ending_of_run(ready: &ValidScenario, era: &Era, seed: u64) -> Ending {
     match run(ready, era, seed, !ready.scenario().sees.is_empty()) {
-        Ok(result) if !differences(ready.verdict(era), &result).is_empty() => Ending::Different,
+        Ok(result) if !differences(None, &result).is_empty() => Ending::Different,
+        Ok(result) if !differences(ready.verdict(era), &result).is_empty() => Ending::OtherVerdict,
         Ok(result) if !result.warnings().is_empty() => Ending::WithStepsWithoutEffect,
         Ok(_) => Ending::AsWritten,
         Err(_) => Ending::Different,
@@ -65,7 +68,7 @@ fn ending(parsed: &Parsed) -> Ending {
     }
     let mut further = (1..=FURTHER_SEEDS).zip(ready.eras.iter().cycle());
     if worst == Ending::AsWritten
-        && further.any(|(seed, era)| ending_of_run(&ready, era, seed) == Ending::Different)
+        && further.any(|(seed, era)| ending_of_run(&ready, era, seed) >= Ending::OtherVerdict)
     {
         return Ending::OnlyWithOwnSeed;
     }

@@ -50,6 +50,9 @@ struct Row {
     /// Whether the delayed request or response blocks the deletion of the topic. If so, the test delivers the message
     /// before it creates the topic again.
     blocks_deletion: bool,
+    /// The releases in which a group takes its position in the deleted topic for a truncation, and skips the first
+    /// records of the new one. That is the known flaw `kept-position`.
+    skips_in: Vec<String>,
     /// The scenario steps that check the outcome at the end of the run.
     check: Vec<Value>,
 }
@@ -109,7 +112,9 @@ fn scenario_of(
     let mut scenario = sweep.scenario.clone();
     scenario["steps"] = sweep.scenario["steps"].as_array().expect("a list").iter().flat_map(fill).collect();
     scenario["cluster"]["controller"] = json!(controller);
-    scenario["verdicts"] = json!({ release: "holds" });
+    let skips = row.skips_in.iter().any(|skipping| skipping == release);
+    let verdict = if skips { json!({ "violates": ["at-least-once"] }) } else { json!("holds") };
+    scenario["verdicts"] = json!({ release: verdict });
     format!("{scenario:#}")
 }
 
