@@ -28,6 +28,8 @@ use super::search::CauseSearch;
 use super::support::{Schedule, Support, Timing, Variation};
 use crate::base::spec::NetworkSpec;
 use crate::scenarios::run::{Fork, Going, Keep};
+use crate::scenarios::step::Step;
+use crate::scenarios::syntax::format::each_step;
 use crate::scenarios::words::Span;
 use crate::simulation::World;
 use kafka::ids::NodeId;
@@ -52,9 +54,6 @@ const PATIENT_ROUNDS: u64 = 8;
 /// The maximum number of rounds in the test of a candidate fix. A round tries each kind of [`Timing`] at most once,
 /// both with and without the fix.
 const MOST_ROUNDS: u64 = 48;
-/// The same number if the fix first has an effect shortly before the violation. The failure then needs only a race
-/// after that point, which few reruns may win, and each of them is short.
-const MOST_ROUNDS_OF_RACE: u64 = 160;
 /// The amounts of jitter that reruns with [`Timing::Delays`] add to every network link. Each pair of reruns uses one
 /// amount. Randomly generated scenarios use the same amounts of jitter.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
@@ -181,10 +180,7 @@ impl CauseSearch<'_> {
         let count = |failures: &[Timing], timing| failures.iter().filter(|own| **own == timing).count();
         let mut pairs: Vec<Timing> = Vec::new();
         let mut untried = Vec::new();
-        let failed_at = self.schedule.last().map_or(Time::NEVER, |(at, _)| *at);
-        let is_race = pair.at_decision.is_some() && failed_at <= same_until + LEAD;
-        let most_rounds = if is_race { MOST_ROUNDS_OF_RACE } else { MOST_ROUNDS };
-        for round in 0..most_rounds {
+        for round in 0..MOST_ROUNDS {
             for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
                 // A candidate fix is tested in rounds of reruns with changed timing. The first rounds try every kind of
                 // timing change. Later rounds use only the kinds that have reproduced the failure, or all kinds if none
@@ -200,7 +196,7 @@ impl CauseSearch<'_> {
             let rounds = round + 1;
             let least = if is_direct_effect && rounds >= PATIENT_ROUNDS { 0 } else { RECURRENCES };
             let needed = |with_fix: &[Timing]| least + PENALTY * with_fix.len();
-            let expected = (without_fix.len() as u64 + 1) * most_rounds / rounds;
+            let expected = (without_fix.len() as u64 + 1) * MOST_ROUNDS / rounds;
             if rounds >= PATIENT_ROUNDS && expected < needed(&with_fix) as u64 {
                 break;
             }
@@ -300,10 +296,14 @@ impl CauseSearch<'_> {
             return self.fails(&varied(case, variation), None);
         };
         let mut fork = forks[side].clone();
-        if variation.timing == Timing::Delays {
-            add_jitter(&mut fork.world, variation.jitter());
+        let seed = variation.seed(case);
+        if variation.timing != Timing::Delays {
+            return self.fails(case, Some((&fork, seed)));
         }
-        self.fails(case, Some((&fork, variation.seed(case))))
+        add_jitter(&mut fork.world, variation.jitter());
+        let mut case = case.clone();
+        add_jitter_to_steps(&mut case.plan.steps, variation.jitter());
+        self.fails(&case, Some((&fork, seed)))
     }
 }
 
@@ -343,7 +343,19 @@ fn varied(case: &Case, variation: Variation) -> Case {
     let mut case = case.with_seed(seed);
     let jitter = &mut case.plan.cluster.network.jitter;
     *jitter = Some(Span(jitter.map_or(NetworkSpec::default().jitter, |span| span.0) + more));
+    if variation.timing == Timing::Delays {
+        add_jitter_to_steps(&mut case.plan.steps, more);
+    }
     case
+}
+
+/// Raises the jitter that steps give to links. A step that ends a fault would otherwise also end the added jitter.
+fn add_jitter_to_steps(steps: &mut [Step], more: Micros) {
+    each_step(steps, &mut |step| {
+        if let Step::SlowLink(link) = step {
+            link.jitter = link.jitter.map(|jitter| Span(jitter.0 + more));
+        }
+    });
 }
 
 fn delay_metadata(world: &mut World, broker: NodeId) {
