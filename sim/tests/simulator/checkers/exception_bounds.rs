@@ -151,3 +151,22 @@ fn a_reset_to_the_latest_offset_is_damage_and_excuses_no_later_record() {
     let killed = extended(OVERTAKEN, json!([{ "kill": "consumer-2" }, { "run_for": "1s" }]));
     assert!(violates(&case(&killed.to_string(), "4.4"), "at-least-once"));
 }
+
+#[test]
+fn a_group_must_process_what_follows_its_first_reset_even_without_a_poll() {
+    let scenario = r#"{ "format": 3, "title": "A member is killed before it has read or committed anything",
+      "cluster": { "brokers": 1, "topics": { "t": { "assignment": [[0]] } },
+        "clients": { "producer-1": {}, "consumer-1": { "group.id": "g" } } },
+      "steps": [
+        { "produce": { "to": "t-0", "value": "before" } }, { "run_until": { "acked": "before" } },
+        { "subscribe": { "by": "consumer-1", "to": "t" } },
+        { "run_until": { "group": { "of": "g", "state": "stable" } } }, { "run_for": "500ms" },
+        { "kill": "consumer-1" }, WRITE { "run_for": "2s" },
+        { "restart": "consumer-1" }, { "subscribe": { "by": "consumer-1", "to": "t" } }, { "run_for": "60s" }],
+      "verdicts": { "4.4": "holds" } }"#;
+    assert!(!violates(&case(&scenario.replace("WRITE", ""), "4.4"), "at-least-once"));
+    let skipping =
+        case(&scenario.replace("WRITE", r#"{ "produce": { "to": "t-0", "value": "m1" } },"#), "4.4");
+    let attribution = causes(&skipping, &["at-least-once"], &names_of).to_string();
+    assert!(violates(&skipping, "at-least-once") && attribution.contains("first-commit"), "{attribution}");
+}

@@ -124,8 +124,14 @@ impl Work {
         context: &mut Context<'_>,
     ) {
         self.of_deleted_topic.take_if(|offset| *offset == to);
-        let Some(from) = from else { return };
         let to_earliest = resets_to_earliest(node, context.nodes);
+        let Some(from) = from else {
+            // A group that starts at the end must process what follows, even if its first `poll` comes much later.
+            if !to_earliest && !log.is_made_anew {
+                self.start.get_or_insert(to);
+            }
+            return;
+        };
         let log_start = highest_start(log);
         // OffsetsForLeaderEpoch has no topic id. A consumer whose position in a deleted topic is beyond the end of its
         // leader epoch in the new one takes that for a truncation, and moves back only to that end.
