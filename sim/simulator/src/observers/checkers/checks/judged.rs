@@ -8,6 +8,7 @@ use crate::observers::checkers::findings::{Property, PropertyKind};
 use crate::observers::checkers::observation::cleanup::CleanupHistory;
 use crate::observers::checkers::observation::committed_log::Seen;
 use crate::observers::checkers::properties::list::PROPERTIES;
+use kafka::era::Release;
 use kafka::ids::Offset;
 
 /// The result of checking one property.
@@ -67,10 +68,11 @@ impl Checks {
             return Some("the check needs a client's internal state, which real clients do not show");
         }
         if !self.judge.force[info.number] && info.name != "exactly-once-append" {
-            return Some(match info.kind {
-                PropertyKind::Liveness => "the scenario file does not list this property in also_check",
-                _ => "this release of Kafka does not guarantee it",
-            });
+            let is_protocol = info.judges.is_some() && info.since == Release::NEXT;
+            if info.kind == PropertyKind::Liveness || is_protocol {
+                return Some("the scenario file does not list this property in also_check");
+            }
+            return Some("this release of Kafka does not guarantee it");
         }
         let (has_seen, otherwise) =
             self.client_evidence(info.name, audit).unwrap_or_else(|| self.cluster_evidence(info.name, nodes));
