@@ -21,6 +21,7 @@ use crate::collections::{SortedMap, SortedSet};
 use crate::config::{BrokerConfig, StoredSettings};
 use crate::coordinator::{Entry, Limits, Requester, Runtime, Timers, Write, told};
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsResponse;
 use crate::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
@@ -39,6 +40,7 @@ use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::Rules;
 use crate::safety::TransactionCheck;
+use crate::subject::Subject;
 use crate::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -579,7 +581,14 @@ impl GroupCoordinator {
         let error = stored.err().map(told);
         match event {
             OnAppend::Reply(requester, response) => match error.zip(response.api()) {
-                Some((error, api)) => env.reply(requester.to, refusal(api, requester.version, error.into())),
+                Some((error, api)) => {
+                    let is_too_large =
+                        matches!(stored, Err(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge));
+                    if is_too_large && api == ApiKey::ConsumerGroupHeartbeat {
+                        flaw::mark("oversized-group-record", Subject::cluster().with_group(name));
+                    }
+                    env.reply(requester.to, refusal(api, requester.version, error.into()))
+                }
                 None => env.reply(requester.to, *response),
             },
             OnAppend::Commit(commit) => {

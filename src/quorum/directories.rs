@@ -108,11 +108,18 @@ impl QuorumController {
             ControllerCheck::AssignmentToFailedDirectory.decides(is_offline && state.isr.contains(&broker));
         let removal = leaves_isr.then(|| self.remove_from_isr(broker, (id, partition), state)).flatten();
         let assignment = self.change((id, partition), change, Some(Election::Online), &is_active);
-        if removal.is_some()
-            && state.leader == BrokerId::NONE
-            && matches!(&assignment, Some(MetadataRecord::PartitionChange(record)) if record.leader == Some(broker))
-        {
-            flaw::mark("offline-assignment", Subject::of(partition));
+        if !state.has_leader() {
+            let elected = match &assignment {
+                Some(MetadataRecord::PartitionChange(record)) => record.leader,
+                _ => None,
+            };
+            if removal.is_some() && elected == Some(broker) {
+                flaw::mark("offline-assignment", Subject::of(partition));
+            }
+            let comes_online = !is_offline && !self.is_replica_directory_online(state, broker);
+            if comes_online && is_active(broker) && elected.is_none() {
+                flaw::mark("former-directory", Subject { broker: Some(broker), ..Subject::of(partition) });
+            }
         }
         Ok([assignment, removal])
     }

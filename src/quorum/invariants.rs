@@ -53,32 +53,24 @@ impl QuorumController {
         Some(partition)
     }
 
-    /// Checks that an active controller has left no partition without a leader for which it can elect one.
-    ///
-    /// # Errors
-    /// A description of the first such partition.
+    /// Returns the first partition that an active controller has left without a leader, with a broker that it can
+    /// elect there.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
-    pub fn check_elections(&self) -> Checked {
-        if self.active.is_none() {
-            return Ok(());
-        }
-        for (_, partition, state) in self.state.partitions() {
+    pub fn missed_election(&self) -> Option<(TopicPartition, BrokerId)> {
+        self.active.as_ref()?;
+        let mut leaderless = self.state.partitions().filter(|(_, _, state)| !state.has_leader());
+        leaderless.find_map(|(_, partition, state)| {
             let PartitionRegistration { replicas, isr, elr, .. } = state;
-            let can_lead = |broker: &&BrokerId| {
+            let can_lead = |broker: &BrokerId| {
                 replicas.contains(broker)
-                    && self.state.is_active(**broker)
-                    && self.is_replica_directory_online(state, **broker)
+                    && self.state.is_active(*broker)
+                    && self.is_replica_directory_online(state, *broker)
             };
-            if let Some(broker) = if isr.is_empty() { elr } else { isr }.iter().find(can_lead) {
-                require!(
-                    state.has_leader(),
-                    "{partition} has no leader, although broker {broker} can be elected"
-                );
-            }
-        }
-        Ok(())
+            let candidates = if isr.is_empty() { elr } else { isr };
+            Some((partition, candidates.iter().copied().find(can_lead)?))
+        })
     }
 
     fn check_partition(&self, partition: TopicPartition, state: &PartitionRegistration) -> Checked {

@@ -358,6 +358,9 @@ impl QuorumController {
                 if !adding.is_empty() {
                     change.adding = adding;
                 }
+                if change.adding.iter().any(|replica| change.removing.contains(replica)) {
+                    flaw::mark("reversed-reassignment", Subject::of(partition));
+                }
             }
             None if !state.is_moving() => {
                 return refuse(

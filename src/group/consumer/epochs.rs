@@ -10,11 +10,13 @@ use crate::common::EpochReason;
 use crate::config::GroupTime;
 use crate::config::ServerAssignor;
 use crate::error::ErrorCode;
+use crate::flaw;
 use crate::group::Name;
 use crate::group::assignor::{self, Subscriber};
 use crate::group::topics::{self, TopicInfo};
 use crate::hash_order::HashOrder;
 use crate::note::GroupNote;
+use crate::subject::Subject;
 use std::sync::Arc;
 
 impl Operation<'_, '_> {
@@ -97,6 +99,7 @@ impl Operation<'_, '_> {
         // The upgrade of a classic group keeps its assignment, even if a topic was recreated with fewer partitions.
         // Kafka's uniform assignor throws an exception for such a target.
         if assignor == ServerAssignor::Uniform && subscribers.iter().any(Subscriber::has_missing_partition) {
+            flaw::mark("failed-upgrade", Subject::cluster().with_group(self.name));
             return Err(Refusal(
                 ErrorCode::UNKNOWN_SERVER_ERROR,
                 "Failed to compute a new target assignment.",

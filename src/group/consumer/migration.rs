@@ -15,6 +15,7 @@ use crate::collections::Collect;
 use crate::common::Reason;
 use crate::consumer::protocol::{self, PROTOCOL_TYPE};
 use crate::error::{ErrorCode, KafkaError};
+use crate::flaw;
 use crate::group::Name;
 use crate::group::coordinator::GroupCoordinator;
 use crate::group::metadata::{CLIENT_HOST, Group, GroupState, Member};
@@ -26,6 +27,7 @@ use crate::ids::TopicId;
 use crate::messages::schema::{Malformed, Reader};
 use crate::note::GroupNote;
 use crate::safety::{GroupCheck, ShareCheck};
+use crate::subject::Subject;
 use crate::time::Micros;
 use bytes::Bytes;
 use std::collections::BTreeSet;
@@ -113,8 +115,13 @@ impl Operation<'_, '_> {
             // Kafka throws an exception for a group that has not chosen its assignor yet.
             let protocol =
                 protocol.as_ref().filter(|name| member.protocols.iter().any(|(own, _)| own == *name));
-            let protocol = protocol
-                .ok_or(Refusal(ErrorCode::UNKNOWN_SERVER_ERROR, "The classic group has no assignor yet."))?;
+            let Some(protocol) = protocol else {
+                flaw::mark("failed-upgrade", Subject::cluster().with_group(self.name));
+                return Err(Refusal(
+                    ErrorCode::UNKNOWN_SERVER_ERROR,
+                    "The classic group has no assignor yet.",
+                ));
+            };
             let malformed = |_| refusal("A subscription or assignment of the classic group is malformed.");
             let (target, has_user_data) =
                 read_assignment(&member.assignment, self.topics()).map_err(malformed)?;

@@ -194,6 +194,14 @@ fn evidence_is_found_only_where_its_flaw_is_at_work() {
         ("groups/static-restart-orphans-partition", "4.4", "outdated-instance", false),
         ("quorum/late-assignment-to-failed-directory", "4.4", "offline-assignment", true),
         ("consumer-protocol/leave-is-reverted", "4.4", "offline-assignment", false),
+        ("quorum/no-election-after-directory-assignment", "4.4", "former-directory", true),
+        ("quorum/late-assignment-to-failed-directory", "4.4", "former-directory", false),
+        ("quorum/reassignment-never-finishes", "4.4", "reversed-reassignment", true),
+        ("transactions/completion-is-refused", "4.4", "reversed-reassignment", false),
+        ("consumer-protocol/upgrade-during-first-rebalance", "4.4", "failed-upgrade", true),
+        ("consumer-protocol/group-record-too-large", "4.4", "failed-upgrade", false),
+        ("consumer-protocol/group-record-too-large", "4.4", "oversized-group-record", true),
+        ("consumer-protocol/upgrade-during-first-rebalance", "4.4", "oversized-group-record", false),
         ("isr/cancelled-reassignment", "3.9", "abandoned-reassignment", true),
         ("election/last-replica-standing", "3.9", "abandoned-reassignment", false),
         ("truncation/unknown-consumer-epoch", "3.9", "position-validation", true),
@@ -216,6 +224,8 @@ fn other_faults_do_not_hide_the_evidence() {
         (include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json"), "kept-position"),
         (include_str!("../checkers/found_plans/epoch-of-deleted-topic.json"), "kept-position"),
         (include_str!("../checkers/found_plans/offer-taken-in-next-epoch.json"), "offered-partition"),
+        (include_str!("../checkers/found_plans/upgrade-with-deleted-partition.json"), "failed-upgrade"),
+        (include_str!("../checkers/found_plans/replica-leaves-failed-directory.json"), "former-directory"),
     ] {
         let case = found(plan);
         let violation = violations_of(&case).remove(0);

@@ -80,6 +80,11 @@ pub(super) fn without_size_limits(case: &Case) -> Option<Case> {
     )
 }
 
+/// Removes the steps that make a log directory fail.
+pub(super) fn without_directory_failures(case: &Case) -> Option<Case> {
+    without_steps(case, |step| matches!(step, Step::LogDir(_)))
+}
+
 /// Gives all consumers the classic protocol, in which a member takes its assignment before it can join again.
 pub(super) fn with_classic_protocol(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();

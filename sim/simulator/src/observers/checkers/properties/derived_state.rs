@@ -27,9 +27,6 @@ pub(crate) const INFO: Property = Property {
 exceptions! {
     /// The disk has altered the files of this very log, which are therefore not read.
     DamagedDisk,
-    /// When a broker assigns a replica away from a failed log directory, Kafka's election still sees that directory. A
-    /// partition may then lack a leader, but only while a broker has an offline directory.
-    FailedDirectory,
 }
 
 /// Returns the disk of a node.
@@ -88,11 +85,9 @@ pub(crate) fn check_controller(node: NodeId, quorum: &QuorumSeen, disk: &SimDisk
         report!(context, &INFO, { partition, node, place: (metadata, Offset::ZERO) },
             "{metadata} on {node}: {difference}.");
     }
-    let elections = controller.check_elections();
-    let has_failure =
-        context.nodes.brokers().any(|(_, broker)| broker.offline_directories().next().is_some());
-    if elections.is_err() && !context.excuses(Exception::FailedDirectory, has_failure) {
-        report(node, metadata, elections, context);
+    if let Some((partition, broker)) = controller.missed_election() {
+        report!(context, &INFO, { partition, broker, node, place: (metadata, Offset::ZERO) },
+            "{metadata} on {node}: {partition} has no leader, although broker {broker} can be elected.");
     }
 }
 

@@ -32,9 +32,6 @@ exceptions! {
     /// GROUP_ID_NOT_FOUND has ended the membership, because the group is deleted, lost or classic. A consumer group
     /// must have existed, and a share group must have had a permitted loss in `__consumer_offsets`.
     GroupNotFound,
-    /// UNKNOWN_SERVER_ERROR has ended a consumer's membership. `expected-errors` judges that error when the coordinator
-    /// sends it.
-    ServerError,
 }
 
 pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
@@ -54,9 +51,6 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
         let is_excused = match absence {
             Absence::Refused(ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID) => {
                 context.excuses(Exception::TakenInstanceId, !is_shared)
-            }
-            Absence::Refused(ErrorCode::UNKNOWN_SERVER_ERROR) => {
-                context.excuses(Exception::ServerError, !is_shared)
             }
             Absence::Refused(ErrorCode::GROUP_ID_NOT_FOUND) => {
                 let may_be_gone =

@@ -25,8 +25,6 @@ exceptions! {
     /// There is no active controller, or this very operation needs a broker that is down, a partition that cannot be
     /// written, or a replica that is throttled.
     Blocked,
-    /// A reassignment reverses one that has not finished.
-    ReversedReassignment,
 }
 
 pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
@@ -54,9 +52,7 @@ fn check_reassignment(committed_log: &CommittedLog, context: &mut Context<'_>) {
     let nodes = context.nodes;
     let partition = committed_log.partition;
     let control_plane = nodes.control_plane();
-    if control_plane.adding(partition).is_none()
-        || context.excuses(Exception::ReversedReassignment, control_plane.is_reversed(partition))
-    {
+    if control_plane.adding(partition).is_none() {
         return;
     }
     let can_catch_up = |id: &_| {

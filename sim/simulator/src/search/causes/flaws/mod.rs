@@ -34,14 +34,17 @@ mod replication {
 mod quorum {
     pub mod deleted_settings;
     pub mod forgotten_vote;
+    pub mod former_directory;
     pub mod metadata_in_page_cache;
     pub mod offline_assignment;
+    pub mod reversed_reassignment;
     pub mod stale_registration;
 }
 
 mod consumers {
     pub mod downgraded_group;
     pub mod empty_group_expiry;
+    pub mod failed_upgrade;
     pub mod first_commit;
     pub mod kept_pattern;
     pub mod kept_position;
@@ -49,6 +52,7 @@ mod consumers {
     pub mod missed_upgrade;
     pub mod offered_partition;
     pub mod outdated_instance;
+    pub mod oversized_group_record;
     pub mod position_validation;
     pub mod rebootstrap_epoch;
     pub mod repeated_connection;
@@ -185,6 +189,10 @@ flaws! {
     replication::skipped_tombstone,
     producers::reused_sequence,
     replication::abandoned_reassignment,
+    consumers::failed_upgrade,
+    consumers::oversized_group_record,
+    quorum::reversed_reassignment,
+    quorum::former_directory,
 }
 
 impl Known {

@@ -1,6 +1,5 @@
 //! The known flaw `offline-assignment`: a leader is outside its ISR.
 
-use crate::scenarios::step::Step;
 use crate::search::causes::flaws::prelude::*;
 
 pub const FLAW: Known = Known {
@@ -17,7 +16,7 @@ pub const FLAW: Known = Known {
     )
     .only_if(|_, violation, _| violation.subject.partition.is_some())
     .explaining(&["isr-subset", "derived-state"]),
-    without: |case| without_steps(case, |step| matches!(step, Step::LogDir(_))),
+    without: without_directory_failures,
 };
 
 pub const DETAILS: Details = Details {
