@@ -7,6 +7,7 @@
 //! one of them, of another protocol or of a contract is a wrong trigger. This applies from Kafka 3.9 on.
 
 use super::case::Case;
+use super::flaws::KNOWN;
 use super::scope::Scope;
 use crate::observers::checkers::PROPERTIES;
 use crate::observers::checkers::findings::Finding;
@@ -43,6 +44,13 @@ fn part_at_fault(finding: &Finding) -> Option<Subject> {
         });
     }
     PROPERTIES.iter().find(|info| info.name == *property)?.judges
+}
+
+/// Returns whether a node has performed a known flaw in the very event of a violation that this flaw causes. Kafka
+/// would then have acted in the same way.
+fn is_known_flaw(finding: &Finding, world: &World) -> bool {
+    let mut flaws = KNOWN.iter().filter(|known| known.violates.contains(&finding.property));
+    flaws.any(|known| world.marks.of(known.name).any(|mark| mark.event == finding.event))
 }
 
 /// An event that can start a known flaw, and for which Kafka would have had no reason.
@@ -105,6 +113,7 @@ impl<'a> WrongTriggers<'a> {
             }
             for finding in &world.checks.findings()[read..] {
                 match part_at_fault(finding) {
+                    Some(_) if is_known_flaw(finding, world) => {}
                     Some(part) if !is_damaged || WITH_ANY_STATE.contains(&finding.property) => {
                         wrong.push(WrongTrigger { part, finding: finding.clone() })
                     }
