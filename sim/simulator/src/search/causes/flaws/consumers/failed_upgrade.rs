@@ -17,7 +17,7 @@ pub const FLAW: Known = Known {
             _ => is_ended_by_server_error(mark, violation, world),
         })
         .explaining(&["expected-errors", "members-join"]),
-    without: with_classic_protocol,
+    without: with_default_classic_group,
 };
 
 pub const DETAILS: Details = Details {
@@ -35,3 +35,16 @@ pub const DETAILS: Details = Details {
     test: "the plan with the classic protocol. In the failing run, an upgrade of that group must have failed.",
     real_brokers: "not reproduced.",
 };
+
+/// Gives all consumers the classic protocol with its default assignors. A group would refuse a converted consumer that
+/// shares no assignor with the other members.
+fn with_default_classic_group(case: &Case) -> Option<Case> {
+    let mut classic = with_classic_protocol(case)?;
+    let cluster = &mut classic.plan.cluster;
+    let clients = cluster.clients.0.iter_mut().map(|(_, spec)| spec);
+    for spec in clients.chain([&mut cluster.consumers]) {
+        spec.settings.0.retain(|(name, _)| name != "partition.assignment.strategy");
+        spec.assignor = None;
+    }
+    Some(classic)
+}
