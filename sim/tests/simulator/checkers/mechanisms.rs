@@ -27,11 +27,6 @@ fn a_restart_keeps_the_records_that_are_safely_on_disk() {
     assert_eq!(restarts::safe_end(seen), Offset(2));
     let lost = Some(log("a0")[0]);
     assert_eq!(small.change(1, |change| change.lost_over_restart = lost), ["restart-keeps"]);
-    let interrupted = small.change(1, |change| {
-        change.lost_over_restart = lost;
-        change.may_be_truncation = true;
-    });
-    assert!(interrupted.is_empty());
 }
 
 #[test]

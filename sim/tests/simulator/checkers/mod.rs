@@ -121,7 +121,6 @@ fn plain_change(id: u16, kept: usize, committed_from: usize) -> Change {
         start_rose: false,
         admitted: Vec::new(),
         lost_over_restart: None,
-        may_be_truncation: false,
         high_watermark_before: None,
         committed_from,
     }

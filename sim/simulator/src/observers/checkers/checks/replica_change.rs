@@ -34,6 +34,12 @@ impl Checks {
         self.rebuilds.on_change(partition, &change, &view, context);
         self.positions.on_change(&change, committed_log);
         self.checkers.stable_offset_monotone.on_change(&change, &view, committed_log, context);
+        if committed_log.rewrites > 0 {
+            self.history.first_losses.entry(partition).or_insert(moment.at);
+        }
+        if std::mem::take(&mut self.history.has_lost_by_truncation) {
+            restart_keeps::on_interrupted_truncation(context);
+        }
     }
 }
 

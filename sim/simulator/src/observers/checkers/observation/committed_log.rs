@@ -139,8 +139,6 @@ pub struct CommittedLog {
     pub rewrites: u32,
     /// The lowest offset at which the partition has ever lost a committed batch.
     pub rewritten_from: Offset,
-    /// When the partition first had a leader that lacked a committed batch.
-    pub(crate) first_loss_at: Option<Time>,
     /// The last observed state of each replica, sorted by node.
     pub replicas: Vec<Seen>,
     /// The batches that were removed from any replica's log, in the order of their removal.
@@ -235,7 +233,6 @@ impl CommittedLog {
             lost: SharedList::default(),
             rewrites: 0,
             rewritten_from: Offset(i64::MAX),
-            first_loss_at: None,
             replicas: Vec::new(),
             drops: SharedList::default(),
             state: None,
@@ -505,7 +502,6 @@ impl CommittedLog {
         }));
         if let Some(first) = missing.first() {
             self.rewrites += 1;
-            self.first_loss_at.get_or_insert(at);
             self.rewritten_from = self.rewritten_from.min(first.batch.base_offset);
         }
         let mut undeclared = Vec::new();

@@ -54,8 +54,6 @@ pub struct Change {
     /// The first batch that disappeared from the replica's log when the broker restarted, although Kafka should have
     /// kept it across the restart.
     pub lost_over_restart: Option<BatchInfo>,
-    /// Whether a truncation that a directory failure has interrupted can explain all that the restart has lost.
-    pub may_be_truncation: bool,
     /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
     /// The number of committed batches in the partition before the replica changed. If the partition has more committed
@@ -94,6 +92,10 @@ pub struct History {
     pub cleanups: CleanupHistories,
     /// The deleted offsets that later leaders have used again.
     pub(crate) reused: ReusedOffsets,
+    /// When each partition first had a leader that lacked a committed batch.
+    pub(crate) first_losses: SortedMap<TopicPartition, Time>,
+    /// Whether the restart that was just observed has lost only batches that an interrupted truncation explains.
+    pub(crate) has_lost_by_truncation: bool,
 }
 
 impl History {
@@ -569,7 +571,6 @@ impl History {
         };
         let may_have_truncated = restarted && self.failed_followers.remove(&(node, partition));
         let is_substitute = restarted && restarts::is_substitute(broker, view.log);
-        let mut may_be_truncation = false;
         let lost_over_restart = if restarted && seen.life > 0 && !was_removed() {
             // Do not count a batch that compaction has removed as lost in the broker's restart. If compaction
             // removed the last batches of a log, the log end offset is lower after a restart although nothing was
@@ -588,8 +589,8 @@ impl History {
             let (needed, others): (Vec<_>, Vec<_>) =
                 dropped.iter().copied().filter(is_stored).partition(is_needed);
             let first_lost = |lost| restarts::first_lost(lost, restarts::safe_end(seen), rightful_start);
-            may_be_truncation = first_lost(&needed).is_none();
-            first_lost(&needed).or(first_lost(&others))
+            self.has_lost_by_truncation = first_lost(&needed).is_none() && first_lost(&others).is_some();
+            first_lost(&needed)
         } else {
             None
         };
@@ -659,7 +660,6 @@ impl History {
             start_rose,
             admitted,
             lost_over_restart,
-            may_be_truncation,
             high_watermark_before: before,
             committed_from,
         };

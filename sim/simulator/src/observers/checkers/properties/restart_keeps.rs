@@ -43,11 +43,15 @@ pub fn on_change(change: &Change, committed_log: &CommittedLog, context: &mut Co
     });
     if context.excuses(Exception::DamagedDisk, committed_log.damaged.contains(&change.node))
         || context.excuses(Exception::SubstituteLog, is_substitute)
-        || context.excuses(Exception::InterruptedTruncation, change.may_be_truncation)
     {
         return;
     }
     report!(context, &INFO, { partition: committed_log.partition, offset: lost.base_offset, node: change.node },
         "{partition}: the record at offset {offset} was safely on the disk of {node}, but is missing after the \
          broker's restart.");
+}
+
+/// Counts a restart whose losses the history has left out, because they are within the bounds of that exception.
+pub(crate) fn on_interrupted_truncation(context: &mut Context<'_>) {
+    context.count(Exception::InterruptedTruncation);
 }

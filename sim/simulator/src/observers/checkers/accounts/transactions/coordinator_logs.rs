@@ -17,6 +17,7 @@ pub(crate) struct CoordinatorLogs<'a> {
     offsets: Option<&'a CommittedLog>,
     /// The partitions of `__transaction_state` whose producers have sent offsets for the group.
     transactions: Vec<&'a CommittedLog>,
+    history: &'a History,
 }
 
 impl<'a> CoordinatorLogs<'a> {
@@ -35,7 +36,7 @@ impl<'a> CoordinatorLogs<'a> {
             let mut ids = producers.iter().map(|producer| all.id_of(*producer));
             ids.any(|id| id.is_none_or(|id| partition_for(id, count) == log.partition.partition))
         });
-        CoordinatorLogs { offsets: offsets_partition(history, nodes, group), transactions }
+        CoordinatorLogs { offsets: offsets_partition(history, nodes, group), transactions, history }
     }
 
     /// Returns when the last marker was committed that can have changed the group's offsets.
@@ -47,19 +48,23 @@ impl<'a> CoordinatorLogs<'a> {
     /// Returns a partition that had lost records by the time `at`.
     pub fn lost_by(&self, at: Time) -> Option<TopicPartition> {
         let mut logs = self.transactions.iter().chain(&self.offsets);
-        logs.find(|log| has_lost_by(log, at)).map(|log| log.partition)
+        logs.find(|log| self.has_lost_by(log, at)).map(|log| log.partition)
     }
 
     /// Returns a partition whose loss can explain the offsets that the group has now. A transaction coordinator
     /// changes them only with a marker, whereas a loss in `__consumer_offsets` changes them by itself.
     pub fn loss_behind_offsets(&self) -> Option<TopicPartition> {
-        let own = self.offsets.filter(|log| has_lost_by(log, Time::NEVER));
+        let own = self.offsets.filter(|log| self.has_lost_by(log, Time::NEVER));
         own.map(|log| log.partition).or_else(|| self.lost_by(self.last_marker_at()?))
     }
-}
 
-/// Records that were deleted count as lost, because a new coordinator cannot load them. The history does not have the
-/// time of a deletion, so they count at any time.
-fn has_lost_by(log: &CommittedLog, at: Time) -> bool {
-    log.first_loss_at.is_some_and(|loss| loss <= at) || log.is_made_anew || log.deleted > Offset::ZERO
+    /// Records that were deleted count as lost, because a new coordinator cannot load them. The history does not have
+    /// the time of a deletion, so they count at any time.
+    fn has_lost_by(&self, log: &CommittedLog, at: Time) -> bool {
+        // The time of a loss is recorded at a change of a replica, which may not have followed the loss yet.
+        let first_loss = self.history.first_losses.get(&log.partition);
+        log.rewrites > 0 && first_loss.is_none_or(|loss| *loss <= at)
+            || log.is_made_anew
+            || log.deleted > Offset::ZERO
+    }
 }
