@@ -7,6 +7,7 @@ import { replicas, SHAPES } from "./logs.js";
 import { isGrouped, nodeRows } from "./nodes.js";
 import { keysOf } from "./records.js";
 import { Links } from "./links.js";
+import { Packets } from "./packets.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 
@@ -15,23 +16,20 @@ const TOPICS = 8;
 
 /** The diagram. Its elements persist, so that messages keep moving while the state changes. */
 export class Diagram {
-  /**
-   * @param {import("./run.js").Run} run
-   * @param {boolean} canCut
-   */
-  constructor(run, canCut) {
-    this.links = new Links(run, canCut);
+  constructor() {
+    this.links = new Links();
+    this.packets = new Packets(this.links);
     this.tiers = h("div", { class: "tiers" });
-    this.element = h("div", { class: "diagram" }, this.tiers, this.links.lines, this.links.labels, this.links.dots);
+    this.element = h("div", { class: "diagram" }, this.tiers, this.links.lines, this.links.labels, this.packets.element);
   }
 
   /**
    * @param {ViewContext} context
-   * @param {import("./rows.js").Arrow | null} arrow
+   * @param {{ from: number, to: number }[]} selected the messages to draw as arrows
    */
-  show(context, arrow) {
+  show(context, selected = []) {
     patch(this.tiers, nodeRows(context));
-    this.links.draw(context, this.element, arrow);
+    this.links.draw(context, this.element, selected);
   }
 }
 

@@ -30,12 +30,18 @@ const TIMER_NOTES = {
   transaction: "; checked periodically",
 };
 
-/** @param {import("./run.js").ViewContext} context */
-export function countdowns({ run, event, micros }) {
+/** Returns the timers that run at the selected moment, the one that ends first at the front. @param {import("./run.js").ViewContext} context */
+export function runningTimers({ run, event }) {
   const timers = after(run.trace.timers, event) ?? [];
   // Several nodes can wait for the same thing. The timer that ends first stands for the others.
-  const distinct = timers.filter((timer, index) => timer.kind in TIMERS && timers.findIndex(({ kind, about }) => kind === timer.kind && about === timer.about) === index);
-  const drawn = distinct.slice(0, COUNTDOWNS).map(({ kind, node, about, ends_us: ends, length_us: length }) => {
+  return timers.filter((timer, index) => timer.kind in TIMERS && timers.findIndex(({ kind, about }) => kind === timer.kind && about === timer.about) === index);
+}
+
+/** @param {import("./run.js").ViewContext} context */
+export function countdowns(context, most = COUNTDOWNS) {
+  const { run, micros } = context;
+  const distinct = runningTimers(context);
+  const drawn = distinct.slice(0, most).map(({ kind, node, about, ends_us: ends, length_us: length }) => {
     const [setting, outcome] = TIMERS[kind];
     const [left, text] = [Math.max(0, ends - micros), outcome(run.name(node), about)];
     return h(
@@ -45,5 +51,5 @@ export function countdowns({ run, event, micros }) {
       h("span", {}, left > 0 ? `until ${text}` : `overdue by ${((micros - ends) / 1e6).toFixed(1)} s: ${text}`, h("small", {}, `${setting} = ${length / 1e6} s`, (left === 0 || left > length) && TIMER_NOTES[kind])),
     );
   });
-  return [...drawn, distinct.length > COUNTDOWNS && h("small", {}, `and ${distinct.length - COUNTDOWNS} more timers`)];
+  return [...drawn, distinct.length > most && h("small", {}, `and ${distinct.length - most} more`)];
 }

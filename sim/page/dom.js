@@ -2,6 +2,9 @@
 
 /** @typedef {Node | string | number | null | undefined | false} Child */
 
+/** A part of a text that is marked as code. */
+const CODE = /`([^`\n]+)`/;
+
 /**
  * Creates an element with attributes, event listeners (such as `onclick`) and children.
  * @template {keyof HTMLElementTagNameMap} K
@@ -25,18 +28,31 @@ function decorate(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name.slice(2), value);
     else if (value === true) element.setAttribute(name, "");
-    else if (value !== false && value !== undefined) element.setAttribute(name, String(value));
+    else if (value !== false && value !== undefined) element.setAttribute(name, name === "title" ? withoutMarks(String(value)) : String(value));
   }
   for (const node of nodesOf(children)) element.append(node);
 }
 
-/** @param {Child[]} children */
+/**
+ * Converts children to nodes. Trial's sentences mark code with backticks, so each such part of a text becomes code.
+ * @param {Child[]} children
+ * @returns {Node[]}
+ */
 function nodesOf(children) {
-  return children.filter((child) => child || child === 0).map((child) => (child instanceof Node ? child : new Text(String(child))));
+  const present = children.filter((child) => child || child === 0);
+  return present.flatMap((child) => (child instanceof Node ? child : withCode(String(child))));
 }
 
-/** Renders each part of a text that is between backticks as code. @param {string} text */
-export const withCode = (text) => text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? h("code", {}, part) : part));
+/** @param {string} text @returns {Node[]} */
+function withCode(text) {
+  return text.split(CODE).flatMap((part, index) => {
+    if (index % 2 === 1) return h("code", {}, part);
+    return part ? new Text(part) : [];
+  });
+}
+
+/** Returns a text without its marks of code, for a place that cannot have elements. @param {string} text */
+export const withoutMarks = (text) => text.split(CODE).join("");
 
 /**
  * Creates an SVG element.

@@ -1,7 +1,7 @@
 // The view of a failed `trial test`: a sequence diagram of the requests and faults that explain the failure, with the
 // service's output beside it.
 
-import { h, withCode } from "./dom.js";
+import { h } from "./dom.js";
 
 /** @typedef {import("./run.js").Failure} Failure */
 /** @typedef {import("./run.js").FailureRow} FailureRow */
@@ -32,12 +32,13 @@ const placeOfLane = ({ lanes }, lane) => (lane === null ? 50 : ((lane + 0.5) / l
  * @param {string} text
  * @returns {import("./dom.js").Child[]}
  */
-function withRecordMarked({ record }, text) {
-  if (!record) return [text];
+function withRecordMarked({ record }, text, isVerbatim = false) {
+  const plain = (/** @type {string} */ part) => (isVerbatim ? new Text(part) : part);
+  if (!record) return [plain(text)];
   const literal = record.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
   // `order-1` is not mentioned in `order-12`, and the id `1` is not mentioned in `orders-1` or `1.5`.
   const mention = new RegExp(`(?<![\\w-]|\\d\\.)(${literal})(?![\\w-]|\\.\\d)`);
-  return text.split(mention).map((part, index) => (index % 2 === 1 ? h("mark", {}, part) : part));
+  return text.split(mention).map((part, index) => (index % 2 === 1 ? h("mark", {}, part) : plain(part)));
 }
 
 /**
@@ -88,7 +89,7 @@ function mistakeTag() {
 function laneMark(failure, row) {
   const isFault = row.kind === "fault";
   const place = placeOfLane(failure, row.lane);
-  const words = h("span", { class: "seq-words" }, isFault && h("b", {}, "Fault: "), ...(isFault ? withCode(row.text) : withRecordMarked(failure, row.text)), " ", row.is_mistake && mistakeTag());
+  const words = h("span", { class: "seq-words" }, isFault && h("b", {}, "Fault: "), ...(isFault ? [row.text] : withRecordMarked(failure, row.text)), " ", row.is_mistake && mistakeTag());
   const sign = h("span", { class: "seq-sign", "aria-hidden": "true" }, isFault ? "▼" : "●");
   if (row.lane === null) return [centredAt(place, h("span", {}, isFault && sign, " ", words))];
   return [centredAt(place, sign), centredAt(place, words)];
@@ -186,7 +187,7 @@ export class FailureDiagram {
     const { failure } = this;
     const elements = lines.map(({ at, lane, text }) => {
       const printer = this.printers.length > 1 && h("b", {}, `${failure.lanes[lane].name} `);
-      return h("p", { title: `${exactSeconds(at)}: ${text}` }, h("span", { class: "time" }, `${exactSeconds(at)} `), printer, ...withRecordMarked(failure, text));
+      return h("p", { title: `${exactSeconds(at)}: ${text}` }, h("span", { class: "time" }, `${exactSeconds(at)} `), printer, ...withRecordMarked(failure, text, true));
     });
     if (lines.length <= LINES_BESIDE_ROW) return h("div", { class: "seq-output" }, ...elements);
     // A line that names the record says more about the failure than the first line does.

@@ -20,6 +20,47 @@ export function introducedBy(run, remark) {
   return (/** @type {string} */ part) => parts.has(part);
 }
 
+/** A slide draws no message that arrived more than this many microseconds ago, except a heartbeat. */
+const RECENT = 600e3;
+
+/** The kinds of message that each part of the picture draws. @type {Record<string, string[]>} */
+const MESSAGE_PARTS = {
+  "latest-write": ["writes"],
+  "latest-fetch": ["fetches"],
+  "latest-records": ["records"],
+  "latest-response": ["acknowledgements", "rejections"],
+  "latest-heartbeat": ["heartbeats"],
+};
+
+/** Returns the parts of the picture that a slide introduces. @param {Run} run @param {number} remark */
+const partsOfSlide = (run, remark) => run.trace.picture?.introduced.filter(([, remarks]) => remarks === remark).map(([part]) => part) ?? [];
+
+/** Returns whether a slide shows the diagram, whatever the view of its lesson. @param {Run} run @param {number} remark */
+export const needsDiagram = (run, remark) => partsOfSlide(run, remark).some((part) => part === "diagram" || part in MESSAGE_PARTS);
+
+/**
+ * Returns the messages that a slide is about: of each kind that it introduces, the latest one of each running client,
+ * follower or broker.
+ * @param {import("./run.js").ViewContext} context
+ * @param {number} remark the index of the slide
+ */
+export function messagesOfSlide({ run, event, micros, draws }, remark) {
+  const parts = partsOfSlide(run, remark).filter((part) => part in MESSAGE_PARTS);
+  const isDrawn = (/** @type {number} */ node) => run.trace.nodes[node].kind !== "controller" || draws("controller");
+  return parts.flatMap((part) => {
+    /** @type {Map<number, import("./run.js").Sent>} */
+    const latest = new Map();
+    for (const message of run.sentBetween(-1, event)) {
+      const { from, to, ended, kind = "" } = message;
+      if (!MESSAGE_PARTS[part].includes(kind) || !isDrawn(to) || ended === null || ended > event) continue;
+      if (kind !== "heartbeats" && run.times[ended] < micros - RECENT) continue;
+      // A response belongs to the node that has asked for it.
+      latest.set(["writes", "fetches", "heartbeats"].includes(kind) ? from : to, message);
+    }
+    return [...latest.values()].filter(({ from, to }) => [from, to].every((node) => run.status(node, event) !== "down"));
+  });
+}
+
 /**
  * Returns the moment that shows the point of a story: the event that decided its failure, or else the moment of its
  * `show` step, or else its first violation.

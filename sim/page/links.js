@@ -1,51 +1,23 @@
-// The links of the cluster diagram, and the messages on them. They are drawn between the boxes as the browser has laid
-// them out.
+// The links of the cluster diagram. They are drawn between the boxes as the browser has laid them out.
 
-import { after, HELD, IDLE, LOST } from "./run.js";
-import { h, patch, prefersReducedMotion, svg } from "./dom.js";
+import { after, HELD } from "./run.js";
+import { h, patch, svg } from "./dom.js";
 import { isGrouped } from "./nodes.js";
+import { pointAlong, routeBetween } from "./routes.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
-/** @typedef {[x: number, y: number]} Point */
-/** A quadratic curve. @typedef {[start: Point, control: Point, end: Point]} Curve */
+/** @typedef {import("./run.js").Sent} Sent */
+/** @typedef {import("./routes.js").Route} Route */
 
 /** A link is drawn for this many microseconds after a message. */
 const IN_USE = 5e6;
 /** The maximum number of links in a grouped cluster. */
 const LINKS = 24;
-/** The time that a message takes on the screen, in milliseconds. Its simulated latency would be too short to see. */
-export const TRAVEL = 450;
+/** Up to this number of brokers, a learner sees the links between all of them, and so can cut one that is idle. */
+const FULLY_LINKED = 4;
 
 /** @param {number} one @param {number} other */
 const linkKey = (one, other) => `${Math.min(one, other)}:${Math.max(one, other)}`;
-
-/** @param {Curve} curve @param {number} t @returns {Point} */
-function pointOn([start, control, end], t) {
-  const at = (/** @type {0 | 1} */ axis) => Math.round((1 - t) ** 2 * start[axis] + 2 * t * (1 - t) * control[axis] + t ** 2 * end[axis]);
-  return [at(0), at(1)];
-}
-
-/**
- * Returns the curve from one box to another: straight between rows, and an arc within a row.
- * @param {DOMRect} one
- * @param {DOMRect} other
- * @returns {Curve}
- */
-function curveBetween(one, other) {
-  const centre = (/** @type {DOMRect} */ box) => box.left + box.width / 2;
-  // Move each end towards the other box, so that the links of one box do not meet in a point.
-  const x = (/** @type {DOMRect} */ box, /** @type {DOMRect} */ to) => centre(box) + Math.tanh((centre(to) - centre(box)) / 500) * box.width * 0.2;
-  const straight = (/** @type {Point} */ start, /** @type {Point} */ end) => /** @type {Curve} */ ([start, [(start[0] + end[0]) / 2, (start[1] + end[1]) / 2], end]);
-  if (one.bottom <= other.top) return straight([x(one, other), one.bottom], [x(other, one), other.top]);
-  if (other.bottom <= one.top) return straight([x(one, other), one.top], [x(other, one), other.bottom]);
-  const [start, end] = one.left < other.left ? [one.right, other.left] : [one.left, other.right];
-  const middle = (Math.max(one.top, other.top) + Math.min(one.bottom, other.bottom)) / 2;
-  if (Math.abs(end - start) >= 30 && Math.abs(end - start) < 80) return straight([start, middle], [end, middle]);
-  const depth = Math.min(44, 24 + Math.abs(end - start) / 4);
-  // An arc starts near the corners, apart from the links to the next row.
-  const inset = Math.sign(end - start) * 14;
-  return [[start - inset, one.bottom], [(start + end) / 2, Math.max(one.bottom, other.bottom) + depth], [end + inset, other.bottom]];
-}
 
 /**
  * Returns whether a message that a fault has held back is still held after an event.
@@ -60,138 +32,166 @@ function isHeld(run, { sent, ended, from, to }, event) {
   return !holds || (after(holds, event) ?? []).some((link) => link[0] === from && link[1] === to);
 }
 
+/** @type {WeakMap<import("./run.js").Run, { directions: import("./run.js").Changes<Sent>[], held: Sent[] }>} */
+const INDEXES = new WeakMap();
+
+/** Returns the messages of each direction of each link, and those that were held back. @param {import("./run.js").Run} run */
+function indexOf(run) {
+  const known = INDEXES.get(run);
+  if (known) return known;
+  /** @type {Map<string, import("./run.js").Changes<Sent>>} */
+  const directions = new Map();
+  for (const message of run.messages.filter(({ from, to }) => from !== to)) {
+    const key = `${message.from}:${message.to}`;
+    if (!directions.has(key)) directions.set(key, []);
+    directions.get(key)?.push([message.sent, message]);
+  }
+  const index = { directions: [...directions.values()], held: run.messages.filter(({ marks }) => marks & HELD) };
+  INDEXES.set(run, index);
+  return index;
+}
+
+/** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {ViewContext} context */
+function linksInUse({ run, event, micros, partition, hands }) {
+  // At the start of the run, no message has been sent yet.
+  const until = Math.max(event, run.eventAt(run.times[0] + 1e6));
+  const recent = indexOf(run).directions.flatMap((messages) => after(messages, until) ?? []).filter(({ sent }) => run.times[sent] >= micros - IN_USE);
+  const brokers = run.ofKind("broker");
+  // The trace has no ZooKeeper pings.
+  const servers = run.ofKind("controller").length > 0 ? [] : run.ofKind("zookeeper");
+  if (hands && brokers.length <= FULLY_LINKED) servers.push(...brokers);
+  const idle = servers.flatMap((server) => brokers.map((broker) => [server, broker]));
+  const all = [...recent.map(({ from, to }) => [from, to]), ...idle].filter((ends) => ends.every((node) => run.status(node, event) !== "down"));
+  if (!isGrouped(run)) return all;
+  const agreed = partition && after(partition.agreed, event);
+  return all.filter((ends) => ends.includes(agreed?.leader ?? -1) && ends.every((node) => run.trace.nodes[node].kind !== "broker" || agreed?.assigned.includes(node)));
+}
+
+/** @param {import("./routes.js").Point} point */
+const coordinates = ([x, y]) => `${x.toFixed(1)} ${y.toFixed(1)}`;
+
 export class Links {
-  /**
-   * @param {import("./run.js").Run} run
-   * @param {boolean} canCut whether a click cuts or heals a link
-   */
-  constructor(run, canCut) {
-    this.canCut = canCut;
+  constructor() {
     this.lines = svg("svg", { class: "links", role: "group", "aria-label": "Links" });
     this.labels = h("div", { class: "link-labels" });
-    this.dots = h("div", { class: "link-labels", "aria-hidden": "true" });
-    /** The messages in each direction, by the event that sent them. @type {Map<string, import("./run.js").Changes<import("./run.js").Sent>>} */
-    this.traffic = new Map();
-    for (const message of run.messages.filter(({ from, to }) => from !== to)) {
-      const key = `${message.from}:${message.to}`;
-      if (!this.traffic.get(key)?.push([message.sent, message])) this.traffic.set(key, [[message.sent, message]]);
-    }
-    this.held = run.messages.filter(({ marks }) => marks & HELD);
     /** The boxes of the nodes. @type {Map<number, DOMRect>} */
     this.boxes = new Map();
+    /** The positions of those boxes, by which a change is noticed. */
+    this.layout = "";
+    /** The routes that were found for this layout, from the node with the lower index. @type {Map<string, Route>} */
+    this.routes = new Map();
     /** The links that are drawn. @type {Set<string>} */
     this.drawn = new Set();
-    /** The directions in which a message is moving on the screen. @type {Set<string>} */
-    this.busy = new Set();
+  }
+
+  /**
+   * Returns the route from one node to another, unless one of them has no box.
+   * @param {number} from
+   * @param {number} to
+   */
+  route(from, to) {
+    const first = this.boxes.get(Math.min(from, to));
+    const second = this.boxes.get(Math.max(from, to));
+    if (!first || !second || from === to) return null;
+    const key = linkKey(from, to);
+    const route = this.routes.get(key) ?? routeBetween(first, second, [...this.boxes.values()]);
+    this.routes.set(key, route);
+    return from < to ? route : [...route].reverse();
   }
 
   /** @param {number} from @param {number} to */
-  curve(from, to) {
-    const [one, other] = [this.boxes.get(from), this.boxes.get(to)];
-    return one && other && from !== to ? curveBetween(one, other) : null;
+  isDrawn(from, to) {
+    return this.drawn.has(linkKey(from, to));
   }
 
-  /** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {ViewContext} context */
-  inUse({ run, event, micros, partition }) {
-    // At the start of the run, no message has been sent yet.
-    const until = Math.max(event, run.eventAt(run.times[0] + 1e6));
-    const recent = [...this.traffic.values()].flatMap((messages) => after(messages, until) ?? []).filter(({ sent }) => run.times[sent] >= micros - IN_USE);
-    // The trace has no ZooKeeper pings.
-    const sessions = run.ofKind("zookeeper").flatMap((server) => run.ofKind("broker").map((broker) => [server, broker]));
-    const all = [...recent.map(({ from, to }) => [from, to]), ...sessions].filter((ends) => ends.every((node) => run.status(node, event) !== "down"));
-    if (!isGrouped(run)) return all;
-    const agreed = partition && after(partition.agreed, event);
-    return all.filter((ends) => ends.includes(agreed?.leader ?? -1) && ends.every((node) => run.trace.nodes[node].kind !== "broker" || agreed?.assigned.includes(node)));
+  /** @param {HTMLElement} diagram */
+  measure(diagram) {
+    const origin = diagram.getBoundingClientRect();
+    this.boxes = new Map([...diagram.querySelectorAll(".node")].map((box, index) => {
+      const { x, y, width, height } = box.getBoundingClientRect();
+      // The box that stands for further clients belongs to no node, but is in the way.
+      return [Number(box.getAttribute("data-box") ?? -1 - index), new DOMRect(x - origin.x, y - origin.y, width, height)];
+    }));
+    const layout = [...this.boxes].map(([node, { x, y, width, height }]) => [node, x, y, width, height].map(Math.round)).join();
+    if (layout !== this.layout) this.routes.clear();
+    this.layout = layout;
   }
 
   /**
    * @param {ViewContext} context
    * @param {HTMLElement} diagram
-   * @param {import("./rows.js").Arrow | null} arrow the selected message
+   * @param {{ from: number, to: number }[]} selected the messages to highlight
    */
-  draw(context, diagram, arrow) {
+  draw(context, diagram, selected) {
     const { run, event } = context;
-    const origin = diagram.getBoundingClientRect();
-    this.boxes = new Map([...diagram.querySelectorAll("[data-box]")].map((box) => {
-      const { x, y, width, height } = box.getBoundingClientRect();
-      return [Number(box.getAttribute("data-box")), new DOMRect(x - origin.x, y - origin.y, width, height)];
-    }));
+    this.measure(diagram);
     const cuts = after(run.trace.cuts, event) ?? [];
-    const held = this.held.filter((message) => isHeld(run, message, event));
-    const ends = [...(arrow ? [[arrow.from, arrow.to]] : []), ...held.map(({ from, to }) => [from, to]), ...this.inUse(context), ...cuts];
-    this.drawn = new Set([...new Set(ends.map(([one, other]) => linkKey(one, other)))].slice(0, isGrouped(run) ? LINKS : undefined));
+    const held = indexOf(run).held.filter((message) => isHeld(run, message, event));
+    const ends = [...[...selected, ...held].map(({ from, to }) => [from, to]), ...linksInUse(context), ...cuts];
+    const keys = new Set(ends.filter(([one, other]) => one !== other).map(([one, other]) => linkKey(one, other)));
+    this.drawn = new Set([...keys].slice(0, isGrouped(run) ? LINKS : undefined));
+    // A learner's pointer or focus is on a link. Each therefore keeps its element, while others come and go.
+    const lines = new Map([...this.lines.querySelectorAll("[data-link]")].map((line) => [line.getAttribute("data-link"), line]));
     /** @type {HTMLElement[]} */
     const labels = [];
-    const lines = [...this.drawn].sort().map((key) => {
-      const [one, other] = key.split(":").map(Number);
-      const curve = this.curve(one, other);
-      if (!curve) return null;
+    for (const key of this.drawn) {
       const isOn = (/** @type {{ from: number, to: number }} */ { from, to }) => linkKey(from, to) === key;
-      const cut = cuts.filter(([from, to]) => isOn({ from, to }));
-      const [waiting, isSelected] = [held.filter(isOn).at(-1), arrow !== null && isOn(arrow)];
-      const name = `the link between ${run.name(one)} and ${run.name(other)}`;
-      const [x, y] = pointOn(curve, curve[1][1] > Math.max(curve[0][1], curve[2][1]) ? 0.25 : 0.5);
-      const label = cut.length > 0 ? `✕ ${cut.length === 1 ? "one way" : "cut"}` : waiting && "‖ held";
-      if (label && !isGrouped(run)) labels.push(h("b", { class: cut.length > 0 ? "cut" : "held", style: `left:${x}px;top:${y}px` }, label));
-      const d = `M${curve[0]}Q${curve[1]} ${curve[2]}`;
-      const action = this.canCut ? { role: "button", tabindex: 0, "aria-label": `${cut.length > 0 ? "Heal" : "Cut"} ${name}`, "data-do": "link", "data-value": key } : {};
-      const title = cut.length === 1 ? `cut from ${run.name(cut[0][0])} to ${run.name(cut[0][1])}` : waiting ? `held: ${waiting.words}` : name;
-      return svg("g", { class: cut.length > 0 ? "cut" : waiting ? "held" : isSelected ? "selected" : "", ...action }, svg("title", {}, title), svg("path", { d }), svg("path", { class: "target", d }));
-    });
-    const selected = arrow && arrow.how !== "held" && this.curve(arrow.from, arrow.to);
-    if (selected) {
-      const [[x, y], [toX, toY]] = [pointOn(selected, 0.8), selected[2]];
-      lines.push(svg("path", { class: "head", d: "M0 0L-14 -6V6Z", transform: `translate(${toX} ${toY}) rotate(${(Math.atan2(toY - y, toX - x) * 180) / Math.PI})` }));
+      const state = { cuts: cuts.filter(([from, to]) => isOn({ from, to })), held: held.filter(isOn).at(-1), isSelected: selected.some(isOn) };
+      const link = this.link(context, key, state);
+      if (!link) continue;
+      patch(lines.get(key) ?? this.lines.appendChild(svg("g", { "data-link": key })), [link.line]);
+      lines.delete(key);
+      if (link.label && !isGrouped(run)) labels.push(link.label);
     }
-    patch(this.lines, lines);
+    lines.forEach((line) => line.remove());
     patch(this.labels, labels);
+    const heads = this.lines.querySelector(".heads") ?? this.lines.appendChild(svg("g", { class: "heads" }));
+    patch(heads, selected.filter((message) => !held.some(({ from, to }) => from === message.from && to === message.to)).map(({ from, to }) => this.head(from, to)));
   }
 
   /**
-   * Moves the latest message of each link that was sent after the event `since`.
+   * Renders one link, and its label if it is cut or holds a message.
    * @param {ViewContext} context
-   * @param {number} since
-   * @param {number} speed
+   * @param {string} key
+   * @param {{ cuts: [number, number][], held: Sent | undefined, isSelected: boolean }} state
    */
-  sendRecent({ run, event }, since, speed) {
-    const cuts = after(run.trace.cuts, event) ?? [];
-    for (const [key, messages] of this.traffic) {
-      const message = after(messages, event);
-      if (!message || message.sent <= since || this.busy.has(key)) continue;
-      const { from, to, marks } = message;
-      const isRoutine = marks & IDLE || [from, to].some((node) => run.trace.nodes[node].kind === "controller");
-      const stops = (marks & (HELD | LOST)) > 0 || cuts.some((cut) => cut[0] === from && cut[1] === to);
-      this.send(from, to, h("b", { class: isRoutine ? "packet routine" : "packet" }), stops, speed);
+  link({ run, hands }, key, { cuts, held, isSelected }) {
+    const [one, other] = key.split(":").map(Number);
+    const route = this.route(one, other);
+    if (!route) return null;
+    const name = `the link between ${run.name(one)} and ${run.name(other)}`;
+    const verb = cuts.length > 0 ? "Heal" : "Cut";
+    const isButton = hands?.mayCut(one, other);
+    const action = isButton ? { role: "button", tabindex: 0, "aria-label": `${verb} ${name}`, "data-do": "link", "data-value": key } : {};
+    let kind = isSelected ? "selected" : "";
+    let title = isButton ? `${verb} ${name}` : name;
+    let text = "";
+    if (cuts.length > 0) {
+      kind = "cut";
+      text = cuts.length === 1 ? "✕ one way" : "✕ cut";
+      if (cuts.length === 1) title = `cut from ${run.name(cuts[0][0])} to ${run.name(cuts[0][1])}`;
+    } else if (held) {
+      kind = "held";
+      text = "‖ held";
+      title = `held: ${held.words}`;
     }
-  }
-
-  /**
-   * Moves the selected message, with the name of its API.
-   * @param {import("./rows.js").Arrow} arrow
-   * @param {number} speed
-   */
-  sendSelected({ from, to, words, how }, speed) {
-    this.dots.querySelector(".packet:not(:empty)")?.remove();
-    this.send(from, to, h("b", { class: "packet" }, /^\w+( response)?/.exec(words)?.[0]), !["arrives", "late"].includes(how), speed);
-  }
-
-  /**
-   * Moves a message along its link.
-   * @param {number} from
-   * @param {number} to
-   * @param {HTMLElement} dot
-   * @param {boolean} stops whether the message gets only halfway
-   * @param {number} speed
-   */
-  send(from, to, dot, stops, speed) {
-    const curve = this.curve(from, to);
-    if (!curve || !this.drawn.has(linkKey(from, to)) || prefersReducedMotion()) return;
-    const frames = [0, 1, 2, 3, 4, 5, 6].map((step) => pointOn(curve, step / (stops ? 12 : 6))).map(([x, y]) => ({ translate: `${x}px ${y}px` }));
-    this.dots.append(dot);
-    this.busy.add(`${from}:${to}`);
-    dot.animate(frames, Math.max(150, TRAVEL / speed)).onfinish = () => {
-      dot.remove();
-      this.busy.delete(`${from}:${to}`);
+    const d = `M${route.map(coordinates).join("L")}`;
+    // The middle of a long link is often where it crosses another one.
+    const [x, y] = pointAlong(route, route.length > 2 ? 0.3 : 0.5).map(Math.round);
+    const tip = isButton && svg("text", { x, y: y - 16 }, verb);
+    return {
+      line: svg("g", { class: kind, ...action }, svg("title", {}, title), svg("path", { d }), svg("path", { class: "target", d }), tip),
+      label: text && h("b", { class: kind, style: `left:${x}px;top:${y}px` }, text),
     };
+  }
+
+  /** Renders the head of an arrow. @param {number} from @param {number} to */
+  head(from, to) {
+    const route = this.route(from, to);
+    if (!route) return null;
+    const [x, y] = pointAlong(route, 0.94);
+    const end = route[route.length - 1];
+    const angle = (Math.atan2(end[1] - y, end[0] - x) * 180) / Math.PI;
+    return svg("path", { class: "head", d: "M0 0L-14 -6V6Z", transform: `translate(${coordinates(end)}) rotate(${angle.toFixed(0)})` });
   }
 }

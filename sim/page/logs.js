@@ -37,7 +37,7 @@ export function batchCell({ run, event, since, meant, record, draws }, partition
   const offsets = base === last ? `offset ${base}` : `offsets ${base} to ${last}`;
   const classes = ["cell", draws("epochs") ? `epoch-${Math.max(0, epoch) % 6}` : `by-${Math.max(0, keysOf(run).indexOf(batch?.key ?? "")) % 6}`, from > since && "fresh", meant.has(name) && "meant", key && key === record && "followed", caption !== undefined && "large", ...states];
   const title = [`${name}: ${offsets}`, batch?.key && `key ${batch.key}`, epoch >= 0 && `leader epoch ${epoch}`, ...states].filter(Boolean).join(", ");
-  const content = caption === undefined ? [name, epoch >= 0 && draws("epochs") && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, note)];
+  const content = caption === undefined ? [new Text(name), epoch >= 0 && draws("epochs") && h("sub", {}, epoch)] : [h("small", {}, offsets), h("b", {}, batch?.key && !name.startsWith("tombstone(") ? `${batch.key}=${name}` : name), h("small", {}, note)];
   return h(key ? "button" : "span", { class: classes.filter(Boolean).join(" "), title, "data-offset": caption === undefined && draws("offsets") && (base === last ? base : `${base}–${last}`), "data-do": key && "follow", "data-value": key }, ...content);
 }
 

@@ -1,7 +1,7 @@
 // The page that shows a run. One moment is selected, and every panel shows the state at that moment.
 
 import { FORMAT, Run } from "./run.js";
-import { h, inSeconds, patch, withCode } from "./dom.js";
+import { h, inSeconds, patch, withoutMarks } from "./dom.js";
 import { Overview } from "./overview.js";
 import { lanesOf, rowsOf, timeOf } from "./rows.js";
 import { captionOf, Timeline } from "./timeline.js";
@@ -15,9 +15,8 @@ import { journey } from "./journey.js";
 import { FailureDiagram } from "./failure.js";
 import { CLUSTER_VIEW, FAILURE_VIEW, focusOf, VIEWS } from "./subjects.js";
 import { Player } from "./player.js";
-import { Hands } from "./hands.js";
 import { Filter } from "./filter.js";
-import { introducedBy, isLesson, keyMoment } from "./lesson.js";
+import { introducedBy, isLesson, keyMoment, messagesOfSlide, needsDiagram } from "./lesson.js";
 import { Slides } from "./slides.js";
 
 /** @typedef {import("./rows.js").Row} Row */
@@ -31,11 +30,8 @@ const titleOf = ({ head, failure }) => (failure ? `Failed test: ${failure.headli
 
 /** The page of a run. */
 export class Page {
-  /**
-   * @param {import("./run.js").Trace} given
-   * @param {{ choices: Choices, player: Player, hands: Hands | null } | null} previous the page of the same session before the latest click
-   */
-  constructor(given, previous) {
+  /** @param {import("./run.js").Trace} given */
+  constructor(given) {
     this.run = new Run(given);
     const { trace } = this.run;
     this.other = trace.beside ? new Run(trace.beside) : null;
@@ -45,11 +41,11 @@ export class Page {
     this.keyMoment = keyMoment(this.run, this.all);
     /** The rows that are currently visible. */
     this.rows = this.all;
-    /** Whether this is a hands-on session, which hides the future and goes on when the run ends. */
-    this.isLive = typeof trace.hands_on?.at_us === "number";
     /** @type {Choices} */
-    this.choices = { ...focusOf(trace), story: !this.isLive && !trace.failure, metrics: false, allMetrics: false, ...previous?.choices, slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other && !trace.hands_on), record: null };
-    this.questions = this.all.filter(({ storyLine }) => storyLine?.kind === "asks" && !this.isLive);
+    this.choices = { ...focusOf(trace), story: !trace.failure, metrics: false, allMetrics: false, slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other), record: null };
+    /** What precedes the selected row in the URL fragment. A file with the whole tour names the lesson there. */
+    this.fragment = trace.tour && !trace.tour.is_served ? `#lesson=${trace.tour.index + 1}&` : "#";
+    this.questions = this.all.filter(({ storyLine }) => storyLine?.kind === "asks");
     /** The questions that were answered or skipped. @type {Set<Row>} */
     this.answered = new Set();
     /** The selected moment: a row, and an event and a time at or after that row. */
@@ -63,14 +59,12 @@ export class Page {
     this.player = new Player(this);
     /** @type {Slides} */
     this.slides = new Slides(this);
-    /** @type {Hands | null} */
-    this.hands = trace.hands_on ? new Hands(this) : null;
-    this.diagram = new Diagram(this.run, this.hands !== null);
+    this.diagram = new Diagram();
     this.failure = trace.failure ? new FailureDiagram(trace.failure, ({ event, at }) => this.goToEvent(event, at)) : null;
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
     /** One overview per run, all on the same time scale. */
-    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros)));
+    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros), run === runs.at(-1)));
     this.tabs = h("span", { class: "tabs" });
     this.toggles = h("span", { class: "toggles" });
     this.partitions = this.chooser("Partition", trace.partitions, (partition) => this.choose({ partition }));
@@ -82,25 +76,18 @@ export class Page {
     this.panels = h("div", { class: "panels" });
     this.comparison = h("div");
     const runHeading = this.other && h("h2", { class: "first-run" }, `First run: ${called(this.run, this.other)}`);
-    // In a hands-on session, countdowns are below the diagram, so that they do not move what the user aims at.
-    const firstRun = h("div", {}, runHeading, ...(this.isLive ? [this.diagram.element, this.status] : [this.status, this.diagram.element]), this.failure?.element, this.view);
+    const firstRun = h("div", {}, runHeading, this.status, this.diagram.element, this.failure?.element, this.view);
     this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, this.comparison, h("div", { class: this.other ? "two-runs" : undefined }, firstRun, this.secondRun), this.panels);
     this.clock = h("span", { class: "clock" });
-    this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected moment", oninput: () => (this.isLive ? this.moveTo(this.run.times[0] + Number(this.slider.value) * 1e5) : this.go(this.rows[Math.min(Number(this.slider.value), this.rows.length - 1)])) });
     this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
     document.body.replaceChildren(...this.layout());
 
-    if (previous) this.player.speeds.value = previous.player.speeds.value;
     this.refill();
     if (this.choices.slides) this.select(this.slides.rows[0]);
     else if (this.question) this.select(this.question);
-    else if (!this.isLive) this.goToKeyMoment();
+    else this.goToKeyMoment();
     this.follow();
-    if (this.isLive) {
-      this.moveTo(trace.hands_on?.at_us ?? 0);
-      this.player.play();
-      /** @type {HTMLElement | null} */ (document.querySelector(previous?.hands?.clicked || ".play"))?.focus({ preventScroll: true });
-    }
+    if (trace.opens_us !== undefined) this.moveTo(trace.opens_us);
   }
 
   /**
@@ -122,7 +109,7 @@ export class Page {
     const facts = [`Kafka ${head.era}`, `seed ${head.seed}`, ...head.set, ...rules.filter((rule) => rule.endsWith("(override)"))];
     const about = [this.questions.length === 0 && head.about.join(" "), rules.length > 0 && `Rules that affected this run: ${rules.join(" · ")}`, "Keys: p play, ← → step, Home, End, f next fault, m all messages, s story, / search. Click a record to follow it."];
     return [
-      h("header", {}, h("h1", {}, ...withCode(titleOf(this.run.trace))), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, ...withCode(text))))),
+      h("header", {}, h("h1", {}, titleOf(this.run.trace)), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, text)))),
       h("section", { class: "overviews", "aria-label": "Overview of the run" }, ...this.overviews.map(({ element }) => element)),
       h(
         "nav",
@@ -134,13 +121,12 @@ export class Page {
         button("▶", "Next event (→)", () => this.step(1)),
         button("▶|", "Last event (End)", () => this.step(Infinity)),
         button("▶▼", "Next fault or violation (f)", () => this.seek()),
-        this.keyMoment && !this.isLive && button("Key moment", "Key moment: the point of the story", () => this.goToKeyMoment()),
-        this.slider,
+        this.keyMoment && button("Key moment", "Key moment: the point of the story", () => this.goToKeyMoment()),
         this.skip,
       ),
       this.slides.element,
       h("nav", { "aria-label": "Views" }, this.tabs, this.partitions, this.groups, this.clock, this.toggles),
-      h("main", {}, this.state, h("section", { class: "story", "aria-label": "Story" }, this.filter.element, this.timeline.element), this.hands?.menu),
+      h("main", {}, this.state, h("section", { class: "story", "aria-label": "Story" }, this.filter.element, this.timeline.element)),
     ];
   }
 
@@ -159,7 +145,7 @@ export class Page {
     const { run, now, event, micros, choices } = this;
     // Highlight changes since the last row of an earlier event, because several rows can share one event.
     const since = event === now.event ? Math.min(event, this.nearest(event - 1).event) : event;
-    const meant = new Set((now.storyLine?.text ?? now.arrow?.words ?? "").split(/[\s,:;()]+/));
+    const meant = new Set((now.storyLine?.text ?? now.arrow?.words ?? "").split(/[\s,:;()?]+|\.(?:\s|$)/));
     const [partition, group] = [run.trace.partitions.find(({ name }) => name === choices.partition), run.trace.groups.find(({ name }) => name === choices.group)];
     const draws = choices.slides && isLesson(run) ? introducedBy(run, this.slides.upcoming) : () => true;
     return { run, event, micros: Math.min(micros, run.ends), since, meant, draws, partition, group, record: choices.record };
@@ -173,12 +159,10 @@ export class Page {
     const all = this.all.filter((row) => !isHidden(row));
     const open = question ? all.indexOf(question) + 1 : all.length;
     this.rows = this.filter.apply(all.slice(0, open), this.now);
-    // The slider spans the whole run, and stops at an open question.
-    this.slider.max = String(this.isLive ? Math.floor((run.ends - run.times[0]) / 1e5) : this.rows.length - 1 + all.slice(open).filter(({ matters }) => matters).length);
     this.skip.hidden = !question;
     if (!this.rows.includes(this.now)) this.select(this.nearest(this.event));
     this.timeline.fill(this.rows, this.context.partition, this.now);
-    patch(this.timeline.end, question || this.isLive ? [] : ending(run, this.questions.length > 0));
+    patch(this.timeline.end, question ? [] : ending(run, this.questions.length > 0));
   }
 
   /**
@@ -203,7 +187,7 @@ export class Page {
 
   /** Selects the row that the URL fragment names. */
   follow() {
-    const key = this.isLive ? "" : location.hash.slice(1);
+    const key = location.hash.startsWith(this.fragment) ? location.hash.slice(this.fragment.length) : "";
     const row = this.all.find((one) => one.key === key) ?? (/^\d+$/.test(key) && this.nearest(Number(key)));
     if (!row) return;
     this.reveal(row);
@@ -230,7 +214,7 @@ export class Page {
     const arrow = row !== this.now && event === row.event && row.arrow;
     [this.now, this.event, this.micros] = [row, event, micros];
     this.show();
-    if (arrow) this.diagram.links.sendSelected(arrow, this.player.speed);
+    if (arrow) this.diagram.packets.sendSelected(arrow, this.player.speed);
   }
 
   /** Selects a time, which may lie between two rows. @param {number} micros */
@@ -245,7 +229,7 @@ export class Page {
     if (!row) return;
     this.player.pause();
     this.reveal(row);
-    history.replaceState(null, "", `#${row.key}`);
+    history.replaceState(null, "", this.fragment + row.key);
     this.select(row);
   }
 
@@ -321,7 +305,7 @@ export class Page {
 
   /** Performs the action that an element names in `data-do`, with the argument in `data-value`. @param {Element} element */
   act(element) {
-    const { choices, filter, hands, slides } = this;
+    const { choices, filter, slides } = this;
     const value = element.getAttribute("data-value") ?? "";
     /** @type {Record<string, () => void>} */
     const actions = {
@@ -341,13 +325,9 @@ export class Page {
       },
       line: () => this.go(this.all.find(({ place }) => place === Number(value))),
       event: () => this.goToEvent(Number(value)),
-      link: () => hands?.toggleLink(value.split(":").map(Number)),
       node: () => {
-        if (hands) hands.offer(Number(value), element);
-        else {
-          filter.node.value = filter.node.value === value ? "" : value;
-          this.choose({ story: true, slides: false });
-        }
+        filter.node.value = filter.node.value === value ? "" : value;
+        this.choose({ story: true, slides: false });
       },
     };
     actions[element.getAttribute("data-do") ?? ""]?.();
@@ -373,8 +353,6 @@ export class Page {
       "/": () => this.filter.text.focus(),
       // A presenter's remote control sends these keys.
       ...(this.choices.slides && { PageDown: move(1), PageUp: move(-1) }),
-      // A link of the diagram is not a native button.
-      ...(target.matches("g") && { Enter: () => this.act(target), " ": () => this.act(target) }),
     };
     if (!keys[key] || (target.matches("select, [type=range]") && (key.length > 1 || !target.closest(".controls")))) return;
     event.preventDefault();
@@ -386,18 +364,18 @@ export class Page {
     const { run, now, event, choices, context } = this;
     const toggle = (/** @type {string} */ label, /** @type {string} */ action, /** @type {boolean} */ isOn) => h("button", { type: "button", "data-do": action, "data-value": label, "aria-pressed": String(isOn) }, label);
     const views = VIEWS.filter(({ exists }) => exists(run.trace));
-    const view = views.find(({ name }) => name === choices.view) ?? views[0];
+    const isOnSlide = choices.slides && now === this.slides.rows[this.slides.index];
+    const messages = isOnSlide ? messagesOfSlide(context, this.slides.index) : [];
+    const view = isOnSlide && needsDiagram(run, this.slides.index) ? CLUSTER_VIEW : (views.find(({ name }) => name === choices.view) ?? views[0]);
     const showsStory = choices.story && !choices.slides;
     const showsLesson = choices.slides && isLesson(run);
-    const limit = this.isLive ? event : this.limit;
-    document.body.className = [showsStory && "with-story", choices.slides && "with-slides", showsLesson && "lesson-slides", this.isLive && "live", this.hands && "hands-on", `view-${view.name.toLowerCase()}`].filter(Boolean).join(" ");
+    const { limit } = this;
+    document.body.className = [showsStory && "with-story", choices.slides && "with-slides", showsLesson && "lesson-slides", `view-${view.name.toLowerCase()}`].filter(Boolean).join(" ");
     patch(this.tabs, views.map(({ name }) => toggle(name, "view", name === view.name)));
-    patch(this.toggles, [this.slides.rows.length > 0 && !this.isLive && toggle("Slides", "slides", choices.slides), toggle("Story", "story", showsStory)]);
+    patch(this.toggles, [this.slides.rows.length > 0 && toggle("Slides", "slides", choices.slides), toggle("Story", "story", showsStory)]);
     if (this.partitions.value !== choices.partition) this.partitions.value = choices.partition;
     if (this.groups.value !== choices.group) this.groups.value = choices.group;
     this.clock.textContent = inSeconds(Math.floor(this.micros / 1000));
-    this.slider.value = String(this.isLive ? (this.micros - run.times[0]) / 1e5 : this.rows.indexOf(now));
-    this.slider.setAttribute("aria-valuetext", this.clock.textContent);
     if (choices.slides) this.slides.show();
 
     this.caption.setAttribute("aria-live", this.player.isPlaying ? "off" : "polite");
@@ -412,11 +390,13 @@ export class Page {
     patch(this.view, view.render(context));
     patch(this.secondRun, [this.other && beside(context, this.other, this.micros)]);
     patch(this.panels, [
+      choices.slides && this.slides.challenge(),
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
       h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);
     this.diagram.element.hidden = view !== CLUSTER_VIEW;
-    if (view === CLUSTER_VIEW) this.diagram.show(context, event === now.event ? now.arrow : null);
+    if (view === CLUSTER_VIEW) this.diagram.show(context, event === now.event && now.arrow ? [now.arrow] : messages);
+    this.diagram.packets.repeat(messages);
     if (this.failure) {
       this.failure.element.hidden = view !== FAILURE_VIEW;
       this.failure.show(this.micros);
@@ -441,9 +421,9 @@ function open(trace) {
   if (trace.format !== "trial-trace" || trace.version > FORMAT) {
     document.body.append(h("p", {}, `This page reads version ${FORMAT} of the trace format, and was given ${trace.format} ${trace.version}.`));
   } else {
-    document.title = titleOf(trace);
+    document.title = withoutMarks(titleOf(trace));
     shownPage?.player.pause();
-    shownPage = new Page(trace, shownPage);
+    shownPage = new Page(trace);
   }
 }
 
@@ -452,13 +432,25 @@ addEventListener("click", ({ target }) => {
   const element = target instanceof Element && target.closest("[data-do]");
   if (element) shownPage?.act(element);
 });
-addEventListener("hashchange", () => shownPage?.follow());
 addEventListener("resize", () => shownPage?.show());
 // Render all rows for printing, because paper cannot load more.
 addEventListener("beforeprint", () => shownPage?.timeline.render(0, shownPage.rows.length));
 
-/** @type {import("./run.js").Trace | null} */
+/** The trace of one run, or those of all lessons of the tour. @type {import("./run.js").Trace | { lessons: import("./run.js").Trace[] } | null} */
 const given = JSON.parse(document.getElementById("trace")?.textContent ?? "null");
-if (given) open(given);
-// In an iframe, the parent page sends the trace, and a new one after each click of a hands-on session.
-else addEventListener("message", (event) => event.source === parent && open(event.data));
+
+/** Shows what the URL fragment names. */
+function followFragment() {
+  if (!given || !("lessons" in given)) {
+    shownPage?.follow();
+    return;
+  }
+  const number = Number(/^#lesson=(\d+)/.exec(location.hash)?.[1]);
+  open(given.lessons[number - 1] ?? given.lessons[0]);
+}
+
+addEventListener("hashchange", followFragment);
+// In an iframe, the parent page sends the trace.
+if (!given) addEventListener("message", (event) => event.source === parent && open(event.data));
+else if ("lessons" in given) followFragment();
+else open(given);

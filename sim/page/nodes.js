@@ -26,22 +26,26 @@ export const isGrouped = (run) => run.ofKind("broker").length > IN_FULL.brokers;
  * @param {number} node
  * @param {import("./dom.js").Child[]} content
  */
-function nodeBox({ run, event, draws }, node, ...content) {
+function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
   const { name, kind } = run.trace.nodes[node];
   const status = run.status(node, event);
   const isActive = draws("controller") && after(run.trace.controller, event)?.[0] === node;
   const cuts = new Set((after(run.trace.cuts, event) ?? []).filter((ends) => ends.includes(node)).flat()).size - 1;
+  const isCoordinator = draws("coordinator") && run.trace.groups.some(({ state }) => after(state, event)?.coordinator === node);
+  const buttons = hands?.buttonsOf(node);
   return h(
     "div",
-    { class: `node ${kind} is-${status}`, "data-box": node, "data-do": "node", "data-value": node },
+    { class: `node ${kind} is-${status}${meant.has(name) ? " meant" : ""}`, "data-box": node, "data-do": "node", "data-value": node },
     h(
       "div",
       { class: "node-head" },
-      h("button", { type: "button" }, name),
+      hands && !buttons ? h("b", {}, name) : h("button", { type: "button" }, name),
       status !== "up" && h("b", { class: `badge ${status}` }, `${SHAPES[status]} ${status.toUpperCase()}`),
       isActive && h("b", { class: "badge active" }, kind === "broker" ? "★ controller" : "★ active"),
+      isCoordinator && status === "up" && !isGrouped(run) && h("b", { class: "badge" }, "group coordinator"),
       cuts > 0 && isGrouped(run) && h("b", { class: "badge down" }, `${cuts} ${cuts === 1 ? "link" : "links"} cut`),
     ),
+    buttons,
     ...content,
   );
 }
@@ -60,7 +64,7 @@ function replicaBox(context, partition, replica) {
     "div",
     { class: draws("roles") ? `copy ${part}` : "copy", "data-partition": partition.name, "data-node": run.name(replica.node), "data-part": part },
     h("div", { class: "copy-head" }, h("b", {}, partition.name), draws("roles") && h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && draws("epochs") && `, epoch ${epoch}`), isrLabel(context, partition, replica)),
-    h("div", { class: "log" }, ...logLine(context, partition, replica, REPLICA_CELLS)),
+    h("div", { class: "log" }, ...logLine(context, partition, replica, context.cells ?? REPLICA_CELLS)),
     part === "leader" && !isElected && draws("controller") && h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
     isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "was elected from outside the ISR"),
     lackNote(context, partition, replica),
@@ -84,23 +88,23 @@ function brokerBox(context, node, hosted) {
   return nodeBox(context, node, ...shown.map(({ partition, replica }) => replicaBox(context, partition, replica)), showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts);
 }
 
-/** @type {WeakMap<object, [number, string][]>} */
+/** @type {WeakMap<object, [event: number, name: string, records: number][]>} */
 const CLIENT_BATCHES = new WeakMap();
 
 /**
- * Returns the event and the name of each batch that a producer is acknowledged, or a consumer reads, oldest first.
+ * Returns the event, name and size of each batch that a producer is acknowledged, or a consumer reads, oldest first.
  * @param {import("./run.js").Trace} trace
  * @param {number} node
  */
 function clientBatches({ nodes, partitions }, node) {
   const known = CLIENT_BATCHES.get(nodes[node]);
   if (known) return known;
-  /** @type {Map<unknown, [number, string]>} */
+  /** @type {Map<unknown, [number, string, number]>} */
   const batches = new Map();
   for (const partition of partitions) {
-    for (const { batch, name, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
+    for (const { batch, name, base, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
       const at = nodes[node].kind === "producer" ? batch?.sender === node && batch.acked : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
-      if (typeof at === "number" && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name]);
+      if (typeof at === "number" && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name, last - base + 1]);
     }
   }
   const sorted = [...batches.values()].sort(([one], [other]) => one - other);
@@ -115,9 +119,34 @@ function clientBatches({ nodes, partitions }, node) {
  */
 export function clientSummary({ run, event }, node) {
   const isProducer = run.trace.nodes[node].kind === "producer";
-  const names = clientBatches(run.trace, node).filter(([at]) => at <= event).map(([, name]) => name);
-  const list = names.length > 4 || names.some((name) => name.startsWith("#")) ? `${names.length} ${names.length === 1 ? "batch" : "batches"}` : names.join(", ");
+  const batches = clientBatches(run.trace, node).filter(([at]) => at <= event);
+  const names = batches.map(([, name]) => name);
+  const count = batches.reduce((sum, [, , records]) => sum + records, 0);
+  const list = names.length > 4 || names.some((name) => name.startsWith("#")) ? `${count} ${count === 1 ? "record" : "records"}` : names.join(", ");
   return `${isProducer ? "acknowledged" : "has read"}: ${list || "nothing"}`;
+}
+
+/**
+ * Describes what a consumer does in its group, in up to two lines.
+ * @param {ViewContext} context
+ * @param {number} node
+ * @returns {string[]}
+ */
+function membership({ run, event, partition, hands }, node) {
+  const { owners, consumers, shares, groups } = run.trace;
+  if (run.trace.nodes[node].kind !== "consumer" || run.status(node, event) === "down") return [];
+  const ranges = shares.flatMap(({ leaders }) => leaders.flatMap(({ window }) => after(window, event)?.records ?? []));
+  const held = ranges.filter(([, , state, , holder]) => state === "acquired" && holder === run.name(node));
+  if (held.length > 0) return [`holds ${few(held.map(([first, last, , count]) => `#${first === last ? first : `${first}..#${last}`}, delivery ${count}`), 1)}`];
+  const owns = after(owners.find((owner) => owner.node === node)?.owns ?? [], event);
+  if (!owns) return shares.length > 0 ? ["holds no record"] : [];
+  const assigned = `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`;
+  // The page of a run has a view of its own for groups.
+  if (!hands) return [assigned];
+  const activity = after(consumers.find((consumer) => consumer.node === node)?.activity ?? [], event);
+  const own = owns.partitions.includes(partition?.name ?? "") ? partition?.name : owns.partitions[0];
+  const committed = after(groups.find(({ name }) => name === owns.group)?.committed[own ?? ""] ?? [], event);
+  return [assigned, [activity !== "polling" && activity, own && (typeof committed === "number" ? `committed offset ${committed}` : "no commit yet")].filter(Boolean).join(" · ")];
 }
 
 /** @param {ViewContext} context */
@@ -128,10 +157,12 @@ function clientBoxes(context) {
   const rank = (/** @type {number} */ node) => (run.status(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1);
   const rest = [...clients].sort((one, other) => rank(one) - rank(other)).slice(IN_FULL.clients);
   const boxes = clients.filter((node) => !rest.includes(node)).map((node) => {
-    const owns = after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event);
     const result = run.trace.story.filter((storyLine) => storyLine.node === node && storyLine.event <= event && ["Acked", "Retries", "Failed"].includes(storyLine.fact?.kind ?? "")).pop();
     const error = result?.fact?.values?.error;
-    return nodeBox(context, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), owns && h("small", {}, `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`), run.trace.partitions[0]?.batches && (context.draws("acknowledgements") || run.trace.nodes[node].kind === "consumer") && h("small", {}, clientSummary(context, node)));
+    const hasSummary = run.trace.partitions[0]?.batches && (context.draws("acknowledgements") || run.trace.nodes[node].kind === "consumer");
+    // The reads of a share consumer are not in the trace.
+    const lines = [...membership(context, node), hasSummary && (run.trace.shares.length === 0 || run.trace.nodes[node].kind === "producer") && clientSummary(context, node)];
+    return nodeBox(context, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), ...lines.map((line) => line && h("small", {}, line)));
   });
   return [...boxes, rest.length > 0 && h("div", { class: "node" }, `${rest.length} more clients`)];
 }

@@ -8,6 +8,8 @@ import { h, inSeconds } from "./dom.js";
 
 /** The maximum number of partition bars. The partitions with the most changes are chosen. */
 const BARS = 3;
+/** The number of positions of the slider. */
+const SLIDER_STEPS = 500;
 
 /**
  * Splits the run into intervals in which a partition's leader and ISR size are constant.
@@ -40,8 +42,9 @@ export class Overview {
    * @param {number} until the end of the time axis, in microseconds
    * @param {string} name the label of the run, if two runs are compared
    * @param {(micros: number) => void} go
+   * @param {boolean} hasAxis whether the slider and the times are drawn below this overview
    */
-  constructor(run, until, name, go) {
+  constructor(run, until, name, go, hasAxis) {
     this.run = run;
     const { trace } = run;
     const begins = run.times[0];
@@ -75,12 +78,16 @@ export class Overview {
     });
     this.names = shown.map(({ partition }) => h("button", { type: "button", "data-do": "partition", "data-value": partition.name, title: `show the logs of ${partition.name}` }, partition.name));
     const hidden = all.length - shown.length;
+    /** @type {HTMLInputElement} */
+    this.slider = h("input", { type: "range", min: 0, max: SLIDER_STEPS, hidden: !hasAxis, "aria-label": "Selected moment", oninput: () => go(begins + (Number(this.slider.value) / SLIDER_STEPS) * whole) });
+    const time = (/** @type {number} */ micros) => h("span", {}, hasAxis && inSeconds(Math.floor(micros / 1000)));
     this.element = h(
       "div",
       { class: "overview" },
       h("div", { class: "bar-names" }, ...this.names),
       track,
-      h("div", { class: "scale" }, h("span", {}, inSeconds(run.millis(0))), h("span", {}, name || "▼ fault · △ repair · ✕ violation"), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), h("span", {}, inSeconds(Math.floor(until / 1000)))),
+      this.slider,
+      h("div", { class: "scale" }, time(begins), h("span", {}, name || "▼ fault · △ repair · ✕ violation"), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), time(until)),
     );
   }
 
@@ -107,6 +114,8 @@ export class Overview {
    */
   show(micros, limit, partition) {
     this.cursor.style.left = `${Math.min(100, this.placeOfTime(micros))}%`;
+    this.slider.value = String((this.placeOfTime(micros) / 100) * SLIDER_STEPS);
+    this.slider.setAttribute("aria-valuetext", inSeconds(Math.floor(micros / 1000)));
     const hidden = limit >= this.run.last ? 0 : 100 - this.place(limit);
     this.veil.style.width = `${hidden}%`;
     this.marks.forEach((mark) => (mark.hidden = Number(mark.dataset["event"]) > limit));

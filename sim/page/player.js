@@ -1,10 +1,9 @@
-// Plays a run. It stays on each row long enough to read it, and shortens the quiet time between two rows. A hands-on
-// session instead plays at the speed of simulated time.
+// Plays a run. It stays on each row long enough to read it, and shortens the quiet time between two rows.
 
 import { after } from "./run.js";
 import { h } from "./dom.js";
 import { timeOf } from "./rows.js";
-import { TRAVEL } from "./links.js";
+import { TRAVEL } from "./packets.js";
 
 /** @typedef {import("./rows.js").Row} Row */
 
@@ -51,7 +50,7 @@ export class Player {
       return;
     }
     if (page.now === page.question) page.answer(page.now);
-    else if (page.now === page.rows.at(-1) && !page.isLive) page.step(-Infinity);
+    else if (page.now === page.rows.at(-1)) page.step(-Infinity);
     this.play();
   }
 
@@ -86,28 +85,23 @@ export class Player {
   advance(elapsed) {
     const { page } = this;
     const { run, rows, now, event, micros } = page;
-    if (page.isLive) {
-      page.moveTo(Math.min(run.ends, micros + elapsed * 1000));
-      if (page.micros >= run.ends) page.hands?.request(null);
-    } else {
-      this.stay -= elapsed;
-      if (this.stay > 0) return;
-      const next = rows[rows.indexOf(now) + 1];
-      if (!next) {
-        this.pause();
-        return;
-      }
-      const gap = (timeOf(run, next) - timeOf(run, now)) / 1000;
-      const longest = after(run.trace.timers, event)?.length ? LONGEST_GAP.countdown : LONGEST_GAP.quiet;
-      const time = micros + elapsed * 1000 * Math.max(1, gap / longest);
-      if (time < timeOf(run, next)) page.select(now, Math.max(event, run.eventAt(time)), time);
-      else {
-        page.select(next);
-        this.stay = Math.min(readingTime(next), this.longestStay);
-        if (next === this.goal || next === page.question) this.pause();
-        return;
-      }
+    this.stay -= elapsed;
+    if (this.stay > 0) return;
+    const next = rows[rows.indexOf(now) + 1];
+    if (!next) {
+      this.pause();
+      return;
     }
-    if (!page.diagram.element.hidden) page.diagram.links.sendRecent(page.context, event, this.speed);
+    const gap = (timeOf(run, next) - timeOf(run, now)) / 1000;
+    const longest = after(run.trace.timers, event)?.length ? LONGEST_GAP.countdown : LONGEST_GAP.quiet;
+    const time = micros + elapsed * 1000 * Math.max(1, gap / longest);
+    if (time < timeOf(run, next)) {
+      page.select(now, Math.max(event, run.eventAt(time)), time);
+      if (!page.diagram.element.hidden) page.diagram.packets.sendRecent(page.context, event, () => Math.max(150, TRAVEL / this.speed));
+      return;
+    }
+    page.select(next);
+    this.stay = Math.min(readingTime(next), this.longestStay);
+    if (next === this.goal || next === page.question) this.pause();
   }
 }

@@ -24,7 +24,7 @@
 /** @typedef {{ group: string, partition: string, leaders: { node: number, window: Changes<ShareWindow | null> }[] }} SharePartition */
 /** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
 /** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
-/** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number }} Sent */
+/** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number, kind?: string }} Sent */
 /** @typedef {{ at: number, event: number, kind: "request", from: number, to: number, label: string, outcome: "ok" | "error" | "unanswered", answer: string | null, tag?: string | null, is_mistake?: boolean, text: string }} FailureRequest */
 /** @typedef {{ at: number, event: number, kind: "fault" | "note", lane: number | null, is_mistake?: boolean, text: string }} FailureMark */
 /** @typedef {FailureRequest | FailureMark} FailureRow */
@@ -41,9 +41,18 @@
  * @property {Partition | undefined} partition
  * @property {Group | undefined} group
  * @property {string | null | undefined} record the followed batch, as PARTITION:INDEX; undefined if none can be followed
+ * @property {number} [cells] the number of batches that a replica in the diagram shows
+ * @property {Hands} [hands] only where a click injects a fault
  */
+/**
+ * What a learner may do in the diagram.
+ * @typedef {object} Hands
+ * @property {(node: number) => HTMLElement | null} buttonsOf renders the buttons of a node, if it has any
+ * @property {(one: number, other: number) => boolean} mayCut
+ */
+/** @typedef {{ name: string, title: string, challenge: { name: string, title: string } }} Lesson */
 /** @typedef {{ text: string, lasted_us: number, setting: { name: string, value: string } | null }} WaitPart */
-/** @typedef {{ text: string, began_us: number, lasted_us: number, parts: WaitPart[] }} Wait */
+/** @typedef {{ kind: string, text: string, partition: string, began_us: number, lasted_us: number, is_open: boolean, parts: WaitPart[] }} Wait */
 /**
  * @typedef {object} Trace
  * @property {string} format
@@ -79,8 +88,10 @@
  * @property {{ node: number, state: Changes<QuorumState>, offsets: Changes<[end: number, highWatermark: number | null, applied: number]> }[]} quorum
  * @property {{ node: number, state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null>, requests?: Changes<[api: string, client: number, isQueued: boolean, since: number][] | null> }[]} load
  * @property {{ point: { view: string, partition: string | null, time_us: number, event?: number, remarks: number } | null, introduced: [part: string, remarks: number][] }} [picture]
- * @property {{ at_us: number | null }} [hands_on] added by the playground: the time from which a hands-on session plays
- * @property {{ lesson: number, lessons: number, previous: string, next: string, contents: string, playground: string }} [tour] added by the site: a lesson's number and links
+ * @property {Record<string, number[]>} [traffic]
+ * @property {string | null} [worst_partition]
+ * @property {number} [opens_us] added by the playground: the time that the learner was watching
+ * @property {{ index: number, lessons: Lesson[], is_served: boolean }} [tour] only in a lesson of the whole tour; `is_served` says whether the playground is beside the page
  * @property {Failure} [failure] only in the session of a failed `trial test`
  * @property {Trace} [beside] a second run
  * @property {{ verdict: string, in_full: string, is_broken: boolean, clients: string, audit: [string, string, string, string][] } | null} end
@@ -96,6 +107,22 @@ export const HELD = 2;
 export const LOST = 4;
 
 /**
+ * Returns how many of the first indexes pass a test, by binary search. No index may pass after one has failed.
+ * @param {number} length
+ * @param {(index: number) => boolean} passes
+ */
+function countWhile(length, passes) {
+  let low = 0;
+  let high = length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (passes(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/**
  * Returns the value after an event, or undefined if the event precedes the first change.
  * @template T
  * @param {Changes<T>} changes
@@ -103,13 +130,8 @@ export const LOST = 4;
  * @returns {T | undefined}
  */
 export function after(changes, event) {
-  let [low, high] = [0, changes.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (changes[middle][0] <= event) low = middle + 1;
-    else high = middle;
-  }
-  return low > 0 ? changes[low - 1][1] : undefined;
+  const count = countWhile(changes.length, (index) => changes[index][0] <= event);
+  return count > 0 ? changes[count - 1][1] : undefined;
 }
 
 /** A run whose state can be queried after any event. */
@@ -136,6 +158,19 @@ export class Run {
       sent += since;
       return { sent, ended: took === null ? null : sent + took, from, to, words: trace.words[words], marks };
     });
+    for (const [kind, indexes] of Object.entries(trace.traffic ?? {})) {
+      for (const index of indexes) this.messages[index].kind = kind;
+    }
+  }
+
+  /**
+   * Returns the messages that were sent after the event `since`, and up to the event `until`.
+   * @param {number} since
+   * @param {number} until
+   */
+  sentBetween(since, until) {
+    const countUntil = (/** @type {number} */ event) => countWhile(this.messages.length, (index) => this.messages[index].sent <= event);
+    return this.messages.slice(countUntil(since), countUntil(until));
   }
 
   /** @param {number} node */
@@ -166,13 +201,7 @@ export class Run {
    * @param {number} micros
    */
   eventAt(micros) {
-    let [low, high] = [0, this.times.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.times[middle] <= micros) low = middle + 1;
-      else high = middle;
-    }
-    return Math.max(0, low - 1);
+    return Math.max(0, countWhile(this.times.length, (index) => this.times[index] <= micros) - 1);
   }
 
   /**

@@ -3,7 +3,7 @@
 
 import { h, prefersReducedMotion } from "./dom.js";
 import { isRemark } from "./lesson.js";
-import { TRAVEL } from "./links.js";
+import { TRAVEL } from "./packets.js";
 
 /** The rows between two slides stay on the screen for at most this many milliseconds in total. */
 const TRANSITION = 6000;
@@ -16,9 +16,39 @@ export class Slides {
     this.back = h("button", { type: "button", onclick: () => this.turn(-1) }, "Back");
     this.next = h("button", { type: "button", class: "play", onclick: () => this.turn(1) }, "Next");
     this.counter = h("span", { class: "counter" });
-    const { tour } = page.run.trace;
-    const links = tour ? [h("a", { href: tour.contents }, "All lessons"), h("a", { href: tour.playground }, "Change this lesson")] : [];
-    this.element = h("nav", { class: "slides", "aria-label": "Slides" }, this.back, this.next, this.counter, ...links);
+    this.tour = page.run.trace.tour;
+    this.element = h("nav", { class: "slides", "aria-label": "Slides" }, this.back, this.next, this.counter, this.contents());
+  }
+
+  /** Returns the address of a lesson of the tour, if there is one with this index. @param {number} index */
+  lessonAddress(index) {
+    const lesson = this.tour?.lessons[index];
+    if (!lesson) return undefined;
+    return this.tour?.is_served ? `../${lesson.name}.html` : `#lesson=${index + 1}`;
+  }
+
+  /** The address that follows the last slide: the lesson's challenge, or the next lesson if nothing runs challenges. */
+  get following() {
+    const { tour } = this;
+    if (!tour) return undefined;
+    return tour.is_served ? `../play/#open=${tour.lessons[tour.index].challenge.name}` : this.lessonAddress(tour.index + 1);
+  }
+
+  /** Renders the table of contents of the tour. */
+  contents() {
+    const { tour } = this;
+    if (!tour) return null;
+    const entries = tour.lessons.map(({ title }, index) => h("li", {}, h("a", { href: this.lessonAddress(index), "aria-current": index === tour.index && "page" }, title)));
+    const course = tour.is_served && h("li", { style: "display:block" }, h("a", { href: "../play/course.html" }, "All lessons and challenges"));
+    return h("details", { class: "contents" }, h("summary", {}, "Contents"), h("ol", {}, ...entries, course));
+  }
+
+  /** Renders the lesson's challenge, on its last slide. */
+  challenge() {
+    const { tour } = this;
+    if (!tour || this.page.now !== this.rows.at(-1)) return null;
+    const { name, title } = tour.lessons[tour.index].challenge;
+    return h("p", { class: "challenge" }, h("b", {}, "Your turn: "), `${title}. `, !tour.is_served && `Run \`trial play ${name}\`.`);
   }
 
   /** The index of the last slide at or before the selected row. */
@@ -37,9 +67,9 @@ export class Slides {
     const { page, index } = this;
     const isBetween = page.now !== this.rows[index];
     const target = this.rows[by < 0 && isBetween ? index : index + by];
-    const lesson = page.run.trace.tour?.[by > 0 ? "next" : "previous"];
     if (!target) {
-      if (lesson) location.assign(lesson);
+      const address = by > 0 ? this.following : this.lessonAddress((this.tour?.index ?? 0) - 1);
+      if (address) location.assign(address);
       return;
     }
     page.reveal(target);
@@ -48,11 +78,13 @@ export class Slides {
   }
 
   show() {
-    const { index, page } = this;
-    const [{ tour }, isLast] = [page.run.trace, index === this.rows.length - 1];
-    this.counter.textContent = `${tour ? `Lesson ${tour.lesson} of ${tour.lessons}, screen ` : ""}${index + 1} of ${this.rows.length}`;
-    this.next.textContent = page.player.isPlaying ? "Skip" : !isLast || !tour ? "Next" : tour.lesson < tour.lessons ? "Next lesson" : "Try it yourself";
-    this.next.disabled = isLast && !tour;
-    this.back.disabled = page.now === this.rows[0] && !tour;
+    const { index, page, tour } = this;
+    const isLast = index === this.rows.length - 1;
+    this.counter.textContent = `${tour ? `Lesson ${tour.index + 1} of ${tour.lessons.length}, screen ` : ""}${index + 1} of ${this.rows.length}`;
+    if (page.player.isPlaying) this.next.textContent = "Skip";
+    else if (isLast && this.following) this.next.textContent = tour?.is_served ? "Start the challenge" : "Next lesson";
+    else this.next.textContent = "Next";
+    this.next.disabled = isLast && !this.following;
+    this.back.disabled = page.now === this.rows[0] && !tour?.index;
   }
 }

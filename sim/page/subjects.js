@@ -38,16 +38,18 @@ export const VIEWS = [
 ];
 
 /** Returns the name of the view for the most specific thing that happens in a run. @param {Trace} trace */
-function subjectOf({ load, metrics, partitions, transactions, groups, shares, quorum, violations, faults, nodes }) {
+function subjectOf({ wait, load, metrics, partitions, transactions, groups, shares, quorum, violations, faults, nodes }) {
   const replicas = partitions.flatMap((partition) => partition.replicas.map((replica) => ({ replica, copies: copiesOf(partition, replica) })));
   const isThrottled = Object.values(metrics).some((own) => ["produce", "fetch"].some((api) => own[`${api}-throttle-time-max`]?.some(([, time]) => time)));
   if (shares.length > 0) return "Shares";
+  const hasBrokerFault = faults.some(({ node }) => node !== null && nodes[node].id !== null);
+  // An outage is the subject, even if a restart has also changed a log.
+  if (hasBrokerFault && wait && wait.kind !== "read-wait" && load.length === 0 && transactions.length === 0) return "Cluster";
   if (replicas.some(({ copies }) => copies.some((copy) => isCleanup(copy) || copy.removal === "restart"))) return "Log";
   if (violations.some(({ property }) => ["acked-durable", "candidate-completeness", "leader-completeness", "log-matching"].includes(property))) return "Cluster";
   if (load.length > 0 || isThrottled) return "Load";
   if (transactions.length > 0) return "Transactions";
   // A group that only reads while brokers fail is not the subject.
-  const hasBrokerFault = faults.some(({ node }) => node !== null && nodes[node].id !== null);
   if (groups.some(({ state }) => !hasBrokerFault || state.some(([, group]) => !group || group.generation > 1))) return "Groups";
   if (quorum.some(({ state }) => state.some(([, own]) => own.is_voter) && new Set(state.map(([, { role, is_voter: votes }]) => `${role} ${votes}`)).size > 1)) return "Quorum";
   return replicas.some(({ replica }) => (replica.segments?.length ?? 0) > 2) ? "Log" : "Cluster";
@@ -68,7 +70,7 @@ export function focusOf(trace) {
   const weight = (/** @type {Trace["partitions"][0]} */ { name, agreed, batches }) => (lines.get(name)?.length ?? 0) + 5 * agreed.length + (batches?.length ? 10 : 0);
   return {
     view: trace.failure ? FAILURE_VIEW.name : ((named ?? explaining)?.name ?? subjectOf(trace)),
-    partition: point?.partition ?? violated ?? [...partitions].sort((one, other) => weight(other) - weight(one))[0]?.name ?? "",
+    partition: point?.partition ?? violated ?? partitions.find(({ name }) => name === trace.worst_partition)?.name ?? [...partitions].sort((one, other) => weight(other) - weight(one))[0]?.name ?? "",
     group: [...groups].sort((one, other) => other.state.length - one.state.length)[0]?.name ?? "",
   };
 }

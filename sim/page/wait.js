@@ -1,6 +1,6 @@
 // The parts of the run's longest wait, as a bar and a list.
 
-import { h, withCode } from "./dom.js";
+import { h } from "./dom.js";
 
 /** @typedef {import("./run.js").Wait} Wait */
 
@@ -23,7 +23,7 @@ export function waitParts(wait) {
   const segments = parts.map((part, index) => h("span", { style: `flex:${part.lasted_us};${colour(index)}`, title: `${withTenths(part.lasted_us)}: ${part.text}` }));
   const items = parts.map((part, index) => {
     const setting = part.setting && h("code", {}, `${part.setting.name}=${part.setting.value}`);
-    return h("li", {}, h("b", { style: colour(index) }, withTenths(part.lasted_us)), h("span", {}, ...withCode(part.text), " ", setting));
+    return h("li", {}, h("b", { style: colour(index) }, withTenths(part.lasted_us)), h("span", {}, part.text, " ", setting));
   });
   return h(
     "section",

@@ -56,6 +56,9 @@ mod host;
 mod gateway;
 
 #[cfg(feature = "cli")]
+mod play;
+
+#[cfg(feature = "cli")]
 mod harness;
 
 #[cfg(feature = "cli")]

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { withTrace } from "../site/embed.js";
+import { withTrace } from "../play/embed.js";
 import { accessibilityViolations } from "./browser.js";
 import { folder, open, view } from "./pages.js";
 

@@ -3,13 +3,12 @@
 // environment variable WASM to the path of a prebuilt module.
 
 import { execFileSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { pages } from "./pages.js";
-import { lessonPages } from "./tour.js";
 import { Trial } from "./trial.js";
 
 const own = fileURLToPath(new URL(".", import.meta.url));
@@ -53,11 +52,14 @@ rmSync(site, { recursive: true, force: true });
 const about = ask({ do: "about" });
 write(MARK, `${JSON.stringify({ written_by: "trial", version: about.version })}\n`);
 
+/** The files that `trial play` serves. @type {[string, string][]} */
+const served = ask({ do: "files" }).map((/** @type {string} */ path) => [path, ask({ do: "file", path })]);
+for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }), served)) write(name, content);
+write("play/start.json", "null\n");
 write("play/trial.wasm.gz", gzipSync(module, { level: 9 }));
-write("play/about.json", JSON.stringify(about));
-write("play/run.html", ask({ do: "page" }));
+// These modules replace those that need the command.
 const { metafile } = await build({
-  entryPoints: [join(own, "play.js"), join(own, "worker.js")],
+  entryPoints: ["clerk.js", "editor.js", "worker.js"].map((name) => join(own, name)),
   outdir: join(site, "play"),
   bundle: true,
   minify: true,
@@ -73,10 +75,5 @@ const licences = [...packages].sort().map((folder) => {
   return `${relative("sim/page/node_modules", folder)}\n\n${file ? readFileSync(join(root, folder, file), "utf8") : ""}`;
 });
 write("play/licences.txt", licences.join("\n\n"));
-copyFileSync(join(own, "play.html"), join(site, "play/index.html"));
-copyFileSync(join(own, "play.css"), join(site, "play/play.css"));
-copyFileSync(join(own, "site.css"), join(site, "site.css"));
-
-const lessons = lessonPages(about.stories.map((/** @type {{ story: string }} */ { story }) => story), ask);
-for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }), lessons)) write(name, content);
+write("site.css", ["../theme.css", "../frame.css", "site.css"].map((name) => readFileSync(join(own, name), "utf8")).join(""));
 console.log(`written to ${relative(process.cwd(), site) || site}: serve it with any web server, as in \`python3 -m http.server -d ${relative(process.cwd(), site)}\``);

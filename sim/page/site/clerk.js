@@ -1,17 +1,35 @@
-// The page's client for a web worker that runs Trial. The worker handles one request at a time and can be stopped.
+// Sends requests to a web worker that runs Trial as WebAssembly. On the site, this module replaces play/clerk.js.
 
-/** @typedef {import("./trial.js").Answer} Answer */
+import { fetchFile } from "../play/files.js";
+
+/** @typedef {import("../play/clerk.js").Answer} Answer */
+
+/** Whether Trial runs as WebAssembly. */
+export const RUNS_IN_BROWSER = true;
 
 /** The error for a pending request when the user presses "Stop" or the worker times out. */
 export class Stopped extends Error {}
 
 /** A worker that reports nothing for this many milliseconds is stopped. */
 const SILENCE = 75_000;
+/** The time limit of a search, in milliseconds. */
+const SEARCH_TIME = 60_000;
 
+/** Loads the WebAssembly module. The file is gzipped, but some servers deliver it decompressed. */
+async function loadModule() {
+  const bytes = await (await fetchFile("trial.wasm.gz")).arrayBuffer();
+  const isPacked = new Uint8Array(bytes)[0] === 0x1f;
+  return WebAssembly.compile(isPacked ? await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer() : bytes);
+}
+
+/** The module that all workers share. @type {Promise<WebAssembly.Module> | undefined} */
+let sharedModule;
+
+/** Sends one request at a time. */
 export class Clerk {
-  /** @param {Promise<WebAssembly.Module>} module */
-  constructor(module) {
-    this.module = module;
+  constructor() {
+    sharedModule ??= loadModule();
+    this.module = sharedModule;
     /** @type {Worker | null} */
     this.worker = null;
     /** Rejects the pending request. @type {((why: Error) => void) | null} */
@@ -23,12 +41,11 @@ export class Clerk {
   /**
    * Sends a request after all earlier requests have completed.
    * @param {object} question
-   * @param {number} time the time limit of a search, in milliseconds
    * @param {(progress: any) => void} onProgress
    * @returns {Promise<Answer>}
    */
-  ask(question, time, onProgress = () => {}) {
-    const answer = this.last.then(async () => this.now(await this.module, question, time, onProgress));
+  ask(question, onProgress = () => {}) {
+    const answer = this.last.then(async () => this.now(await this.module, question, onProgress));
     this.last = answer.catch(() => {});
     return answer;
   }
@@ -36,11 +53,10 @@ export class Clerk {
   /**
    * @param {WebAssembly.Module} module
    * @param {object} question
-   * @param {number} time
    * @param {(progress: any) => void} onProgress
    * @returns {Promise<Answer>}
    */
-  now(module, question, time, onProgress) {
+  now(module, question, onProgress) {
     const worker = (this.worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" }));
     const wait = () => setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s without progress: the run may never end`), SILENCE);
     let late = wait();
@@ -56,7 +72,7 @@ export class Clerk {
         else this.stop(data.broke, Error);
       };
       worker.onerror = (event) => this.stop(event.message || "the worker cannot be loaded", Error);
-      worker.postMessage({ module, question, time });
+      worker.postMessage({ module, question, time: SEARCH_TIME });
     });
     return answer.finally(() => clearTimeout(late));
   }

@@ -1,4 +1,5 @@
 // The scenario editor: CodeMirror, with the errors of `trial run` marked in place and completion from the schema.
+// On the site, this module replaces play/editor.js.
 
 import { basicSetup } from "codemirror";
 import { json, jsonLanguage } from "@codemirror/lang-json";
@@ -9,7 +10,7 @@ import { indentWithTab } from "@codemirror/commands";
 import { tags } from "@lezer/highlight";
 import { completion } from "./complete.js";
 
-/** @typedef {import("./trial.js").Problem} Problem */
+/** @typedef {import("../play/clerk.js").Problem} Problem */
 
 /** Syntax colours. They are CSS variables, so they follow dark mode. */
 const COLOURS = HighlightStyle.define([
@@ -49,7 +50,7 @@ export function editor(parent, { schema, settings }, check, onChange) {
   return {
     text: () => view.state.doc.toString(),
     /** Replaces the text, as a change that can be undone. @param {string} text */
-    fill: (text, showsEnd = false) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: showsEnd ? text.length : 0 }, scrollIntoView: true }),
+    fill: (text) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: 0 }, scrollIntoView: true }),
     /** @param {number} at */
     goTo: (at) => {
       view.dispatch({ selection: { anchor: Math.min(at, view.state.doc.length) }, scrollIntoView: true });

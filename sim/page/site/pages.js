@@ -3,10 +3,12 @@
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join, posix, sep } from "node:path";
 import { Marked, Renderer } from "marked";
-import { isLesson } from "./tour.js";
 
 /** @typedef {{ story: string, title: string, lesson: string, read: string[] }} Story */
 /** @typedef {{ releases: string[], letters: [string, string][], stories: { story: string, cells: [number, string, string][] }[] }} Matrix */
+
+/** Returns whether a built-in scenario is a lesson of the tour. @param {string} story */
+const isLesson = (story) => /^tour\/\d/.test(story);
 
 const escaped = (/** @type {string} */ text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 
@@ -18,7 +20,7 @@ function placeOf(path) {
   if (page) return `${page[1].toLowerCase()}.html`;
   const story = /^scenarios\/(.+)\.json$/.exec(path);
   if (story) return isLesson(story[1]) ? `${story[1]}.html` : `stories/${story[1]}.html`;
-  return /^docs\/.+\.png$/.test(path) ? path.slice("docs/".length) : path === "scenarios" ? "reference/course.html" : null;
+  return /^docs\/.+\.(png|gif)$/.test(path) ? path.slice("docs/".length) : path === "scenarios" ? "reference/course.html" : null;
 }
 
 /** Returns the relative path from a page to the root of the site. @param {string} place */
@@ -32,7 +34,7 @@ const rootFrom = (place) => "../".repeat(place.split("/").length - 1);
  */
 function page(place, title, body) {
   const top = rootFrom(place);
-  const links = [["index.html", "Trial"], ["tour.html", "Tour"], ["play/", "Playground"], ["reference/course.html", "Course"], ["reference/matrix.html", "What breaks where"], ["manual.html", "Manual"]];
+  const links = [["index.html", "Trial"], ["play/", "Playground"], ["play/course.html", "Course"], ["reference/course.html", "Stories"], ["reference/matrix.html", "What breaks where"], ["manual.html", "Manual"]];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -103,7 +105,7 @@ function snapshot(root, story, ending) {
  */
 function storyPage(root, { story, title, lesson, read }) {
   const place = `stories/${story}.html`;
-  const play = `${rootFrom(place)}play/#story=${encodeURIComponent(story)}`;
+  const play = `${rootFrom(place)}play/edit.html#story=${encodeURIComponent(story)}`;
   const [text, eras] = [snapshot(root, story, "snap"), snapshot(root, story, "eras.snap")];
   const parts = [
     `<h1>${escaped(title)}</h1>`,
@@ -117,7 +119,7 @@ function storyPage(root, { story, title, lesson, read }) {
 }
 
 /**
- * Returns the table of stories by release. Each cell links to the playground, with that story and release.
+ * Returns the table of stories by release. Each cell links to the editor, with that story and release.
  * @param {Matrix} matrix
  */
 function table({ releases, letters, stories }) {
@@ -127,7 +129,7 @@ function table({ releases, letters, stories }) {
     const own = releases.map((release, place) => {
       const cell = cells.find(([at]) => at === place);
       if (!cell) return "<td></td>";
-      const address = `../play/#story=${encodeURIComponent(story)}&amp;era=${release}`;
+      const address = `../play/edit.html#story=${encodeURIComponent(story)}&amp;era=${release}`;
       return `<td class="${/[·-]/.test(cell[1]) ? "" : "bad"}"><a href="${address}" title="${escaped(`${story} in ${release}: ${cell[2]}`)}">${escaped(cell[1])}</a></td>`;
     });
     const head = chapter(story) === last ? "" : `<tr><th class="chapter" colspan="${releases.length + 1}">${escaped((last = chapter(story)))}</th></tr>\n`;
@@ -150,12 +152,12 @@ ${rows.join("\n")}
  * @param {string} root
  * @param {Story[]} stories
  * @param {Matrix} matrix
- * @param {[string, string][]} lessons the pages of the tour
+ * @param {[string, string][]} served the files of the playground and the tour
  * @returns {Map<string, string | Uint8Array>}
  */
-export function pages(root, stories, matrix, lessons) {
+export function pages(root, stories, matrix, served) {
   /** @type {Map<string, string | Uint8Array>} */
-  const all = new Map(lessons);
+  const all = new Map(served);
   const docs = readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true }).map((name) => name.replaceAll(sep, "/")).sort();
   /** Functions that add site-only content to a page. @type {Record<string, (body: string) => string>} */
   const more = {
@@ -170,7 +172,7 @@ export function pages(root, stories, matrix, lessons) {
     all.set(place, page(place, title, more[path]?.(body) ?? body));
   }
   stories.forEach((story) => all.set(...storyPage(root, story)));
-  docs.filter((name) => name.endsWith(".png")).forEach((name) => all.set(name, readFileSync(join(root, "docs", name))));
+  docs.filter((name) => /\.(png|gif)$/.test(name)).forEach((name) => all.set(name, readFileSync(join(root, "docs", name))));
   for (const link of brokenLinks(all)) throw new Error(`broken link: ${link}`);
   return all;
 }
@@ -182,12 +184,12 @@ export function pages(root, stories, matrix, lessons) {
 function brokenLinks(all) {
   const found = [];
   for (const [place, content] of all) {
-    if (typeof content !== "string") continue;
+    if (typeof content !== "string" || place.startsWith("play/")) continue;
     for (const [, href] of content.matchAll(/<a (?:class="\w+" )?href="([^"]*)"/g)) {
       if (/^[a-z]+:/.test(href)) continue;
       const [file, hash] = href.split("#");
       const target = file ? posix.join(posix.dirname(place), file) : place;
-      if (target === "play/") continue;
+      if (target.startsWith("play/")) continue;
       const there = all.get(target);
       if (there === undefined || (hash && !String(there).includes(`id="${hash}"`))) found.push(`${place}: ${href}`);
     }

@@ -1,8 +1,7 @@
 // Calls Trial's WebAssembly module with a JSON request and returns its JSON response. sim/browser/src/lib.rs is the
 // Rust side.
 
-/** An error in a request or in its scenario. @typedef {{ what: string, help: string[], line?: number, column?: number, from?: number, to?: number }} Problem */
-/** @typedef {{ answer?: any, problems?: Problem[], text?: string }} Answer */
+/** @typedef {import("../play/clerk.js").Answer} Answer */
 
 export class Trial {
   /**

@@ -3,7 +3,7 @@
 //! | folder | command |
 //! |---|---|
 //! | `view` | `trial view`, which writes the page of a run |
-//! | `playground` | the same page in a browser, which runs scenarios itself |
+//! | `playground` | the requests of the pages of `trial play` and of the site |
 //! | `follow` | `trial follow` |
 //! | `inspect` | `trial disk` |
 //! | `recording` | `trial compare`, which replays recordings of real Kafka |

@@ -13,6 +13,7 @@ use super::new::NewArguments;
 use super::options::DEBUGGING;
 use super::out::When;
 use super::perf::PerfArguments;
+use super::play::PlayArguments;
 use super::replay::ReplayArguments;
 use super::report::ReportArguments;
 use super::run::arguments::RunArguments;
@@ -80,6 +81,7 @@ pub enum Command {
     Eras(ErasArguments),
     /// Export a simulation as an interactive HTML page, a trace or a diagram.
     View(ViewArguments),
+    Play(PlayArguments),
     /// List the files on the brokers' disks at some time of a run, or show a lookup through a partition's indexes.
     Disk(DiskArguments),
     /// Trace one record through a run: its send, append, commit, flush, reads and deletion.

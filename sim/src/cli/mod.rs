@@ -37,6 +37,7 @@ mod outcome;
 mod overview;
 mod panics;
 mod perf;
+mod play;
 mod replay;
 mod replay_line;
 mod report;
@@ -100,6 +101,7 @@ pub fn main() -> ExitCode {
         Command::Replay(replay) => replay::replay(replay, &mut out),
         Command::Shrink(shrink) => shrink::shrink(shrink, &mut out),
         Command::Sweep(sweep) => sweep::sweep(sweep, &mut out),
+        Command::Play(play) => play::play(play, &mut out),
         Command::View(view) => view::view(view, &mut out),
         Command::Why(why) => why::why(why, &mut out),
         Command::Disk(disk) => disk::disk(disk, &mut out),

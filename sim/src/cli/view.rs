@@ -9,18 +9,18 @@ use crate::analysis::recording::compare::play_kept;
 use crate::analysis::recording::file::Recording;
 use crate::analysis::view::beside::side_by_side;
 use crate::analysis::view::model::{ViewModel, run_for_page};
-use crate::analysis::view::{mermaid, page, perfetto, trace};
+use crate::analysis::view::{mermaid, page, perfetto, tour, trace};
 use crate::harness::simulated::story;
 use crate::scenarios::text::parse;
 use crate::search::explore::found::{is_stream, write_whole};
 use crate::search::explore::line_reading;
 use clap::{Args, ValueEnum};
 use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::eras;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::seed_of;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::{builtin, eras};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -30,6 +30,7 @@ use std::sync::Arc;
   trial view truncation/high-watermark                       writes high-watermark.html: open it in a browser
   trial view truncation/high-watermark --era 0.11.0 -o later.html
   trial view truncation/high-watermark --beside 0.11.0       two releases side by side
+  trial view tour -o tour.html                               all lessons of the tour in one file
   trial view era=2.8.0 profile=elections seed=4711 -o found.html
   trial view sim/vectors/clusters/2.8.2/leader-killed.json -o recorded.html
   trial view truncation/high-watermark --format trace        the data that the page reads, see docs/internals/trace.md
@@ -152,7 +153,15 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
         ("--set", !set.is_empty()),
         ("--beside", beside.is_some()),
     ];
-    let text = if let Some(session) = Session::open(what, *cluster, &others)? {
+    let text = if is_tour(what) {
+        if !is_plain || cluster.is_some() || *format != Format::Html {
+            return Err(Problem::new(
+                "the whole tour can be written only as a page, and with no option but `-o`",
+            )
+            .help("name one lesson instead, as in `tour/04-failover`"));
+        }
+        tour::handout()?
+    } else if let Some(session) = Session::open(what, *cluster, &others)? {
         let (journal, snapshot) = session.to_view(out)?;
         let model = story::view_model(&snapshot);
         format.write_with(&model, || story::trace(journal, &snapshot, &model))
@@ -183,6 +192,12 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
     let usage_hint = if *format == Format::Html { ": open this HTML page in a browser" } else { "" };
     written(&text, place.as_deref(), usage_hint, out)?;
     Ok(CommandOutcome::AsExpected)
+}
+
+/// Returns whether the arguments name the whole tour. A user's file with that name takes precedence.
+fn is_tour(what: &[String]) -> bool {
+    let [name] = what else { return false };
+    builtin::locate(Path::new(name)) == Path::new(builtin::SCENARIOS).join(tour::NAME)
 }
 
 /// Writes `text` to a file and prints the file's name, or writes it to standard output if there is no file.

@@ -210,6 +210,7 @@ impl ScenarioCheck {
             rules,
             told: None,
             not_since: Table::default(),
+            challenge: None,
             trace: None,
             verdicts: Table(vec![(era.release.to_string(), result.verdict.clone())]),
             ..validated.scenario().clone()

@@ -89,6 +89,7 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["report"],
     &["host"],
     &["gateway"],
+    &["play"],
     &["harness/plan"],
     &["harness/history"],
     &["harness/checks"],

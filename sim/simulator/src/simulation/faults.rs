@@ -233,7 +233,7 @@ impl World {
     /// one end closes them. Packets are retransmitted, so they arrive after `heal` if the connection is still open.
     pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
         let id = self.fault(Code::Cut, from, &[u64::from(to.0), u64::from(both)]);
-        if let Some(trace) = &mut self.wait_trace {
+        for trace in &mut self.wait_traces {
             trace.on_fault(to);
         }
         self.kernel.network.links.cut(from, to, both);
@@ -381,8 +381,8 @@ impl World {
             self.checks.ledger.transactions.on_fault();
         }
         // The faults that concern no single node name ZooKeeper.
-        if let Some(trace) = self.wait_trace.as_mut().filter(|_| node != NodeId::ZOOKEEPER) {
-            trace.on_fault(node);
+        if node != NodeId::ZOOKEEPER {
+            self.wait_traces.iter_mut().for_each(|trace| trace.on_fault(node));
         }
         if let Some(timeline) = &mut self.moments {
             let (what, is_repair) = code.describe();

@@ -127,7 +127,7 @@ pub struct World {
     /// The time of the first fault or operation after the start. The waits that ended earlier are part of the set-up.
     pub(crate) incident_began: Option<Time>,
     /// `None` unless the run is repeated to explain a wait.
-    wait_trace: Option<Box<WaitTrace>>,
+    wait_traces: Vec<WaitTrace>,
     /// `None` unless a test has asked for it.
     application_log: Option<Vec<application_log::Entry>>,
 }
@@ -212,7 +212,7 @@ impl World {
             marks: Marks::default(),
             unmet_steps: Vec::new(),
             incident_began: None,
-            wait_trace: None,
+            wait_traces: Vec::new(),
             application_log: None,
             resets: 0,
             accounts: None,

@@ -3,7 +3,7 @@
 use crate::base::facts::{EventId, Fact, Observed};
 use crate::engine::kernel::probe::Category;
 use crate::observers::unmet_steps::UnmetStep;
-use crate::observers::waits::{Scene, Wait, WaitPart, WaitTrace};
+use crate::observers::waits::{DividedWait, Scene, Wait, WaitPart, WaitTrace};
 use crate::simulation::World;
 use kafka::ids::NodeId;
 
@@ -54,8 +54,8 @@ impl World {
         if self.log_changes.is_some() {
             self.note_log_changes();
         }
-        if self.wait_trace.is_some() {
-            self.observe_wait();
+        if !self.wait_traces.is_empty() {
+            self.observe_waits();
         }
         let scratch = &mut self.kernel.scratch;
         scratch.marks.clear();
@@ -73,11 +73,15 @@ impl World {
     }
 
     #[cold]
-    fn observe_wait(&mut self) {
+    fn observe_waits(&mut self) {
+        if !self.wait_traces.iter().any(|trace| trace.wait().is_in_progress(self.now())) {
+            return;
+        }
         let halted = Vec::from_iter(
             self.halted().filter(|it| !it.has_restarted).filter_map(|it| self.nodes.find(it.node)),
         );
-        if let World { wait_trace: Some(trace), nodes, kernel, outages, consumption, .. } = self {
+        let World { wait_traces, nodes, kernel, outages, consumption, .. } = self;
+        for trace in wait_traces {
             trace.observe(Scene { nodes, kernel, outages, consumption, halted: &halted });
         }
     }
@@ -92,8 +96,8 @@ impl World {
 
     /// Notes that a step injects a fault or operates the cluster.
     /// `place` returns its index, and those within `when` steps.
-    pub(crate) fn on_intervention(&mut self, place: impl FnOnce() -> Vec<usize>) {
-        if let Some(trace) = &mut self.wait_trace {
+    pub(crate) fn on_intervention(&mut self, place: impl Fn() -> Vec<usize>) {
+        for trace in &mut self.wait_traces {
             trace.on_intervention(self.nodes.now, place());
         }
         // The steps before the first record only set the cluster up.
@@ -103,28 +107,33 @@ impl World {
         }
     }
 
-    /// Makes this run find the causes of a wait that an equal run has had.
+    /// Makes this run find the causes of a wait that an equal run has had. A run can follow several waits.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn follow_wait(&mut self, wait: &Wait) {
-        self.wait_trace = Some(Box::new(WaitTrace::new(wait.clone())));
+        self.wait_traces.push(WaitTrace::new(wait.clone()));
     }
 
-    /// Returns the wait of [`World::follow_wait`].
+    /// Returns the first wait of [`World::follow_wait`].
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn followed_wait(&self) -> Option<&Wait> {
-        self.wait_trace.as_ref().map(|trace| trace.wait())
+        self.wait_traces.first().map(WaitTrace::wait)
     }
 
-    /// Returns the parts of the wait of [`World::follow_wait`], once the run has passed it.
+    /// Returns the parts of the first wait of [`World::follow_wait`], once the run has passed it.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn wait_parts(&self) -> Vec<WaitPart> {
-        self.wait_trace.as_ref().map_or_else(Vec::new, |trace| trace.parts())
+        self.wait_traces.first().map_or_else(Vec::new, |trace| trace.divide().parts)
+    }
+
+    /// Returns each wait of [`World::follow_wait`] with its parts.
+    pub(crate) fn divided_waits(&self) -> Vec<DividedWait> {
+        self.wait_traces.iter().map(WaitTrace::divide).collect()
     }
 
     /// Checks that the brokers applied log retention and compaction correctly. These checks need to read the brokers'

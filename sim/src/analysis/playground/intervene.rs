@@ -1,27 +1,24 @@
-//! Turns a click in the playground into steps of the scenario.
+//! The released request `intervene`, which adds a step to the text of a scenario. The page itself sends a session.
 //!
 //! The steps that had run at the time of the click stay, and the later ones are replaced. The result is an ordinary
 //! scenario file that names its release and seed, and expects the verdict that it has.
 
+use super::session::{AFTERWARDS, wait, without_story};
 use super::subject::Subject;
-use kafka::time::{Micros, Time};
-use simulator::scenarios::file::{Phases, Scenario};
+use kafka::time::Time;
+use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::stepper::Stepper;
-use simulator::scenarios::run::{Budget, first_era, run, seed_of};
+use simulator::scenarios::run::{Budget, first_era, run};
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::{Span, Table};
 use simulator::scenarios::write::write;
 use std::sync::Arc;
-
-/// How long the scenario runs after the click.
-const AFTERWARDS: Micros = Micros(30_000_000);
 
 /// Returns the text of a scenario that runs like the subject's until `at`, and then executes `step`, if there is one.
 pub(super) fn intervene(subject: &Subject, at: Time, step: Option<Step>) -> Result<String, Problem> {
     let era = first_era(&subject.validated()?).to_string();
-    let subject = Subject { era: era.clone(), ..subject.clone() };
+    let subject = Subject { era, ..subject.clone() };
     let ready = subject.validated()?;
     let seed = subject.seed_for(&ready)?;
     let mut steps = steps_until(&ready, seed, at)?;
@@ -29,25 +26,7 @@ pub(super) fn intervene(subject: &Subject, at: Time, step: Option<Step>) -> Resu
     wait(&mut steps, AFTERWARDS);
     // Overrides of settings and rules are options of a run, so the file and its verdict do not include them.
     let plain = Subject { rules: Vec::new(), set: Vec::new(), ..subject };
-    let mut scenario = Scenario {
-        steps,
-        seed: (seed != 0).then_some(seed),
-        // A run with another seed than that of its file starts its timers at random points.
-        phases: if seed == seed_of(&ready, None) { ready.scenario().phases } else { Phases::Drawn },
-        // A kept step may have had its effect after the click, and a cut link may have no traffic.
-        may_miss: true,
-        // The run ends at an arbitrary time, so liveness cannot be judged.
-        in_force: Vec::new(),
-        verdicts: Table(vec![(era, Default::default())]),
-        lesson: None,
-        about: Vec::new(),
-        what_if: Vec::new(),
-        sees: Vec::new(),
-        told: None,
-        trace: None,
-        not_since: Table::default(),
-        ..plain.validated()?.scenario().clone()
-    };
+    let mut scenario = Scenario { steps, ..without_story(&plain.validated()?, first_era(&ready), seed) };
     let changed = Subject { text: write(&scenario), ..plain }.validated()?;
     scenario.verdicts.0[0].1 = run(&changed, first_era(&changed), seed, false)?.verdict;
     Ok(write(&scenario))
@@ -80,13 +59,4 @@ fn steps_until(ready: &ValidScenario, seed: u64, at: Time) -> Result<Vec<Step>, 
     }
     wait(&mut steps, at.max(now).since(now));
     Ok(steps)
-}
-
-/// Appends a wait, or extends the wait at the end.
-fn wait(steps: &mut Vec<Step>, time: Micros) {
-    match steps.last_mut() {
-        Some(Step::RunFor(Span(last))) => *last = *last + time,
-        _ if time > Micros::ZERO => steps.push(Step::RunFor(Span(time))),
-        _ => {}
-    }
 }

@@ -3,39 +3,45 @@
 //! 1. A request is a JSON object with an action (`do`) and usually a [`Subject`]: a scenario and the user's options.
 //!    [`answer`] returns `{"answer": …}`, or `{"problems": […]}` with the source location of each problem.
 //! 2. A long request reports its progress through a callback, which can also cancel it.
-//! 3. Runs use the same code as the command line, and have the same hashes. This module has no browser-specific code;
-//!    that is in the package `sim/browser/`.
+//! 3. Runs use the same code as the command line, and have the same hashes. The package `sim/browser/` passes the
+//!    requests of the site to this module, and `trial play` those of its own pages.
+//! 4. The page for learners sends a [`Session`], and the editor a [`Subject`].
 
+mod about;
+mod costs;
+pub mod files;
 mod intervene;
+mod judgement;
+mod opening;
+mod picture;
+mod record_costs;
+mod save;
 pub mod search;
+mod session;
 mod subject;
+mod switches;
 
 pub use subject::Subject;
 
 use super::playground::search::Tell;
 use super::view::model::{ViewModel, run_for_page};
 use super::view::{page, trace};
-use crate::scenarios::output::find::Story;
 use crate::scenarios::output::matrix::demanded;
 use crate::scenarios::output::matrix_data::matrix_json;
 use crate::scenarios::output::report;
 use crate::scenarios::text::parse::read_text;
-use crate::scenarios::text::schema::schema;
-use kafka::config::{ConfigKind, Definition, has_an_effect};
 use kafka::era::Era;
-use kafka::rules::Rules;
 use kafka::time::Time;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use session::Session;
 use simulator::observers::trace::Zoom;
 use simulator::scenarios::builtin;
-use simulator::scenarios::eras::can_run;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{RunResult, first_era, run};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::profile::Profile;
 
 /// A request that the playground page in the browser sends to the simulator.
 #[derive(Deserialize, Debug)]
@@ -50,6 +56,18 @@ enum Question {
     Story { name: String },
     /// Returns the HTML page of `trial view`, without trace data.
     Page {},
+    /// Lists the paths of the playground's files.
+    Files {},
+    /// Returns the text of one of those files.
+    File { path: String },
+    /// Returns the title of a scenario, its challenge, and what a learner may do with it.
+    Open { subject: Subject },
+    /// Reports the picture of a session with the messages from `from_us` on, and returns what the session has cost.
+    Play { session: Session, from_us: Option<u64> },
+    /// Returns the failures of a session, and which goals of its challenge it meets.
+    Judge { session: Session },
+    /// Returns a session as a scenario file.
+    Save { session: Session },
     /// Validates a scenario, and returns its title, release, seed and warnings.
     Check { subject: Subject },
     /// Runs a scenario and returns its trace, optionally with a second run for comparison.
@@ -81,9 +99,15 @@ pub fn answer(question: &str, report: Tell<'_>) -> Value {
 
 fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
     match question {
-        Question::About {} => Ok(about()),
+        Question::About {} => Ok(about::about()),
         Question::Matrix {} => matrix(),
         Question::Page {} => Ok(page::page(&Value::Null).into()),
+        Question::Files {} => Ok(files::paths().into()),
+        Question::File { path } => Ok(files::file(&path)?.into()),
+        Question::Open { subject } => opening::open(&subject),
+        Question::Play { session, from_us } => picture::play(&session, from_us.map(Time), report),
+        Question::Judge { session } => judgement::judge(&session),
+        Question::Save { session } => save::save(&session),
         Question::Story { name } => {
             let found = builtin::scenarios().find(|(known, _)| *known == builtin::current_name(&name));
             let near = || builtin::scenarios().map(|(known, _)| known);
@@ -159,36 +183,6 @@ fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
         "story": report::story(ready, &result, Zoom::Story, false),
         "trace": trace::trace(&ViewModel::from_run(ready, &result)),
     }))
-}
-
-/// Returns the choices that the playground page offers to the user: Kafka releases, behaviours that differ between
-/// releases, settings, fault profiles and built-in scenarios. Also returns the JSON schema of scenario files.
-fn about() -> Value {
-    let mut profiles = Profile::ALL;
-    profiles.sort_by_key(|profile| *profile != Profile::default());
-    let profiles = profiles.iter().map(|profile| json!({ "name": profile.name(), "about": profile.about() }));
-    let rules = Rules::list().into_iter().map(|rule| {
-        let values: Vec<&str> = rule.values.iter().map(|value| value.name).collect();
-        json!({ "name": rule.name, "about": rule.about, "values": values })
-    });
-    let settings = |kind: ConfigKind| {
-        let known = Definition::all(kind).iter().map(|known| known.name);
-        known.filter(|name| has_an_effect(kind, name)).collect::<Vec<_>>()
-    };
-    json!({
-        "version": env!("CARGO_PKG_VERSION"),
-        "releases": can_run().rev().map(|release| release.to_string()).collect::<Vec<_>>(),
-        "rules": rules.collect::<Vec<_>>(),
-        "settings": {
-            "broker": settings(ConfigKind::Broker),
-            "topic": settings(ConfigKind::Topic),
-            "producer": settings(ConfigKind::Producer),
-            "consumer": settings(ConfigKind::Consumer),
-        },
-        "profiles": profiles.collect::<Vec<_>>(),
-        "stories": Story::all().iter().map(Story::json).collect::<Vec<_>>(),
-        "schema": serde_json::from_str::<Value>(&schema()).expect("the schema is valid JSON"),
-    })
 }
 
 fn matrix() -> Result<Value, Problem> {

@@ -8,8 +8,9 @@ use serde_json::{Map, Value, json};
 use simulator::base::facts::EventId;
 use simulator::engine::load::ByActivity;
 use simulator::observers::checkers::accounts::ledger::{Outcome, acks_name};
-use simulator::observers::timeline::{Batch, Log, Removal, Series, Storage, is_sampled};
+use simulator::observers::timeline::{Batch, Log, Removal, Series, Storage, is_own, is_sampled};
 use simulator::search::causes::scope::Scope;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -57,6 +58,8 @@ impl ViewModel<'_> {
             "sampled_metrics": metrics.filter(|name| is_sampled(name)).collect::<BTreeSet<_>>(),
             "cuts": self.changes(&details.cuts, |cuts| cuts.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
             "holds": self.changes(&details.holds, |holds| holds.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
+            "traffic": Value::from_iter(self.moments.messages.traffic.iter().map(|(kind, messages)| (kind.name(), messages.clone()))),
+            "worst_partition": self.worst_partition().map(|partition| partition.to_string()),
             "timers": self.timers(),
             "groups": self.groups(),
             "consumers": self.consumers(),
@@ -66,6 +69,15 @@ impl ViewModel<'_> {
             "load": self.load(),
             "picture": self.picture(),
         })
+    }
+
+    /// Returns the partition that has suffered most: the one that has lost most committed batches, or else the one
+    /// with the longest wait.
+    fn worst_partition(&self) -> Option<TopicPartition> {
+        let logs = self.world.checks.history.committed_logs().filter(|log| is_own(log.partition));
+        let with_losses = logs.filter(|log| !log.lost.is_empty()).min_by_key(|log| Reverse(log.lost.len()));
+        let with_wait = self.world.followed_wait().map(|wait| wait.partition);
+        with_losses.map(|log| log.partition).or(with_wait)
     }
 
     /// Returns what the scenario's `show` and `introduce` steps say about the picture.

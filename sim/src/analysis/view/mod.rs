@@ -4,7 +4,7 @@
 //! 2. [`trace`] writes the view model as JSON, in the format of `docs/internals/trace.md`. [`page`] combines that JSON
 //!    with the files of `sim/page/` into one page.
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
-//! 4. [`beside`] selects a second run for comparison. [`bars`] renders the runs of a sweep.
+//! 4. [`beside`] selects a second run for comparison. [`bars`] renders the runs of a sweep, and [`tour`] the lessons.
 
 pub mod bars;
 pub mod beside;
@@ -14,6 +14,7 @@ pub mod model;
 pub mod page;
 pub mod perfetto;
 mod story;
+pub mod tour;
 pub mod trace;
 
 pub use story::{Kind, StoryLine};

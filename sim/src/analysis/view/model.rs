@@ -143,6 +143,13 @@ impl<'a> ViewModel<'a> {
         ViewModel { head, world: &result.world, moments, story, end: Some(end), causes }
     }
 
+    /// Builds a view model that has the cluster's state and its messages, and no story or result.
+    pub(crate) fn of_state(result: &'a RunResult) -> ViewModel<'a> {
+        let head = Head { era: result.era.to_string(), seed: result.seed, ..Head::default() };
+        let moments = kept(&result.world);
+        ViewModel { head, world: &result.world, moments, story: Vec::new(), end: None, causes: Vec::new() }
+    }
+
     /// Builds the view model of a simulated run that repeats the operations recorded on a real cluster.
     ///
     /// # Panics

@@ -7,7 +7,12 @@ use serde_json::Value;
 use simulator::observers::trace::layout::harmless;
 
 const PAGE: &str = include_str!("../../../page/page.html");
-const STYLE: &str = concat!(include_str!("../../../page/style.css"), include_str!("../../../page/views.css"));
+const STYLE: &str = concat!(
+    include_str!("../../../page/theme.css"),
+    include_str!("../../../page/style.css"),
+    include_str!("../../../page/diagram.css"),
+    include_str!("../../../page/views.css")
+);
 
 /// The JavaScript modules, each after the modules that it imports.
 const MODULES: &[&str] = &[
@@ -29,7 +34,9 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/alerts.js"),
     include_str!("../../../page/beside.js"),
     include_str!("../../../page/nodes.js"),
+    include_str!("../../../page/routes.js"),
     include_str!("../../../page/links.js"),
+    include_str!("../../../page/packets.js"),
     include_str!("../../../page/cluster.js"),
     include_str!("../../../page/groups.js"),
     include_str!("../../../page/shares.js"),
@@ -42,7 +49,6 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/failure.js"),
     include_str!("../../../page/subjects.js"),
     include_str!("../../../page/player.js"),
-    include_str!("../../../page/hands.js"),
     include_str!("../../../page/filter.js"),
     include_str!("../../../page/slides.js"),
     include_str!("../../../page/main.js"),

@@ -1,4 +1,4 @@
-//! Decides who may use the control API. A web page in the user's browser must not be able to:
+//! Decides who may use the control API or `trial play`. Another web page in the user's browser must not be able to:
 //!
 //! - A page that reaches the port under its own host name (DNS rebinding) fails the check of `Host`.
 //! - A request from another origin has the header `Origin` or `Sec-Fetch-Site`.
@@ -8,7 +8,7 @@ use hyper::http::uri::Authority;
 use hyper::{HeaderMap, Method, StatusCode};
 use std::net::IpAddr;
 
-pub(in crate::gateway) struct Access {
+pub(crate) struct Access {
     /// The host that the brokers advertise. It is accepted in `Host`, besides `localhost` and IP addresses.
     pub advertised: String,
     pub token: Option<String>,

@@ -5,6 +5,7 @@ mod call;
 mod connections;
 mod routes;
 
-pub(super) use access::{Access, is_equal_in_constant_time};
+pub(crate) use access::Access;
+pub(super) use access::is_equal_in_constant_time;
 pub(crate) use call::{Answer, Call, Caller, Query};
 pub(super) use connections::Control;

@@ -33,6 +33,11 @@ pub(super) const CHAPTERS: &[Chapter] = &[
         ],
     },
     Chapter {
+        name: "challenges",
+        about: "a task for each lesson of the tour, which you solve by hand in `trial play`",
+        order: &[],
+    },
+    Chapter {
         name: "replication",
         about: "how records are replicated, when they are committed, and which replicas are in sync",
         order: &[

@@ -36,7 +36,6 @@ pub fn chapter_of(story: &str) -> &str {
 }
 
 /// Returns the names of the chapters, in reading order.
-#[cfg(feature = "cli")]
 pub fn chapter_names() -> impl Iterator<Item = &'static str> {
     CHAPTERS.iter().map(|chapter| chapter.name)
 }

@@ -347,7 +347,7 @@ impl ReaderAtEnd<'_> {
                 };
                 *self.skips.counts.entry((cause, partition.topic)).or_default() += 1;
                 if cause != SkipCause::Seek {
-                    self.skips.first.get_or_insert((partition, offset));
+                    self.skips.add(partition, offset);
                 }
                 if send.is_named() && cause != SkipCause::Seek {
                     self.skips.named.insert(send.id);

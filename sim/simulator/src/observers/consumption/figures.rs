@@ -1,7 +1,8 @@
 //! The figures of each reader at the end of a run.
 
 use super::backlog::{ReaderAtEnd, RunEnd};
-use super::measurements::{Processed, RecordWait};
+use super::measurements::{Processed, RecordWait, Repetition};
+use super::notable::NotableWaits;
 use super::readers::{Consumption, joiner};
 use super::rebalances::RebalanceFigures;
 use super::skips::Skips;
@@ -29,6 +30,8 @@ pub struct ReaderFigures {
     /// The record with the highest value in `latency`.
     pub longest_wait: Option<RecordWait>,
     pub oldest_unprocessed: Option<RecordWait>,
+    /// The waits that [`NotableWaits`] has kept for each partition.
+    pub notable_waits: Vec<RecordWait>,
     /// The time from `send()` to the end of the run, for each unprocessed record.
     pub(super) unprocessed_since_send: Histogram,
     /// The number of distinct records that were processed.
@@ -43,6 +46,8 @@ pub struct ReaderFigures {
     pub processed_again_unasked: u64,
     /// The first of those records.
     pub first_repeated: Option<(TopicPartition, Offset)>,
+    /// Each time that records were processed again.
+    pub repetitions: Vec<Repetition>,
     /// The highest number of times that one record was processed.
     pub most_times_processed: u64,
     /// The highest distance, in offsets, from the next record to process to the high watermark of a partition.
@@ -121,6 +126,8 @@ impl RunEnd<'_> {
             first_repeated: reader.measurements.first_repeated.filter(|_| !is_transform),
             longest_wait: reader.measurements.longest_wait.or(reader.measurements.wait_before_incident),
             oldest_unprocessed: reader.oldest_unprocessed,
+            notable_waits: reader.measurements.notable_waits.values().flat_map(NotableWaits::all).collect(),
+            repetitions: reader.measurements.repetitions,
             reader: reader.reader,
             skips: reader.skips,
             highest_lag: reader.measurements.highest_lag,

@@ -1,5 +1,6 @@
 //! The measurements of one reader, and the records that its consumers have polled.
 
+use super::notable::{NOTABLE_WAIT, NotableWaits};
 use super::progress::Progress;
 use super::rebalances::Rebalances;
 use super::skips::SkipCause;
@@ -55,6 +56,14 @@ pub struct RecordWait {
     pub is_processed: bool,
 }
 
+/// Consecutive records that a reader has processed again.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Repetition {
+    pub at: Time,
+    pub partition: TopicPartition,
+    pub offsets: Range<Offset>,
+}
+
 /// The measurements of one reader.
 #[derive(Clone, Debug)]
 pub(super) struct Measurements {
@@ -78,6 +87,9 @@ pub(super) struct Measurements {
     pub wait_before_incident: Option<RecordWait>,
     /// The first record that was processed again, although the application was not prepared for that.
     pub first_repeated: Option<(TopicPartition, Offset)>,
+    /// Each time that records were processed again.
+    pub repetitions: Vec<Repetition>,
+    pub notable_waits: SortedMap<TopicPartition, NotableWaits<RecordWait>>,
 }
 
 /// The records of one partition that a reader has processed.
@@ -127,6 +139,8 @@ impl Measurements {
             longest_wait: None,
             wait_before_incident: None,
             first_repeated: None,
+            repetitions: Vec::new(),
+            notable_waits: SortedMap::new(),
         }
     }
 
@@ -135,6 +149,10 @@ impl Measurements {
         self.latency.record_times(first.lasted, records);
         if self.longest_wait.is_none_or(|longest| first.lasted > longest.lasted) {
             self.longest_wait = Some(first);
+        }
+        if first.lasted >= NOTABLE_WAIT {
+            let waits = self.notable_waits.entry(first.partition).or_default();
+            waits.add(first, first.acknowledged_at, first.lasted);
         }
     }
 
@@ -194,6 +212,8 @@ impl Measurements {
         for &(from, to) in &repeated {
             processed.again.add(from, to);
             processed.repetitions.push(from..to);
+            let offsets = start + (from - first)..start + (to - first);
+            self.repetitions.push(Repetition { at: now, partition: records.partition, offsets });
             if !records.may_repeat {
                 processed.again_unasked.add(from, to);
                 self.first_repeated.get_or_insert((records.partition, start + (from - first)));

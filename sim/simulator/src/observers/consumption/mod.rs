@@ -12,6 +12,7 @@ mod backlog;
 mod end_to_end;
 mod figures;
 mod measurements;
+mod notable;
 mod progress;
 mod readers;
 pub mod rebalances;
@@ -19,7 +20,8 @@ mod skips;
 mod stall;
 
 pub use figures::ReaderFigures;
-pub use measurements::RecordWait;
+pub use measurements::{RecordWait, Repetition};
+pub use notable::{NOTABLE_WAIT, NotableWaits};
 pub(crate) use readers::Call;
 pub use readers::Consumption;
 pub use rebalances::RebalanceFigures;

@@ -55,4 +55,17 @@ pub struct Skips {
     pub named: SortedSet<SendId>,
     /// The earliest record that the reader has skipped without a seek.
     pub first: Option<(TopicPartition, Offset)>,
+    /// The offsets that the reader has skipped without a seek.
+    pub offsets: Vec<(TopicPartition, Range<Offset>)>,
+}
+
+impl Skips {
+    /// Notes a record that was skipped without a seek.
+    pub(super) fn add(&mut self, partition: TopicPartition, offset: Offset) {
+        self.first.get_or_insert((partition, offset));
+        match self.offsets.iter_mut().rfind(|(of, _)| *of == partition) {
+            Some((_, last)) if last.end == offset => last.end = offset + 1,
+            _ => self.offsets.push((partition, offset..offset + 1)),
+        }
+    }
 }

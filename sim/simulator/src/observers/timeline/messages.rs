@@ -1,10 +1,11 @@
 //! The list of network messages in a run's timeline. Each entry has a sender, a receiver, the content and a delivery
-//! state. ZooKeeper pings are left out.
+//! state. ZooKeeper pings are left out unless the timeline has a window.
 //!
 //! Every event knows the id of the event that caused it. For an arrival, that is the event that sent the message. This
 //! id is used to find the arriving message in the list.
 
 use super::TimelineContext;
+use super::traffic::Traffic;
 use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::observers::trace::message_lines;
 use kafka::collections::SortedMap;
@@ -60,6 +61,13 @@ pub struct Messages {
     /// The texts that describe the recorded messages. Each distinct text is stored once, and messages refer to it by
     /// index.
     pub words: Vec<String>,
+    /// The indexes in `all` of the messages of each kind.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub traffic: SortedMap<Traffic, Vec<usize>>,
+    /// Whether ZooKeeper pings are recorded.
+    pub(super) has_pings: bool,
     places: SortedMap<String, usize>,
     under_way: SortedMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
@@ -86,7 +94,7 @@ impl Messages {
         fact: &Fact<'_>,
         context: TimelineContext<'_>,
     ) {
-        let Some(message_fact) = message_fact(fact) else { return };
+        let Some(message_fact) = message_fact(fact, self.has_pings) else { return };
         match message_fact.event {
             MessageEvent::Sent => {
                 let era = &context.nodes.slot(node).era;
@@ -96,6 +104,9 @@ impl Messages {
                     _ => return,
                 };
                 let words = self.place(words);
+                if let Some(kind) = Traffic::of(fact, context.nodes) {
+                    self.traffic.entry(kind).or_default().push(self.all.len());
+                }
                 self.under_way.entry((event, node, message_fact.to)).or_default().push_back(self.all.len());
                 let (is_idle, was_held, fate) = (message_fact.is_idle, false, Fate::UnderWay);
                 self.all.push(Message {
@@ -170,10 +181,12 @@ impl Messages {
 }
 
 /// Extracts the receiver of a network message, and what happened to the message, from a fact. Returns `None` if the
-/// event is not about a message, or is about a ZooKeeper ping.
-fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
+/// event is not about a message, or is about a ZooKeeper ping that is not wanted.
+fn message_fact(fact: &Fact<'_>, wants_pings: bool) -> Option<MessageFact> {
     match fact {
-        Fact::Request { request: Request::ZooKeeper(ZooKeeperRequest::Ping), .. } => None,
+        Fact::Request { to, request: Request::ZooKeeper(ZooKeeperRequest::Ping), event, .. } => {
+            wants_pings.then_some(MessageFact { to: *to, event: *event, is_idle: true })
+        }
         Fact::Response { response: Response::ZooKeeper(answer), .. }
             if answer.answer == ZooKeeperAnswer::Pong =>
         {

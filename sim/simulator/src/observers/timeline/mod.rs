@@ -11,12 +11,14 @@ mod details;
 mod logs;
 mod messages;
 mod sampling;
+mod traffic;
 
 pub use details::{Batch, Machines, Storage};
 pub use logs::Removal;
 pub use logs::{Cell, Log};
 pub use messages::{Fate, Message, Messages};
 pub use sampling::is_sampled;
+pub use traffic::Traffic;
 
 use crate::base::facts::{EventId, Fact, LifeEvent};
 use crate::base::nodes::{Nodes, Process, Status};
@@ -28,6 +30,7 @@ use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::time::Time;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The history of a value that changes during a run, such as a high watermark. Each entry holds the id of the event
@@ -165,6 +168,8 @@ pub struct Timeline {
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub samples: Vec<EventId>,
+    /// If set, messages and samples are recorded only during this time, and the metadata quorum not at all.
+    window: Option<Range<Time>>,
     states_version: Option<u64>,
     /// The number of readings of metrics that were left out since the last one, because the cluster is large.
     readings_left_out: usize,
@@ -190,6 +195,18 @@ pub struct TimelineContext<'a> {
 }
 
 impl Timeline {
+    /// Returns a timeline that has the logs, roles and groups of a whole run, but its messages and timers only during
+    /// `window`. They cost most of the time of recording.
+    pub(crate) fn with_window(window: Range<Time>) -> Timeline {
+        let mut timeline = Timeline { window: Some(window), ..Timeline::default() };
+        timeline.messages.has_pings = true;
+        timeline
+    }
+
+    fn is_in_window(&self, now: Time) -> bool {
+        self.window.as_ref().is_none_or(|window| window.contains(&now))
+    }
+
     /// Makes room for a node that is added during the run.
     pub(crate) fn add_node(&mut self) {
         self.lives.push(Series::default());
@@ -236,7 +253,9 @@ impl Timeline {
         context: TimelineContext<'_>,
     ) {
         if self.is_on {
-            self.messages.take(event, cause, node, fact, context);
+            if self.is_in_window(context.nodes.now) {
+                self.messages.take(event, cause, node, fact, context);
+            }
             self.details.batches.take(event, node, fact);
             self.details.consumers.take(event, node, fact);
             self.has_note |= matches!(fact, Fact::Note(_));

@@ -10,7 +10,7 @@
 use super::details::{Details, Machines, all_nodes};
 use super::{Timeline, TimelineContext};
 use crate::base::facts::EventId;
-use crate::base::nodes::Process;
+use crate::base::nodes::{Nodes, Process};
 use crate::observers::metrics::Value;
 use kafka::ids::NodeId;
 use kafka::time::Micros;
@@ -53,16 +53,22 @@ impl Timeline {
             self.sample(event, context);
         }
         if self.samples.last() == Some(&event) {
-            all_nodes(nodes).for_each(|node| _ = self.details.read_node(event, node, nodes, machines));
+            all_nodes(nodes).for_each(|node| _ = self.read_node(event, node, nodes, machines));
             self.details.sample(event, nodes, machines);
             return;
         }
         let may_differ =
-            self.details.read_node(event, node, nodes, machines) || has_news || nodes.broker(node).is_none();
+            self.read_node(event, node, nodes, machines) || has_news || nodes.broker(node).is_none();
         let is_server = matches!(*nodes.slot(node).process, Process::Broker(_) | Process::Controller(_));
         if may_differ && (!is_server || self.is_turn_to_read()) {
             self.measure(event, node, context, |name| !is_sampled(name));
         }
+    }
+
+    /// Records the state of one node. Returns whether its state in the metadata quorum has changed.
+    fn read_node(&mut self, event: EventId, node: NodeId, nodes: &Nodes, machines: &dyn Machines) -> bool {
+        self.details.read_node(event, node, nodes, machines);
+        self.window.is_none() && self.details.read_quorum(event, node, nodes)
     }
 
     /// Returns the number of replicas, groups and transactional ids so far, without those of internal topics.
@@ -88,7 +94,7 @@ impl Timeline {
 
     /// Reads all metrics of all nodes, unless that was already done after this event.
     pub(super) fn sample(&mut self, event: EventId, context: TimelineContext<'_>) {
-        if self.samples.last() != Some(&event) {
+        if self.samples.last() != Some(&event) && self.is_in_window(context.nodes.now) {
             self.samples.push(event);
             all_nodes(context.nodes).for_each(|node| self.measure(event, node, context, is_in_timeline));
         }

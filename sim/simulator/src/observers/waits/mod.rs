@@ -1,6 +1,6 @@
 //! Divides a wait into consecutive parts, each with its cause and with the setting that decides its length.
 //!
-//! A run is repeated to follow one [`Wait`]. After each event, the state of the nodes says what the wait depends on
+//! A run is repeated to follow a [`Wait`]. After each event, the state of the nodes says what the wait depends on
 //! at that moment. The parts therefore add up to the wait, whatever the scenario.
 //!
 //! Several things can be missing at once. The cause is then the one that is farthest from the client: while a partition
@@ -32,5 +32,5 @@ pub use cause::CauseKind;
 pub(crate) use scene::Scene;
 pub use settings::Setting;
 pub(crate) use trace::WaitTrace;
-pub use trace::{Intervention, WaitPart};
+pub use trace::{DividedWait, Intervention, WaitPart};
 pub use wait::{Wait, WaitKind, Waiter};

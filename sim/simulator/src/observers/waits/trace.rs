@@ -39,6 +39,16 @@ pub struct WaitPart {
     pub periods: u64,
 }
 
+/// A wait with its parts.
+#[derive(Clone, Debug)]
+pub struct DividedWait {
+    pub wait: Wait,
+    /// The parts, in the order of their first occurrence. They add up to the length of the wait.
+    pub parts: Vec<WaitPart>,
+    /// Each time at which the cause changes, with the index of the part that lasts until the next such time.
+    pub periods: Vec<(Time, usize)>,
+}
+
 /// A step that has injected a fault or has operated the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Intervention {
@@ -97,7 +107,7 @@ impl WaitTrace {
     /// Finds the cause that holds from this event until the next one.
     pub fn observe(&mut self, scene: Scene<'_>) {
         let now = scene.nodes.now;
-        if now < self.wait.began || now >= self.wait.ended() {
+        if !self.wait.is_in_progress(now) {
             return;
         }
         let mut cause = match &self.wait.waiter {
@@ -124,10 +134,11 @@ impl WaitTrace {
         }
     }
 
-    /// Returns the parts of the wait, in the order of their first occurrence. They add up to its length.
-    pub fn parts(&self) -> Vec<WaitPart> {
+    /// Divides the wait into its parts.
+    pub fn divide(&self) -> DividedWait {
         let is_grouped = self.changes.len() > MOST_CONSECUTIVE;
         let mut parts: Vec<WaitPart> = Vec::new();
+        let mut periods = Vec::new();
         let mut places: SortedMap<Cause, usize> = SortedMap::new();
         for (index, (at, cause)) in self.changes.iter().enumerate() {
             // No event may fall on the start of the wait.
@@ -149,10 +160,11 @@ impl WaitTrace {
             }
             parts[place].lasted = parts[place].lasted + ended.since(began);
             parts[place].periods += 1;
+            periods.push((began, place));
         }
         let total: u64 = parts.iter().map(|part| part.lasted.0).sum();
         assert!(parts.is_empty() || total == self.wait.lasted.0, "the parts must add up to the wait");
-        parts
+        DividedWait { wait: self.wait.clone(), parts, periods }
     }
 }
 

@@ -3,6 +3,7 @@
 use crate::base::nodes::Nodes;
 use crate::observers::checkers::accounts::consumed::Reader;
 use crate::observers::checkers::accounts::ledger::{Outcome, Send};
+use crate::observers::consumption::RecordWait;
 use kafka::command::SendId;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -63,6 +64,17 @@ impl Wait {
         }
     }
 
+    /// Returns the wait of a record for a reader.
+    pub fn of_record(reader: &Reader, record: RecordWait) -> Wait {
+        Wait {
+            waiter: Waiter::Reader { reader: reader.clone(), offset: record.offset },
+            partition: record.partition,
+            began: record.acknowledged_at,
+            lasted: record.lasted,
+            is_open: !record.is_processed,
+        }
+    }
+
     pub fn kind(&self) -> WaitKind {
         match self.waiter {
             Waiter::Producer { .. } => WaitKind::Write,
@@ -73,6 +85,10 @@ impl Wait {
 
     pub fn ended(&self) -> Time {
         self.began + self.lasted
+    }
+
+    pub fn is_in_progress(&self, now: Time) -> bool {
+        self.began <= now && now < self.ended()
     }
 
     /// Describes the wait, as in "a write of producer-1 to orders-3 waited 7.7 s". `lasted` is its formatted length.

@@ -18,7 +18,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use crate::scenarios::step::{Application, Machines, Produce, Step};
 use crate::scenarios::syntax::slips;
-use crate::scenarios::words::Setting;
+use crate::scenarios::words::{Setting, Table};
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -195,6 +195,52 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
     let problem =
         Problem::new(format!("`--set {name}`: no broker, topic or client in this scenario has this setting"));
     Err(problem.help(format!("this is a {setting_kind} setting, but the scenario has no {setting_kind}")))
+}
+
+/// Returns the value that a setting has in a run, unless it differs between the brokers, topics or clients that have
+/// it. `name` is written as for `--set`.
+pub fn current_value(scenario: &Scenario, names: &Names, name: &str, era: &Era) -> Option<String> {
+    let (target, setting) = target(names, name);
+    let is_meant = |owner: &str| target.name().is_none_or(|meant| meant == owner);
+    let mut kinds = affected_kinds(kinds(&target), setting);
+    kinds.retain(|kind| config::default_of(*kind, era, setting).is_some());
+    // A broker's value is only the default of its topics.
+    if kinds.contains(&ConfigKind::Topic) {
+        kinds.retain(|kind| *kind != ConfigKind::Broker);
+    }
+    let of_broker =
+        |own: &Table<Setting>| own.get(setting).or(scenario.cluster.settings.get(setting)).cloned();
+    let brokers = &scenario.cluster.brokers.0.0;
+    let mut values: Vec<Option<String>> = Vec::new();
+    for kind in kinds {
+        let mut given: Vec<Option<Setting>> = Vec::new();
+        match kind {
+            ConfigKind::Broker => {
+                given
+                    .extend(brokers.iter().filter(|(name, _)| is_meant(name)).map(|(_, own)| of_broker(own)));
+            }
+            ConfigKind::Topic => {
+                for (_, topic) in scenario.cluster.topics.0.iter().filter(|(name, _)| is_meant(name)) {
+                    let own = topic.settings.get(setting);
+                    given
+                        .extend(brokers.iter().map(|(_, broker)| own.cloned().or_else(|| of_broker(broker))));
+                }
+            }
+            ConfigKind::Producer | ConfigKind::Consumer => {
+                let wanted =
+                    if kind == ConfigKind::Producer { ClientKind::Producer } else { ClientKind::Consumer };
+                let clients = names.clients.iter().filter(|it| it.kind == wanted && is_meant(&it.name));
+                given.extend(clients.map(|client| client.spec.settings.get(setting).cloned()));
+            }
+        }
+        let default = match config::default_of(kind, era, setting) {
+            Some(config::DefaultValue::Value(value)) => Some(value.to_owned()),
+            _ => None,
+        };
+        values.extend(given.into_iter().map(|value| value.map(|Setting(value)| value).or(default.clone())));
+    }
+    values.dedup();
+    if values.len() == 1 { values.pop().flatten() } else { None }
 }
 
 /// Returns those of the `given` settings that apply to every client of a kind.

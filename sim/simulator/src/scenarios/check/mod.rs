@@ -3,6 +3,7 @@
 //! order.
 
 pub mod broker_settings;
+pub mod challenge;
 pub mod client_kinds;
 mod client_quotas;
 pub(in crate::scenarios) mod deployments;

@@ -448,7 +448,10 @@ impl Names {
     }
 
     /// Returns the clients that start with the cluster, and have a simulated application.
-    pub(crate) fn simulated_clients(&self) -> impl Iterator<Item = &Client> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn simulated_clients(&self) -> impl Iterator<Item = &Client> {
         self.clients.iter().filter(|client| !self.own_clients.contains(&client.name))
     }
 

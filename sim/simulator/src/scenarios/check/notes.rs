@@ -79,6 +79,9 @@ impl ValidScenario {
         if self.has_calls() && self.is_changed {
             notes.push(RECORDED_CALLS.to_owned());
         }
+        if self.scenario().challenge.is_some() {
+            notes.push("the key `challenge` has an effect only in `trial play`".to_owned());
+        }
         notes.extend(self.ambiguous_destinations());
         notes.extend(self.automatic_topic_notes());
         notes.extend(self.unused_load_buffer(eras));

@@ -160,6 +160,7 @@ fn validate_for(
         let path = Path::default().key("what_if").index(index);
         variations::changed(&parsed, change).map_err(|problem| place(&parsed, (path, problem)))?;
     }
+    super::challenge::check(&parsed, &names).map_err(fail)?;
     if !given.is_empty() {
         let mut changed = (*scenario).clone();
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);

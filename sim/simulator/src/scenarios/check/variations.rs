@@ -48,6 +48,6 @@ pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<ValidScenario, Proble
     let era = eras::read(change.era.as_deref().unwrap_or(first))?;
     let given: Vec<(String, String)> =
         change.set.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect();
-    let scenario = Arc::new(Scenario { what_if: Vec::new(), ..(*parsed.scenario).clone() });
+    let scenario = Arc::new(Scenario { what_if: Vec::new(), challenge: None, ..(*parsed.scenario).clone() });
     validate_with(Parsed { scenario, ..parsed.clone() }, Some(&era), &change.rules.0, &given)
 }

@@ -9,6 +9,7 @@
 use crate::observers::checkers::PROPERTIES;
 use crate::scenarios::check::variations::WhatIf;
 use crate::scenarios::cluster::Cluster;
+use crate::scenarios::grammar::challenge::Challenge;
 use crate::scenarios::grammar::short_forms::{As, List};
 use crate::scenarios::problem::near;
 use crate::scenarios::step::Step;
@@ -79,6 +80,10 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<WhatIf>>")]
     pub what_if: Vec<WhatIf>,
+    /// Makes the scenario a challenge for `trial play`: the steps prepare a running cluster, and the learner must reach
+    /// goals in it. `title` is the task, and `lesson` is shown when the task is solved.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub challenge: Option<Box<Challenge>>,
     /// The names of events, such as `Truncated`, that must occur during the run. Trial checks this list only when the
     /// scenario runs on its default Kafka release (see the `story_release` key).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -249,6 +254,7 @@ impl Scenario {
             in_force: Vec::new(),
             steps: Vec::new(),
             what_if: Vec::new(),
+            challenge: None,
             sees: Vec::new(),
             told: None,
             trace: None,

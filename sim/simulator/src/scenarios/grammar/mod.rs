@@ -1,5 +1,6 @@
 //! The grammar of scenario files. These types only deserialize, serialize and provide the JSON Schema.
 
+pub mod challenge;
 pub mod cluster;
 mod controllers;
 pub mod file;

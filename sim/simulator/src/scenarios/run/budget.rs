@@ -17,6 +17,7 @@ use crate::scenarios::source::Path;
 use crate::simulation::World;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
+use std::cell::RefCell;
 
 /// The resource limits at which a run is stopped.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -37,6 +38,27 @@ impl Budget {
 impl Default for Budget {
     fn default() -> Self {
         Budget { events: 200_000_000, time: Micros((30 * 24 + 1) * 3600 * 1_000_000), bytes: Budget::MEMORY }
+    }
+}
+
+/// Limits that apply to every run of a thread, besides the run's own [`Budget`].
+pub struct ThreadLimits {
+    /// The maximum estimated memory, in bytes.
+    pub bytes: u64,
+    /// The maximum number of events of a run that records its timeline, which the estimate of memory leaves out.
+    pub timeline_events: u64,
+    /// Returns whether the runs must end now, for example because their real time is over.
+    pub is_cancelled: Box<dyn Fn() -> bool>,
+}
+
+thread_local! {
+    static THREAD_LIMITS: RefCell<Option<ThreadLimits>> = const { RefCell::new(None) };
+}
+
+impl ThreadLimits {
+    /// Applies the limits to all further runs of the calling thread.
+    pub fn apply(self) {
+        THREAD_LIMITS.set(Some(self));
     }
 }
 
@@ -63,8 +85,18 @@ impl Runner<'_> {
 
     #[cold]
     fn count_budget(&self, path: &Path) -> Result<(), Stop> {
-        let Budget { events, time, bytes } = self.budget;
-        let spent = if self.world.events() >= events {
+        let Budget { mut events, time, mut bytes } = self.budget;
+        let is_cancelled = THREAD_LIMITS.with_borrow(|limits| {
+            let Some(limits) = limits else { return false };
+            bytes = bytes.min(limits.bytes);
+            if self.world.moments.is_some() {
+                events = events.min(limits.timeline_events);
+            }
+            (limits.is_cancelled)()
+        });
+        let spent = if is_cancelled {
+            "the run has reached its limit of real time".to_owned()
+        } else if self.world.events() >= events {
             format!("the run has reached its limit of {events} events")
         } else if self.world.now() >= Time::ZERO + time {
             let seconds = time.0 / 1_000_000;

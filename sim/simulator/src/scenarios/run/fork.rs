@@ -281,6 +281,7 @@ impl Fork {
             extended_names: None,
             received: None,
             callers: None,
+            played: None,
         }
     }
 }

@@ -43,6 +43,7 @@ mod outcome;
 pub mod own_applications;
 pub mod own_clients;
 pub mod plan;
+pub mod played;
 mod quiet;
 pub mod record_styles;
 mod recovery;
@@ -190,6 +191,8 @@ pub struct Runner<'a> {
     received: Option<driven::received::Received>,
     /// In the run of a Rust test, the test's own code that calls clients.
     callers: Option<driven::callers::Calling>,
+    /// In a run of `trial play`, what is noted for the learner.
+    played: Option<Box<played::Notes<'a>>>,
 }
 
 impl<'a> Runner<'a> {
@@ -260,6 +263,7 @@ impl<'a> Runner<'a> {
             extended_names: None,
             received: None,
             callers: None,
+            played: None,
         }
     }
 
@@ -332,7 +336,9 @@ impl<'a> Runner<'a> {
             self.world.on_intervention(|| unmet_steps::indexes(at.step));
         }
         self.notice_simplification(step);
+        let before = (self.world.now(), self.world.recorder.entries().len());
         step.act(self, at).inspect_err(|_| self.stages.clear())?;
+        self.note_action(step, before);
         self.fail_calls_of_ended_clients();
         if self.live.is_some() { Ok(()) } else { self.complete_stages(at.step, at.verb) }
     }
@@ -545,6 +551,9 @@ impl<'a> Runner<'a> {
             self.quiet_since = now;
         }
         self.record_violations();
+        if self.played.is_some() {
+            self.watch_goals();
+        }
         if let Some(onlooker) = &mut self.onlooker
             && !onlooker(&self.world)
         {

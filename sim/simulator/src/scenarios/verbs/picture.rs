@@ -87,6 +87,18 @@ keywords! {
         Lag = "lag",
         /// What each member of a group is doing.
         Members = "members",
+        /// The diagram of the cluster in place of the lesson's view, on the next slide only. Each part below implies it.
+        Diagram = "diagram",
+        /// The latest Produce request of each producer, on the next slide only.
+        LatestWrite = "latest-write",
+        /// The latest Fetch request of each follower, on the next slide only.
+        LatestFetch = "latest-fetch",
+        /// The latest response with records on each link, on the next slide only.
+        LatestRecords = "latest-records",
+        /// The latest acknowledgement or error that each producer has received, on the next slide only.
+        LatestResponse = "latest-response",
+        /// The latest heartbeat of each running broker, or of each member of a group, on the next slide only.
+        LatestHeartbeat = "latest-heartbeat",
     }
 }
 

@@ -73,6 +73,7 @@ impl Case {
         let mut plan = Scenario {
             schema: None,
             what_if: Vec::new(),
+            challenge: None,
             sees: Vec::new(),
             told: None,
             not_since: Table::default(),

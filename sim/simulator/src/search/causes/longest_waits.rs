@@ -4,16 +4,16 @@
 //! the run's first fault or operation therefore counts only if nothing has waited later.
 
 use super::case::{Case, era_of};
-use crate::observers::consumption::{ReaderFigures, RecordWait};
+use crate::observers::consumption::{NOTABLE_WAIT, NotableWaits, ReaderFigures, RecordWait};
 use crate::observers::waits::{Wait, WaitKind, WaitPart, Waiter};
 use crate::scenarios::run::{Going, RunResult, go_prepared};
 use crate::simulation::World;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::time::Micros;
 use std::cmp::Reverse;
 
 /// A shorter wait is normal. It is explained only if the run has nothing else to explain, or if the user asks for it.
-pub const NOTABLE: Micros = Micros::from_millis(1_000);
+pub const NOTABLE: Micros = NOTABLE_WAIT;
 
 /// Returns whether a wait ended after the first fault or operation of its run.
 fn is_of_incident(wait: &Wait, result: &RunResult) -> bool {
@@ -61,17 +61,23 @@ pub(super) fn longest_of_readers(
     result: &RunResult,
     select: fn(&ReaderFigures) -> Option<RecordWait>,
 ) -> Option<Wait> {
-    let wait_of = |reader: &ReaderFigures| {
-        let record = select(reader)?;
-        Some(Wait {
-            waiter: Waiter::Reader { reader: reader.reader.clone(), offset: record.offset },
-            partition: record.partition,
-            began: record.acknowledged_at,
-            lasted: record.lasted,
-            is_open: !record.is_processed,
-        })
-    };
+    let wait_of = |reader: &ReaderFigures| Some(Wait::of_record(&reader.reader, select(reader)?));
     longest_of(result.experience().readers.iter().filter_map(wait_of), result)
+}
+
+/// Returns the [`NotableWaits`] of all producers and readers, in the order in which they began.
+pub fn notable(result: &RunResult, readers: &[ReaderFigures]) -> Vec<Wait> {
+    let mut of_producers: SortedMap<_, NotableWaits<Wait>> = SortedMap::new();
+    for send in result.world.checks.ledger.sends().filter(|send| !send.is_external()) {
+        let waits = of_producers.entry((send.producer, send.partition)).or_default();
+        waits.add(Wait::of_send(send, result.ended), send.at, send.waited(result.ended));
+    }
+    let mut waits = Vec::from_iter(of_producers.values().flat_map(NotableWaits::all));
+    for reader in readers {
+        waits.extend(reader.notable_waits.iter().map(|record| Wait::of_record(&reader.reader, *record)));
+    }
+    waits.shared_sort_by_key(|wait| wait.began);
+    waits
 }
 
 /// Repeats the run of a valid test case, and returns the parts of one of its waits.

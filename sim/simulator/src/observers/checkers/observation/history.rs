@@ -122,7 +122,10 @@ impl History {
     }
 
     /// Returns the observed state of every partition.
-    pub(crate) fn committed_logs(&self) -> impl Iterator<Item = &CommittedLog> {
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn committed_logs(&self) -> impl Iterator<Item = &CommittedLog> {
         self.committed_logs.values().map(|committed_log| &**committed_log)
     }
 

@@ -76,20 +76,18 @@ pub struct Details {
 }
 
 impl Details {
-    /// Records the state of one node. Returns whether its state in the metadata quorum has changed.
-    pub(super) fn read_node(
-        &mut self,
-        event: EventId,
-        node: NodeId,
-        nodes: &Nodes,
-        machines: &dyn Machines,
-    ) -> bool {
+    /// Records the state of one node as a consumer or a coordinator.
+    pub(super) fn read_node(&mut self, event: EventId, node: NodeId, nodes: &Nodes, machines: &dyn Machines) {
         self.consumers.record(event, node, nodes, machines.spins(node));
         for group in self.coordinators.record(event, node, nodes) {
             self.real_members.record_group(event, group, machines, &mut self.consumers.member_ids);
         }
         self.real_members.record_process(event, node, nodes);
         self.shares.record(event, node, nodes);
+    }
+
+    /// Records the state of one node in the metadata quorum, and returns whether it has changed.
+    pub(super) fn read_quorum(&mut self, event: EventId, node: NodeId, nodes: &Nodes) -> bool {
         quorum::raft_of(nodes, node)
             .is_some_and(|(raft, applied)| self.quorum.entry(node).or_default().record(event, raft, applied))
     }

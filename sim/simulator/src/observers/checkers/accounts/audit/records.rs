@@ -212,6 +212,14 @@ pub(super) fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
 }
 
 impl SendResult {
+    /// Returns the name of the error with which `send()` failed. It is empty if `send()` did not fail.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn error_name(&self) -> &'static str {
+        self.error
+    }
+
     /// Returns whether the application's `send()` was acknowledged, failed, or has no result yet.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome

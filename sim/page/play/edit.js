@@ -1,28 +1,24 @@
-// The playground: an editor, run options and results. Trial itself runs in web workers.
+// The page of the editor: a scenario's text, run options and results.
 
 import { h } from "../dom.js";
-import { LONGEST, read, written } from "./address.js";
-import { Clerk, Stopped } from "./clerk.js";
+import { LONGEST, packed, read, written } from "./address.js";
+import { Clerk, RUNS_IN_BROWSER, Stopped } from "./clerk.js";
 import { editor } from "./editor.js";
+import { download, fetchFile, messageOf } from "./files.js";
 import { Results } from "./results.js";
 
 /** @typedef {import("./address.js").Subject} Subject */
-/** @typedef {import("./trial.js").Answer} Answer */
 /** @typedef {{ releases: string[], profiles: { name: string, about: string }[], rules: { name: string, about: string, values: string[] }[], stories: { story: string, chapter: string, title: string, first: boolean }[], schema: object, settings: Record<string, string[]>, version: string }} About */
 
-/** The time limit of a run or a search, in milliseconds. */
-const TIME = 60_000;
 /** The number of seeds, or of random plans, to try. */
 const SEEDS = 200;
 /** The default file name of a scenario that the user wrote. */
 const OWN = "scenario.json";
-/** The built-in scenario from which a hands-on session starts. */
-const HANDS_ON = "tour/hands-on";
 
-class Playground {
+class Workbench {
   /**
-   * @param {Clerk} clerk the worker that validates the editor's text
-   * @param {Clerk} runner the worker that runs scenarios
+   * @param {Clerk} clerk validates the editor's text
+   * @param {Clerk} runner runs scenarios
    * @param {About} about
    */
   constructor(clerk, runner, about) {
@@ -58,7 +54,7 @@ class Playground {
       "span",
       { class: "works" },
       button("Run", "Ctrl-Enter", () => this.run(), { class: "first" }),
-      button("Hands on", "Start a running cluster, and inject faults by clicking its nodes and links", () => this.startHandsOn()),
+      button("Hands on", "Play this scenario in the playground, where a click injects a fault", () => this.startHandsOn()),
       button("Every release", "Run the scenario in each release for which the file has a verdict", () => this.releases()),
       button(`${SEEDS} seeds`, "Run the scenario with different seeds, which vary the network delays", () => this.seeds()),
       button(`${SEEDS} random failures`, "Run random plans on this cluster, ignoring the scenario's steps", () => this.explore()),
@@ -98,7 +94,6 @@ class Playground {
       this.run();
     }, { capture: true });
     addEventListener("hashchange", () => this.follow());
-    addEventListener("message", ({ source, data }) => source === this.results.frame?.contentWindow && this.intervene(data));
   }
 
   /** Loads the scenario from the URL, or the first built-in scenario. Nothing runs until the user starts it. */
@@ -120,7 +115,7 @@ class Playground {
       this.draw();
       this.results.say(found.text ? "This scenario was loaded from the link. Nothing runs until you press Run." : "Press Run to run the scenario.");
     } catch (error) {
-      this.results.say(`Cannot read the scenario in this link: ${error instanceof Error ? error.message : error}`, true);
+      this.results.say(`Cannot read the scenario in this link: ${messageOf(error)}`, true);
     } finally {
       // If a run is in progress, the buttons stay hidden until it ends.
       this.works.hidden = !this.stop.hidden;
@@ -131,7 +126,7 @@ class Playground {
   async open(story) {
     if (!story) return;
     this.works.hidden = true;
-    const { answer, problems } = await this.clerk.ask({ do: "story", name: story }, TIME).finally(() => (this.works.hidden = !this.stop.hidden));
+    const { answer, problems } = await this.clerk.ask({ do: "story", name: story }).finally(() => (this.works.hidden = !this.stop.hidden));
     if (problems) {
       this.results.problems(problems);
       return;
@@ -191,7 +186,7 @@ class Playground {
   /** @param {string} text */
   async check(text) {
     if (!text.trim()) return [];
-    const { problems } = await this.clerk.ask({ do: "check", subject: { name: this.name, text } }, TIME).catch(() => ({ problems: [] }));
+    const { problems } = await this.clerk.ask({ do: "check", subject: { name: this.name, text } }).catch(() => ({ problems: [] }));
     return problems ?? [];
   }
 
@@ -206,12 +201,12 @@ class Playground {
     this.stop.hidden = false;
     this.stop.focus();
     try {
-      const { answer, problems } = await this.runner.ask(question, TIME, onProgress);
+      const { answer, problems } = await this.runner.ask(question, onProgress);
       if (!problems) return { answer };
       this.results.problems(problems, (at) => this.editor.goTo(at));
     } catch (error) {
       if (error instanceof Stopped) this.results.add(error.message);
-      else this.results.say(`Internal error in Trial: ${error instanceof Error ? error.message : error}`, true);
+      else this.results.say(`Internal error in Trial: ${messageOf(error)}`, true);
     } finally {
       this.works.hidden = false;
       this.stop.hidden = true;
@@ -223,27 +218,24 @@ class Playground {
     this.results.say("Running…");
     const { subject } = this;
     const found = await this.ask({ do: "run", subject });
-    if (found) await this.results.run(found.answer, this.isStory && this.name === HANDS_ON ? 0 : null);
-    if (found && /compression\.type["\s]*[:=]["\s]*zstd/.test([subject.text, ...subject.set, subject.beside].join("\n"))) this.results.add("Batches compressed with zstd are larger in the browser, so this run has a different hash on the command line.");
+    if (found) await this.results.run(found.answer);
+    const hasZstd = /compression\.type["\s]*[:=]["\s]*zstd/.test([subject.text, ...subject.set, subject.beside].join("\n"));
+    if (found && hasZstd && RUNS_IN_BROWSER) this.results.add("Batches compressed with zstd are larger in the browser, so this run has a different hash on the command line.");
   }
 
+  /** Opens the editor's text in the playground, with the release and the settings. */
   async startHandsOn() {
-    const era = this.era.value;
-    await this.open(HANDS_ON);
-    this.again({ era });
-  }
-
-  /**
-   * Adds the step of a click in the run to the scenario, and plays the new run from that time.
-   * @param {{ at_us: number, step: object | null }} click
-   */
-  async intervene({ at_us, step }) {
-    if (this.works.hidden) return;
-    const changed = await this.ask({ do: "intervene", subject: this.subject, at_us, step });
-    if (!changed) return;
-    this.editor.fill(changed.answer, true);
-    const found = await this.ask({ do: "run", subject: this.subject });
-    if (found) await this.results.run(found.answer, at_us);
+    const { name, text, era, seed, rules, set } = this.subject;
+    if (seed || rules.length > 0) {
+      this.results.note("The playground takes the seed and the rules from the file. Write them there, and clear these fields.");
+      return;
+    }
+    const address = new URLSearchParams(this.isStory ? { open: name } : { open: name, packed: await packed(text) });
+    const settings = set.map((setting) => setting.split(/=(.*)/s, 2).map((part) => part.trim()));
+    if (era || set.length > 0) address.set("session", JSON.stringify({ ...(era && { era }), set: Object.fromEntries(settings) }));
+    // The address of this page keeps the text, for the way back.
+    history.replaceState(null, "", await written({ ...this.subject, profile: "" }, this.isStory));
+    location.assign(`./#${address}`);
   }
 
   async releases() {
@@ -308,7 +300,7 @@ class Playground {
 
   save() {
     const { name, text, era, seed, rules, set } = this.subject;
-    save(name.split("/").pop() ?? OWN, text);
+    download(`${name.split("/").pop()?.replace(/\.json$/, "")}.json`, text, "application/json");
     const options = [era && `--era ${era}`, seed && `--seed ${seed}`, ...rules.map((rule) => `--rule ${rule}`), ...set.map((setting) => `--set ${setting}`)].filter(Boolean);
     if (options.length > 0) this.results.note(`The file has the editor's text. For the same run, give trial run these options: ${options.join(" ")}`);
   }
@@ -330,42 +322,14 @@ function choose(select, value) {
   select.value = value;
 }
 
-/**
- * @param {string} name
- * @param {string} text
- */
-function save(name, text) {
-  const address = URL.createObjectURL(new Blob([text], { type: "application/json" }));
-  h("a", { href: address, download: name.endsWith(".json") ? name : `${name}.json` }).click();
-  setTimeout(() => URL.revokeObjectURL(address), 1000);
-}
-
-/** Fetches a file from the directory of this page. @param {string} name */
-async function file(name) {
-  const answer = await fetch(new URL(name, import.meta.url));
-  if (!answer.ok) throw new Error(`${name}: ${answer.status} ${answer.statusText}`);
-  return answer;
-}
-
-/** Loads the WebAssembly module. The file is gzipped, but some servers deliver it decompressed. */
-async function module() {
-  const bytes = await (await file("trial.wasm.gz")).arrayBuffer();
-  const isPacked = new Uint8Array(bytes)[0] === 0x1f;
-  return WebAssembly.compile(isPacked ? await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer() : bytes);
-}
-
 const waiting = h("p", { class: "waiting", role: "status" }, "Loading Trial…");
 document.body.append(waiting);
 try {
-  const trial = module();
-  const about = await (await file("about.json")).json();
-  const playground = new Playground(new Clerk(trial), new Clerk(trial), about);
+  const workbench = new Workbench(new Clerk(), new Clerk(), await (await fetchFile("about.json")).json());
   waiting.remove();
-  playground.works.hidden = true;
-  playground.results.say("Loading Trial…");
-  await trial;
-  await playground.follow();
+  workbench.results.say("Loading Trial…");
+  await workbench.follow();
 } catch (error) {
-  waiting.textContent = `The playground cannot start: ${error instanceof Error ? error.message : error}. It needs a current browser and must be served over HTTP, not opened from disk.`;
+  waiting.textContent = `The editor cannot start: ${messageOf(error)}. It needs a current browser and must be served over HTTP, not opened from disk.`;
   document.body.append(waiting);
 }

@@ -1,9 +1,10 @@
-// The results panel of the playground, for a single run or a table of runs.
+// The results panel of the editor, for a single run or a table of runs.
 
 import { h } from "../dom.js";
 import { withTrace } from "./embed.js";
+import { download, fetchFile } from "./files.js";
 
-/** @typedef {import("./trial.js").Problem} Problem */
+/** @typedef {import("./clerk.js").Problem} Problem */
 
 /** The maximum number of buttons in one row of a table of runs. */
 const BUTTONS = 40;
@@ -17,7 +18,7 @@ export class Results {
 
   /** @param {string} text */
   say(text, isBad = false) {
-    this.said.textContent = text;
+    this.said.replaceChildren(text && h("span", {}, text));
     this.said.classList.toggle("bad", isBad);
     this.rest.replaceChildren();
   }
@@ -43,38 +44,27 @@ export class Results {
     this.rest.append(h("ul", { class: "problems" }, ...problems.map((problem) => h("li", {}, place(problem), " ", problem.what, ...problem.help.map((help) => h("p", {}, help))))));
   }
 
-  /** The frame that shows the current run. */
-  get frame() {
-    return this.rest.querySelector("iframe");
-  }
-
   /**
    * Shows a run, and the second run if there is one, on the page that `trial view` writes.
    * @param {{ came: any, story: string, trace: any, beside?: any }} run
-   * @param {number | null} from the time from which a hands-on session plays, in microseconds
    */
-  async run({ came, story, trace, beside }, from) {
+  async run({ came, story, trace, beside }) {
     /** The second run's overrides, which distinguish two runs of the same release. @type {string[]} */
     const set = trace.beside?.head.set ?? [];
     this.said.classList.remove("bad");
     this.said.replaceChildren(
-      // The verdict of a hands-on session would tell the learner what is about to happen.
-      ...(from === null ? verdict(came) : ["Click a node or a link.", identity(came)]),
+      ...verdict(came),
       " ",
       h("button", { type: "button", title: "Save this run as a self-contained HTML page", onclick: () => savePage(trace) }, "Save the page"),
       ...(beside ? [`\nSecond run${set.length > 0 ? `, with ${set.join(" ")}` : ""}: `, ...verdict(beside)] : []),
     );
-    // A hands-on session keeps its frame, and with it the view that the user has chosen.
-    const frame = this.frame ?? h("iframe", { src: "run.html", title: "The run" });
-    if (!frame.isConnected) {
-      const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
-      this.rest.append(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre")));
-      // On a narrow screen the results are below the editor.
-      this.said.scrollIntoView({ block: "nearest" });
-      await loaded;
-    }
-    this.rest.querySelector("pre")?.replaceChildren(story);
-    frame.contentWindow?.postMessage({ ...trace, hands_on: { at_us: from } }, location.origin);
+    const frame = h("iframe", { src: "run.html", title: "The run" });
+    const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
+    this.rest.replaceChildren(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre", {}, new Text(story))));
+    // On a narrow screen the results are below the editor.
+    this.said.scrollIntoView({ block: "nearest" });
+    await loaded;
+    frame.contentWindow?.postMessage(trace, location.origin);
     frame.focus();
   }
 
@@ -135,8 +125,5 @@ const identity = ({ era, seed, hash }) => h("small", {}, ` Kafka ${era}, seed ${
  * @param {object} trace
  */
 async function savePage(trace) {
-  const whole = withTrace(await (await fetch("run.html")).text(), trace);
-  const address = URL.createObjectURL(new Blob([whole], { type: "text/html" }));
-  h("a", { href: address, download: "run.html" }).click();
-  setTimeout(() => URL.revokeObjectURL(address), 1000);
+  download("run.html", withTrace(await (await fetchFile("run.html")).text(), trace), "text/html");
 }

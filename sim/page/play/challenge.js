@@ -1,0 +1,73 @@
+// The panel of a challenge: its goals as Trial's checks judge them, its hint, and the way on when it is solved.
+
+import { h, patch } from "../dom.js";
+
+/** The key under which the browser stores the names of the solved challenges. */
+const SOLVED = "trial-solved-challenges";
+
+/** What each state of a goal is called. */
+const STATES = { met: "met", open: "not met yet", failed: "failed" };
+
+/** Returns the names of the challenges that were solved in this browser. @returns {string[]} */
+export function solvedChallenges() {
+  try {
+    return JSON.parse(localStorage.getItem(SOLVED) ?? "[]");
+  } catch {
+    // The browser's settings can forbid storage.
+    return [];
+  }
+}
+
+/** @param {string} name */
+function rememberSolved(name) {
+  try {
+    localStorage.setItem(SOLVED, JSON.stringify([...new Set([...solvedChallenges(), name])]));
+  } catch {
+    // Only the mark in the table of contents is missing then.
+  }
+}
+
+export class ChallengePanel {
+  /**
+   * @param {string} name
+   * @param {string} about
+   * @param {import("./session.js").Challenge} challenge
+   */
+  constructor(name, about, challenge) {
+    this.name = name;
+    this.challenge = challenge;
+    this.isSolved = false;
+    /** Whether the learner has asked for the solution. */
+    this.isShown = false;
+    this.goals = h("ul", { class: "goals" });
+    this.result = h("div", { role: "status" });
+    const { hint, solution, own_lesson: lesson, most_changes: most } = challenge;
+    const help = h("p", { class: "row" }, solution && h("button", { type: "button", "data-do": "solution" }, "Watch a solution"), lesson && h("a", { href: `../${lesson.name}.html` }, "Read the lesson"));
+    const limit = most !== null && ` You may change ${most === 1 ? "one switch" : `${most} switches`} at a time.`;
+    this.element = h("section", { class: "challenge" }, h("h2", {}, "Your goal"), h("p", {}, about, limit), this.goals, this.result, h("details", {}, h("summary", {}, "Hint"), h("p", {}, hint), help));
+    this.show(null);
+  }
+
+  /** @param {import("./session.js").Judgement | null} judgement */
+  show(judgement) {
+    const states = this.challenge.goals.map((_, index) => judgement?.goals[index] ?? "open");
+    patch(this.goals, this.challenge.goals.map((goal, index) => h("li", { class: states[index] }, h("i", { role: "img", "aria-label": STATES[states[index]] }), goal)));
+    if (judgement?.is_solved) {
+      this.isSolved = true;
+      if (!this.isShown) rememberSolved(this.name);
+    }
+    patch(this.result, [this.resultOf(states)]);
+  }
+
+  /** @param {string[]} states */
+  resultOf(states) {
+    const { lesson, next_lesson: next, number } = this.challenge;
+    // A solved challenge stays so while the learner tries its switches.
+    if (this.isSolved) {
+      const onwards = next ? h("a", { class: "primary", href: `../${next.name}.html` }, "Next lesson") : number !== null && h("a", { class: "primary", href: "course.html" }, "Back to the course");
+      return h("div", { class: "solved" }, h("strong", {}, this.isShown ? "That is one solution." : "Solved."), lesson && h("p", {}, lesson), onwards);
+    }
+    if (states.includes("failed")) return h("p", { class: "bad" }, "A goal has failed. Drag the time axis back to before your mistake, or start again.");
+    return states.every((state) => state === "met") && h("p", {}, "All goals are met now, but one of them will not stay so for 30 s.");
+  }
+}

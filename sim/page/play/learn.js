@@ -1,0 +1,463 @@
+// The playground: a running cluster that a learner breaks by hand.
+//
+// Trial has always run the session a little beyond the moment that is shown. The page plays that run. A click or a
+// switch makes another session, and the page continues in the run of that one.
+
+import { Run } from "../run.js";
+import { h, patch, prefersReducedMotion, withoutMarks } from "../dom.js";
+import { alerts } from "../alerts.js";
+import { Diagram } from "../cluster.js";
+import { countdowns, runningTimers } from "../countdowns.js";
+import { MESSAGE_NAMES, signOf, TRAVEL } from "../packets.js";
+import { Axis } from "./axis.js";
+import { cardsAt, inTenths } from "./cards.js";
+import { ChallengePanel } from "./challenge.js";
+import { Clerk } from "./clerk.js";
+import { comparisonOf } from "./comparison.js";
+import { Details } from "./details.js";
+import { download, messageOf } from "./files.js";
+import { handsAt, instructionFor, stepOfLink } from "./hands.js";
+import { newsOf } from "./news.js";
+import { advanceSlowly, episodesOf, REAL_TIME, speedUp } from "./pace.js";
+import { sentenceAt } from "./sentence.js";
+import { answerTo, beginOf, cutAt, freshSession, LOOKAHEAD, originOf, requestOf, withMove } from "./session.js";
+import { RELEASE, Switches } from "./switches.js";
+
+/** @typedef {import("./session.js").Session} Session */
+/** @typedef {import("./session.js").Picture} Picture */
+/**
+ * A session with its run.
+ * @typedef {object} Shown
+ * @property {Session} session
+ * @property {Picture} picture
+ * @property {Run} run
+ * @property {import("./pace.js").Episode[]} episodes
+ * @property {import("./news.js").News[]} news
+ * @property {import("./session.js").Costs | null} costs null until Trial has computed them
+ */
+
+/** A run is asked for from this many microseconds before the shown moment, so that its links are known. */
+const BEHIND = 6e6;
+/** The next run is asked for this many microseconds before the shown one ends. */
+const AHEAD = 12e6;
+/** The longest session, in virtual microseconds. Each click runs all of it again. */
+const LONGEST_SESSION = 30 * 60e6;
+/** A switch plays the run again from this many microseconds before the first fault. */
+const LEAD_IN = 1.5e6;
+/** The least real time between two judgements, and between two drawings of the same event, in milliseconds. */
+const INTERVALS = { judgement: 500, drawing: 100 };
+/** The kinds of message in the legend. */
+const LEGEND = ["records", "acknowledgements", "rejections", "fetches", "heartbeats", "requests"];
+
+export class Playground {
+  /**
+   * @param {Clerk} clerk
+   * @param {import("./session.js").ScenarioFile} file
+   * @param {import("./session.js").Opening} opening
+   */
+  constructor(clerk, file, opening) {
+    this.clerk = clerk;
+    /** Judges and compares, so that a click never waits for that. */
+    this.secondClerk = new Clerk();
+    this.file = file;
+    this.opening = opening;
+    /** @type {Shown | null} */
+    this.shown = null;
+    /** The virtual time that is shown, and the latest one that was. */
+    this.micros = opening.opens_us;
+    this.seen = this.micros;
+    this.isPlaying = true;
+    /** The learner's actions that have not been carried out yet. They run one after the other. @type {Promise<void>} */
+    this.actions = Promise.resolve();
+    this.pendingActions = 0;
+    /** Whether the clock stands until the run of an action has arrived. */
+    this.isHeld = false;
+    /** The values of the switches before their latest change. @type {Pick<Session, "era" | "set"> | null} */
+    this.before = null;
+    this.partition = "";
+    /** What the last drawing has shown. */
+    this.drawn = { event: -1, at: 0, speedUp: 0 };
+
+    this.sentence = h("p", { class: "sentence", role: "status" });
+    this.notice = h("p", { class: "notice", role: "alert", hidden: true });
+    this.timers = h("div", { class: "timers" });
+    this.alerts = h("div", { class: "alerts" });
+    this.diagram = new Diagram();
+    this.playButton = h("button", { type: "button", class: "primary", "data-do": "play" });
+    this.clock = h("span", { class: "clock" });
+    this.axis = new Axis((micros) => this.seek(micros));
+    this.switches = new Switches(opening.releases, (name, value) => this.enqueue(() => this.changeSwitch(name, value)));
+    this.challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
+    this.comparison = h("section");
+    this.findings = h("div");
+    this.cards = h("div", { class: "cards" });
+    this.keeping = h("span", { class: "row" }, h("button", { type: "button", "data-do": "save" }, "Save"), h("button", { type: "button", "data-do": "reset" }, "Start again"));
+    this.details = new Details();
+    this.detailsButton = h("button", { type: "button", "data-do": "details", "aria-pressed": "false" }, "Details");
+    this.board = h("div", { class: "board" }, this.stage(), this.sidebar());
+  }
+
+  stage() {
+    const legend = LEGEND.map((kind) => h("span", {}, signOf(kind), MESSAGE_NAMES[kind]));
+    return h(
+      "section",
+      { class: "stage", "aria-label": "The cluster" },
+      this.sentence,
+      this.timers,
+      h("div", { class: "canvas" }, this.diagram.element, this.alerts, h("p", { class: "instruction" }, instructionFor(this.opening))),
+      h("p", { class: "legend" }, ...legend, h("span", {}, h("i", { class: "mark" }), "high watermark"), h("span", {}, "ISR: in-sync replicas")),
+      h("div", { class: "transport" }, this.playButton, this.clock, this.axis.element),
+    );
+  }
+
+  sidebar() {
+    const costs = h("section", {}, h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping), this.findings, this.cards);
+    return h("div", { class: "sidebar" }, this.notice, this.challenge?.element, this.switches.element, this.comparison, costs);
+  }
+
+  /** Shows the page, and starts its clock. @param {Partial<Session> | null} linked the session that the address has */
+  async begin(linked) {
+    const { title, challenge, notes } = this.opening;
+    await this.load({ ...freshSession(this.opening), ...linked }, (picture) => this.replayTime(picture));
+    document.title = withoutMarks(title);
+    const label = challenge && h("span", { class: "label" }, challenge.number ? `Challenge ${challenge.number}` : "Challenge");
+    const header = h("header", {}, h("b", { class: "brand" }, "Trial"), h("h1", {}, label, title), h("a", { href: "course.html" }, "Course"), this.detailsButton);
+    document.body.replaceChildren(header, h("main", {}, this.board, this.details.element));
+    this.say(notes.join(" "));
+    this.setPlaying(true);
+    addEventListener("click", ({ target }) => this.click(target));
+    addEventListener("keydown", (event) => this.key(event));
+    addEventListener("resize", () => this.draw());
+    let before = performance.now();
+    const frame = (/** @type {number} */ now) => {
+      // A browser draws no frames of a hidden page. That time is not played.
+      this.advance(Math.max(0, Math.min(now - before, 100)));
+      before = now;
+      requestAnimationFrame(frame);
+    };
+    requestAnimationFrame(frame);
+    this.keepJudging();
+  }
+
+  /** The run that is shown. */
+  get current() {
+    if (!this.shown) throw new Error("no run has arrived yet");
+    return this.shown;
+  }
+
+  /** Returns the time from which a run is played: shortly before its first fault. @param {Picture} picture */
+  replayTime(picture) {
+    const begins = beginOf(picture);
+    const first = picture.actions.find(({ at_us: at }) => at >= begins);
+    return Math.max(begins, (first?.at_us ?? begins) - LEAD_IN);
+  }
+
+  /**
+   * Runs a session, and shows it. The promise ends when its picture is shown; its costs follow.
+   * @param {Session} session
+   * @param {(picture: Picture) => number} [timeOf] the moment to show. Default: the clock goes on.
+   * @returns {Promise<void>}
+   */
+  load(session, timeOf) {
+    return new Promise((resolve, reject) => {
+      /** @type {Shown | undefined} */
+      let shown;
+      const onPicture = (/** @type {Picture} */ picture) => {
+        const run = new Run(picture.trace);
+        // A longer run of the same actions has the same past.
+        const costs = timeOf && !this.isContinuedBy(session) ? null : (this.shown?.costs ?? null);
+        shown = { session, picture, run, episodes: episodesOf(run), news: newsOf(run, picture, costs), costs };
+        this.show(shown, timeOf?.(picture));
+        resolve();
+      };
+      const question = { do: "play", session: requestOf(this.file, session), from_us: Math.max(0, Math.floor(this.micros - BEHIND)) };
+      answerTo(this.clerk, question, onPicture).then((costs) => shown && this.onCosts(shown, costs), (error) => (shown ? this.say(messageOf(error)) : reject(error)));
+    });
+  }
+
+  /** Returns whether a session has the switches of the shown one, so that both have had the same costs so far. @param {Session} session */
+  isContinuedBy({ era, set }) {
+    return era === this.shown?.session.era && JSON.stringify(set) === JSON.stringify(this.shown.session.set);
+  }
+
+  /**
+   * @param {Shown} shown
+   * @param {number | undefined} micros
+   */
+  show(shown, micros) {
+    this.shown = shown;
+    if (micros !== undefined) {
+      this.micros = micros;
+      this.seen = micros;
+      this.diagram.packets.clear();
+    }
+    this.partition ||= shown.run.trace.partitions[0]?.name ?? "";
+    this.switches.show(shown.picture);
+    const address = new URLSearchParams(location.hash.slice(1));
+    const { era, set, keeps, moves } = shown.session;
+    const isFresh = era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
+    if (isFresh) address.delete("session");
+    else address.set("session", JSON.stringify(shown.session));
+    history.replaceState(null, "", address.size > 0 ? `#${address}` : location.pathname);
+    this.keeping.hidden = isFresh && shown.picture.actions.every(({ at_us: at }) => at < beginOf(shown.picture));
+    this.draw();
+  }
+
+  /**
+   * @param {Shown} shown
+   * @param {import("./session.js").Costs} costs
+   */
+  onCosts(shown, costs) {
+    shown.costs = costs;
+    shown.news = newsOf(shown.run, shown.picture, costs);
+    // Only one partition's log is drawn in a large cluster. It is the one that suffers most.
+    const longest = [...costs.waits].sort((one, other) => other.lasted_us - one.lasted_us);
+    const names = [...costs.records.filter(({ kind }) => kind === "lost"), ...longest].map(({ partition }) => partition);
+    this.partition = names.find((name) => shown.run.trace.partitions.some((partition) => partition.name === name)) ?? this.partition;
+    this.draw();
+    this.compare(shown, costs).catch((error) => this.say(`The faults cannot be compared: ${messageOf(error)}`));
+  }
+
+  /**
+   * Plays the faults of a run with the former values of the switches, and shows both outcomes.
+   * @param {Shown} shown
+   * @param {import("./session.js").Costs} costs
+   */
+  async compare({ session, picture, run }, costs) {
+    const { before } = this;
+    if (!before) return;
+    /** @type {Picture[]} */
+    const pictures = [];
+    const question = { do: "play", session: requestOf(this.file, { ...session, ...before }) };
+    const otherCosts = await answerTo(this.secondClerk, question, (other) => pictures.push(other));
+    if (this.before !== before) return;
+    patch(this.comparison, [comparisonOf({ picture: pictures[0], costs: otherCosts }, { picture, costs }, run.trace.shares.length === 0)]);
+  }
+
+  /** Carries out an action after the earlier ones. If it fails, the page says why and stays as it was. @param {() => Promise<void>} action */
+  enqueue(action, holdsClock = true) {
+    this.pendingActions++;
+    this.isHeld ||= holdsClock;
+    const fail = (/** @type {unknown} */ error) => {
+      this.say(messageOf(error));
+      this.switches.show(this.current.picture);
+      if (!holdsClock) this.setPlaying(false);
+    };
+    this.actions = this.actions.then(action).catch(fail).finally(() => {
+      this.pendingActions--;
+      this.isHeld &&= this.pendingActions > 0;
+    });
+  }
+
+  /** Injects a fault at the shown moment. It replaces all later ones. @param {object} step */
+  async inject(step) {
+    const { session, picture } = this.current;
+    const past = cutAt(session, picture, this.micros);
+    this.say("");
+    await this.load(withMove(past, step), (next) => originOf(next) + past.lasts_us);
+  }
+
+  /** @param {string} name @param {string} value */
+  async changeSwitch(name, value) {
+    const { session, picture } = this.current;
+    const isLimited = this.opening.challenge?.most_changes === 1;
+    const base = isLimited ? { ...session, era: this.opening.era, set: {} } : session;
+    const set = { ...base.set, [name]: value };
+    if (name === RELEASE || value === (picture.switches.find((one) => one.name === name)?.in_file ?? "")) delete set[name];
+    const next = { ...base, era: name === RELEASE ? value : base.era, set };
+    const hasPast = picture.actions.length > 0 || Boolean(this.current.costs?.records.length);
+    const offset = this.micros - originOf(picture);
+    this.say("");
+    await this.load(next, (other) => (hasPast ? this.replayTime(other) : originOf(other) + Math.max(0, offset))).catch((error) => {
+      throw new Error(`These faults cannot be played with ${name} ${value}: ${messageOf(error)}`);
+    });
+    this.before = hasPast ? { era: session.era, set: session.set } : null;
+    patch(this.comparison, []);
+    this.setPlaying(true);
+  }
+
+  /** Plays a session from its start, without a comparison. @param {Session} session */
+  async restart(session) {
+    this.before = null;
+    patch(this.comparison, []);
+    this.say("");
+    await this.load(session, (picture) => this.replayTime(picture));
+    this.setPlaying(true);
+  }
+
+  async showSolution() {
+    const solution = this.challenge?.challenge.solution;
+    if (!this.challenge || !solution) return;
+    this.challenge.isShown = !this.challenge.isSolved;
+    await this.restart({ ...freshSession(this.opening), ...solution, era: solution.era ?? this.opening.era });
+  }
+
+  /** Returns the session as a scenario file. @returns {Promise<{ text: string, hash: string }>} */
+  saved() {
+    return answerTo(this.clerk, { do: "save", session: requestOf(this.file, this.current.session) });
+  }
+
+  async save() {
+    const { text, hash } = await this.saved();
+    download("session.json", text, "application/json");
+    this.say(`Saved. \`trial run session.json\` replays this run, with the hash \`${hash}\`.`, "done");
+  }
+
+  async toggleDetails() {
+    const opens = this.details.element.hidden;
+    if (opens) await this.details.show(this.clerk, { name: "session.json", text: (await this.saved()).text }, this.micros);
+    this.details.element.hidden = !opens;
+    this.board.hidden = opens;
+    this.detailsButton.setAttribute("aria-pressed", String(opens));
+    this.setPlaying(!opens);
+  }
+
+  /** @param {EventTarget | null} target */
+  click(target) {
+    if (!(target instanceof Element)) return;
+    const element = target.closest("[data-do]");
+    const value = element?.getAttribute("data-value") ?? "";
+    /** @type {Record<string, () => void>} */
+    const actions = {
+      play: () => this.setPlaying(!this.isPlaying),
+      step: () => this.enqueue(() => this.inject(JSON.parse(value))),
+      link: () => this.enqueue(() => this.inject(stepOfLink(this.current.run, this.context.event, value.split(":").map(Number)))),
+      // A touch screen cannot point, and some browsers do not focus a button that is clicked.
+      node: () => element?.querySelector("button")?.focus(),
+      save: () => this.enqueue(() => this.save()),
+      reset: () => this.enqueue(() => this.restart(freshSession(this.opening))),
+      solution: () => this.enqueue(() => this.showSolution()),
+      details: () => this.enqueue(() => this.toggleDetails()),
+    };
+    actions[element?.getAttribute("data-do") ?? ""]?.();
+  }
+
+  /** @param {KeyboardEvent} event */
+  key(event) {
+    const { target, key } = event;
+    if (!(target instanceof Element) || event.ctrlKey || event.metaKey || event.altKey) return;
+    // A link of the diagram is not a native button.
+    if (target.matches("g") && (key === "Enter" || key === " ")) this.click(target);
+    else if (key === " " && target.matches("body, [type=range]") && !this.board.hidden) this.setPlaying(!this.isPlaying);
+    else return;
+    event.preventDefault();
+  }
+
+  /** Shows a message, or hides it if the text is empty. @param {string} text */
+  say(text, kind = "") {
+    patch(this.notice, [text]);
+    this.notice.className = `notice ${kind}`;
+    this.notice.hidden = !text;
+  }
+
+  /** @param {boolean} isPlaying */
+  setPlaying(isPlaying) {
+    this.isPlaying = isPlaying;
+    this.playButton.textContent = isPlaying ? "Freeze" : "Play";
+    this.diagram.packets.setMoving(isPlaying);
+    this.draw();
+  }
+
+  /** Stops the clock at a time. @param {number} micros */
+  seek(micros) {
+    this.micros = Math.min(micros, this.current.run.ends);
+    this.seen = Math.max(this.seen, this.micros);
+    this.diagram.packets.clear();
+    this.setPlaying(false);
+  }
+
+  /** Asks for the run around the shown moment, if the one at hand does not cover it. */
+  keepCovered() {
+    const { session, picture, run } = this.current;
+    const [from, until] = picture.window_us;
+    const isEnding = this.micros > run.ends - AHEAD && session.lasts_us < LONGEST_SESSION;
+    const isOutside = this.micros < from || (this.micros > until - AHEAD && until < run.ends);
+    if (this.pendingActions > 0 || !(isOutside || (isEnding && this.isPlaying))) return;
+    this.enqueue(() => this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session), false);
+  }
+
+  /** @param {number} elapsed the real milliseconds since the last frame */
+  advance(elapsed) {
+    if (this.isPlaying || this.notice.hidden) this.keepCovered();
+    if (!this.isPlaying || this.isHeld) return;
+    const { run, episodes, picture } = this.current;
+    const since = run.eventAt(this.micros);
+    const factor = this.drawn.speedUp;
+    const isEven = factor > 0 || prefersReducedMotion();
+    const { micros, travel } = isEven ? { micros: this.micros + elapsed * REAL_TIME * Math.max(1, factor), travel: TRAVEL } : advanceSlowly(episodes, this.micros, elapsed);
+    this.micros = Math.max(this.micros, Math.min(micros, run.ends, picture.window_us[1]));
+    this.seen = Math.max(this.seen, this.micros);
+    const event = run.eventAt(this.micros);
+    if (event !== this.drawn.event || performance.now() - this.drawn.at >= INTERVALS.drawing) this.draw();
+    this.diagram.packets.sendRecent(this.context, since, () => travel);
+    if (this.micros >= run.ends && this.current.session.lasts_us >= LONGEST_SESSION) {
+      this.say(`A session ends after ${LONGEST_SESSION / 60e6} minutes. Go back in time, or start again.`);
+      this.setPlaying(false);
+    }
+  }
+
+  /** Has Trial's checks judge the run up to the shown moment, again and again. */
+  async keepJudging() {
+    let judged = "";
+    for (;;) {
+      const began = performance.now();
+      const { session, picture } = this.current;
+      const request = requestOf(this.file, cutAt(session, picture, this.micros));
+      if (JSON.stringify(request) !== judged) {
+        judged = JSON.stringify(request);
+        /** @type {import("./session.js").Judgement | null} */
+        const judgement = await answerTo(this.secondClerk, { do: "judge", session: request }).catch(() => null);
+        this.showJudgement(judgement);
+      }
+      // A long session takes longer to judge, and must not keep a core busy.
+      await new Promise((resolve) => setTimeout(resolve, Math.max(INTERVALS.judgement, 4 * (performance.now() - began))));
+    }
+  }
+
+  /** @param {import("./session.js").Judgement | null} judgement null if the run could not be judged */
+  showJudgement(judgement) {
+    this.challenge?.show(judgement);
+    patch(this.findings, [
+      !judgement && h("p", { class: "finding" }, "This moment is not judged, because Trial has not answered."),
+      judgement && judgement.violates.length > 0 && h("p", { class: "finding bad" }, `Kafka has broken a promise: ${judgement.violates.join(", ")}.`),
+      judgement && judgement.damage.length > 0 && h("p", { class: "finding" }, `So far, ${judgement.damage.join(", and ")}.`),
+      ...(judgement?.missed ?? []).map((step) => h("p", { class: "finding" }, `This step is impossible in this run, or its condition stays false: \`${JSON.stringify(step)}\``)),
+    ]);
+  }
+
+  /** @returns {import("../run.js").ViewContext} */
+  get context() {
+    const { run } = this.current;
+    const event = run.eventAt(this.micros);
+    const partition = run.trace.partitions.find(({ name }) => name === this.partition);
+    const cells = Math.max(2, Math.min(6, Math.floor(this.diagram.element.clientWidth / run.ofKind("broker").length / 64)));
+    const hands = handsAt(this.opening, run, event);
+    // A batch that was added or removed stands out for a moment.
+    const since = run.eventAt(this.micros - 300e3);
+    return { run, event, micros: this.micros, since, meant: new Set(), draws: (part) => part !== "offsets", partition, group: undefined, record: undefined, cells, hands };
+  }
+
+  draw() {
+    if (!this.shown || !this.board.isConnected || this.board.hidden) return;
+    const { context, micros } = this;
+    const { session, picture, run, news, costs } = this.current;
+    const begins = Math.min(beginOf(picture), micros);
+    const sentence = sentenceAt(context, { news, waits: costs?.waits ?? [], actions: picture.actions });
+    const [timer] = runningTimers(context);
+    // The clock does not hurry before the learner has had the chance to act, or while they aim.
+    const isAiming = this.diagram.element.querySelector(".is-up:hover .buttons") !== null;
+    const isFirstMoveDue = this.challenge !== null && this.opening.faults.length > 0 && session.moves.length === 0;
+    const isWaiting = sentence.kind === "wait" || (sentence.kind === "state" && timer !== undefined);
+    const factor = isWaiting && !isAiming && !isFirstMoveDue ? speedUp(timer, micros) : 0;
+    this.drawn = { event: context.event, at: performance.now(), speedUp: factor };
+
+    patch(this.sentence, [sentence.text]);
+    patch(this.timers, [...countdowns(context, 1).slice(0, 1), factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`)]);
+    patch(this.alerts, alerts(context));
+    patch(this.clock, [inTenths(micros)]);
+    this.axis.show({ begins, ends: run.ends, micros, seen: this.seen }, picture.actions, costs);
+    const cards = cardsAt(picture.actions, costs, { begins, micros }).filter(Boolean);
+    patch(this.cards, cards.length > 0 ? cards : [h("p", { class: "empty" }, "After each fault, a card here shows who waited and why, and which records were lost or repeated.")]);
+    this.diagram.show(context);
+  }
+}

@@ -1,0 +1,68 @@
+// How fast the clock of the playground runs. It slows down while a record travels, so that each message can be seen in
+// its true order, and it speeds up during a long wait.
+
+import { TRAVEL } from "../packets.js";
+
+/** A time during which the clock is slow. `rate` is in virtual microseconds per real millisecond. @typedef {{ from: number, until: number, rate: number }} Episode */
+
+/** The rate at which virtual time equals real time. */
+export const REAL_TIME = 1000;
+/** The rate while nothing is waited for. */
+const QUIET_RATE = 1.5 * REAL_TIME;
+/** The real time of each message of an episode, in milliseconds. */
+const HOP = 330;
+/** An episode lasts for this many messages at most: a write, its replication and its acknowledgement, and a read. */
+const HOPS = 6;
+/** The least virtual time between two episodes, so that a busy producer does not stop the clock. */
+const EPISODE_GAP = 900e3;
+/** A write that travels for longer than this many microseconds is slow enough already. */
+const SLOWEST_WRITE = 50e3;
+/** A countdown takes about this many real milliseconds, within the limits of `SPEED_UPS`. */
+const COUNTDOWN_TIME = 8000;
+const SPEED_UPS = { least: 2, most: 6 };
+/** The end of a countdown is shown in real time, for this many microseconds. */
+const LAST_MOMENT = 700e3;
+
+/** Finds the episodes of a run. @param {import("../run.js").Run} run */
+export function episodesOf(run) {
+  /** @type {Episode[]} */
+  const episodes = [];
+  for (const { kind, sent, ended } of run.messages) {
+    if (ended === null) continue;
+    const from = run.times[sent];
+    const latency = run.times[ended] - from;
+    const last = episodes.at(-1);
+    if (last && from < last.from + EPISODE_GAP) {
+      const belongs = ["records", "acknowledgements", "rejections"].includes(kind ?? "") && run.times[ended] <= last.from + HOPS * HOP * last.rate;
+      if (belongs) last.until = Math.max(last.until, run.times[ended]);
+    } else if (kind === "writes" && latency > 0 && latency <= SLOWEST_WRITE) {
+      episodes.push({ from, until: from + latency, rate: latency / HOP });
+    }
+  }
+  return episodes;
+}
+
+/**
+ * Returns by which factor a wait passes faster than real time.
+ * @param {{ ends_us: number, length_us: number } | undefined} timer the countdown that ends first
+ * @param {number} micros
+ */
+export function speedUp(timer, micros) {
+  if (!timer) return SPEED_UPS.least;
+  if (Math.abs(timer.ends_us - micros) < LAST_MOMENT) return 1;
+  return Math.round(Math.min(SPEED_UPS.most, Math.max(SPEED_UPS.least, timer.length_us / REAL_TIME / COUNTDOWN_TIME)));
+}
+
+/**
+ * Returns the virtual time after some real time, and how long a message that is sent meanwhile takes on the screen.
+ * @param {Episode[]} episodes
+ * @param {number} micros
+ * @param {number} elapsed in real milliseconds
+ * @returns {{ micros: number, travel: number }}
+ */
+export function advanceSlowly(episodes, micros, elapsed) {
+  const episode = episodes.find(({ until }) => until > micros);
+  if (episode && episode.from <= micros) return { micros: Math.min(episode.until, micros + elapsed * episode.rate), travel: HOP };
+  const later = micros + elapsed * QUIET_RATE;
+  return episode && episode.from <= later ? { micros: episode.from, travel: HOP } : { micros: later, travel: TRAVEL };
+}

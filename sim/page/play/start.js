@@ -1,0 +1,47 @@
+// Starts the playground with the scenario that the address names, or else with that of `trial play FILE`, or else with
+// a healthy cluster.
+
+import { h } from "../dom.js";
+import { unpacked } from "./address.js";
+import { Clerk } from "./clerk.js";
+import { fetchFile, messageOf } from "./files.js";
+import { Playground } from "./learn.js";
+import { answerTo } from "./session.js";
+
+/** The built-in scenario that the page opens by default. */
+const HANDS_ON = "tour/hands-on";
+
+/**
+ * @param {Clerk} clerk
+ * @param {URLSearchParams} address
+ * @returns {Promise<import("./session.js").ScenarioFile>}
+ */
+async function chosenFile(clerk, address) {
+  const name = address.get("open");
+  const packed = address.get("packed");
+  if (packed) return { name: name || "scenario.json", text: await unpacked(packed) };
+  const given = name ? null : await (await fetchFile("start.json")).json();
+  if (given?.error) throw new Error(given.error);
+  return given ?? { name: name ?? HANDS_ON, text: await answerTo(clerk, { do: "story", name: name ?? HANDS_ON }) };
+}
+
+/** @param {URLSearchParams} address */
+async function start(address) {
+  const status = h("main", { class: "starting" }, h("h1", {}, "Starting a cluster…"));
+  document.body.append(status);
+  try {
+    const clerk = new Clerk();
+    const file = await chosenFile(clerk, address);
+    const playground = new Playground(clerk, file, await answerTo(clerk, { do: "open", subject: file }));
+    await playground.begin(JSON.parse(address.get("session") ?? "null"));
+  } catch (error) {
+    status.replaceChildren(h("h1", {}, "This scenario cannot be played"), h("p", { role: "alert" }, messageOf(error)), h("a", { href: `#open=${HANDS_ON}` }, "Open a healthy cluster"));
+    document.body.replaceChildren(status);
+  }
+}
+
+const address = new URLSearchParams(location.hash.slice(1));
+addEventListener("hashchange", () => location.reload());
+// Earlier versions had the editor at this address, and their links still lead to it.
+if (address.has("story") || address.has("text")) location.replace(`edit.html${location.hash}`);
+else await start(address);

@@ -1,0 +1,156 @@
+//! Validates the challenge of a scenario, and tells whether it allows what a learner has done.
+
+use super::mentions::link_end;
+use super::several::targets;
+use super::variations::{self, WhatIf};
+use crate::observers::checkers::PROPERTIES;
+use crate::scenarios::eras;
+use crate::scenarios::file::{DeclaredLoss, Scenario};
+use crate::scenarios::given::Given;
+use crate::scenarios::grammar::challenge::{Challenge, FaultKind, Goal, LOST_RECORDS, Solution};
+use crate::scenarios::names::Names;
+use crate::scenarios::problem::{Problem, either};
+use crate::scenarios::source::{Found, Path};
+use crate::scenarios::step::{Cut, Link, Step};
+use crate::scenarios::syntax::parsed::Parsed;
+use crate::scenarios::words::{Many, Role, Setting, Table};
+use crate::simulation::figures::Damage;
+use kafka::era::Release;
+use std::sync::Arc;
+
+/// Checks that each goal can be judged, and that the scenario is valid with each value of each switch.
+pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
+    let Some(challenge) = &parsed.scenario.challenge else { return Ok(()) };
+    let path = Path::default().key("challenge");
+    if challenge.goals.is_empty() {
+        return Err((path.key("goals"), Problem::new("the challenge has no goal").help("list at least one")));
+    }
+    for (index, goal) in challenge.goals.iter().enumerate() {
+        check_goal(goal, names, &path.key("goals").index(index))?;
+    }
+    if challenge.faults.is_empty() && challenge.switches.is_empty() && challenge.releases.is_empty() {
+        let problem = Problem::new("the challenge allows no action");
+        return Err((path, problem.help("add `faults`, `switches` or `releases`")));
+    }
+    for (index, node) in challenge.nodes.iter().enumerate() {
+        link_end(names, &Role::Node(node.clone()), &path.key("nodes").index(index))?;
+    }
+    let scenario = Arc::new(Scenario { challenge: None, ..(*parsed.scenario).clone() });
+    let plain = Parsed { scenario, ..parsed.clone() };
+    let unchanged = WhatIf { say: String::new(), era: None, set: Table::default(), rules: Table::default() };
+    for (name, Many(values)) in &challenge.switches.0 {
+        for value in values {
+            let change = WhatIf { set: Table(vec![(name.clone(), value.clone())]), ..unchanged.clone() };
+            variations::changed(&plain, &change)
+                .map_err(|problem| (path.key("switches").key(name), problem))?;
+        }
+    }
+    for (index, release) in challenge.releases.iter().enumerate() {
+        let change = WhatIf { era: Some(release.clone()), ..unchanged.clone() };
+        variations::changed(&plain, &change)
+            .map_err(|problem| (path.key("releases").index(index), problem))?;
+    }
+    match &challenge.solution {
+        Some(solution) => check_solution(challenge, solution, names, &path.key("solution")),
+        None => Ok(()),
+    }
+}
+
+fn check_goal(goal: &Goal, names: &Names, path: &Path) -> Result<(), Found> {
+    let has_condition = goal.conditions().iter().any(|(_, conditions)| !conditions.is_empty());
+    if !has_condition && goal.causes.is_empty() && goal.avoids.is_empty() {
+        let problem = Problem::new("nothing decides whether this goal is met");
+        return Err((
+            path.clone(),
+            problem.help("add `reaches`, `keeps`, `ends_with`, `causes` or `avoids`"),
+        ));
+    }
+    for (key, conditions) in goal.conditions() {
+        for (index, condition) in conditions.iter().enumerate() {
+            condition.check(names, &path.key(key).index(index))?;
+        }
+    }
+    let mut known = vec![LOST_RECORDS];
+    known.extend(Damage::ALL.map(Damage::name));
+    known.extend(DeclaredLoss::ALL.map(DeclaredLoss::name));
+    known.extend(PROPERTIES.iter().map(|property| property.name));
+    for (key, failures) in [("causes", &goal.causes), ("avoids", &goal.avoids)] {
+        for (index, failure) in failures.iter().enumerate() {
+            if !known.contains(&failure.as_str()) {
+                let problem = Problem::new(format!("there is no failure `{failure}`"));
+                return Err((path.key(key).index(index), problem.near_or_list(failure, known)));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_solution(
+    challenge: &Challenge,
+    solution: &Solution,
+    names: &Names,
+    path: &Path,
+) -> Result<(), Found> {
+    for (index, step) in solution.steps.iter().enumerate() {
+        let path = path.key("steps").index(index);
+        step.check(names, &path)?;
+        allows_step(&challenge.faults, &challenge.nodes, step).map_err(|problem| (path, problem))?;
+    }
+    let era = solution.era.as_deref().map(eras::read).transpose();
+    let era = era.map_err(|problem| (path.key("era"), problem))?;
+    let set =
+        Vec::from_iter(solution.set.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())));
+    allows_changes(challenge, era.map(|era| era.release), &set).map_err(|problem| (path.clone(), problem))
+}
+
+/// Checks that a step is a wait, or injects or ends one of the `faults` in one of the `nodes`. An empty list of nodes
+/// means all.
+pub fn allows_step(faults: &[FaultKind], nodes: &[String], step: &Step) -> Result<(), Problem> {
+    if matches!(step, Step::RunFor(_)) {
+        return Ok(());
+    }
+    let mut verbs = vec!["run_for"];
+    for verb in faults.iter().flat_map(|fault| fault.verbs()) {
+        if !verbs.contains(&verb) {
+            verbs.push(verb);
+        }
+    }
+    if !verbs.contains(&step.verb()) {
+        let problem = Problem::new(format!("the step `{}` is not allowed here", step.verb()));
+        return Err(problem.help(format!("expected {}", either(&verbs))));
+    }
+    let hit = match step {
+        Step::Cut(Cut { from, to, .. }) | Step::Heal(Link { from, to }) => {
+            // Every link needs a listed end, so one of the two sides must consist of listed nodes.
+            [from, to].map(|Many(side)| side.iter().map(Role::to_string).collect()).to_vec()
+        }
+        _ => vec![targets(step)],
+    };
+    if !nodes.is_empty() && !hit.iter().any(|side: &Vec<String>| side.iter().all(|node| nodes.contains(node)))
+    {
+        return Err(Problem::new(format!("the challenge allows faults only in {}", nodes.join(", "))));
+    }
+    Ok(())
+}
+
+/// Checks that a challenge offers another `release` and the settings in `set`, and allows that many changes.
+pub fn allows_changes(challenge: &Challenge, release: Option<Release>, set: &[Given]) -> Result<(), Problem> {
+    if let Some(release) = release
+        && !challenge.releases.iter().any(|name| eras::read(name).is_ok_and(|era| era.release == release))
+    {
+        return Err(Problem::new(format!("the challenge does not offer Kafka {release}")));
+    }
+    for (name, value) in set {
+        let values = challenge.switches.get(name).map_or(&[][..], |Many(values)| values);
+        if !values.iter().any(|Setting(offered)| offered == value) {
+            return Err(Problem::new(format!("the challenge does not offer `{name}={value}`")));
+        }
+    }
+    let changes = set.len() + usize::from(release.is_some());
+    match challenge.most_changes {
+        Some(most) if changes > most as usize => {
+            Err(Problem::new(format!("{changes} switches are changed, and the challenge allows {most}")))
+        }
+        _ => Ok(()),
+    }
+}

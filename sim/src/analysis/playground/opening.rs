@@ -1,0 +1,114 @@
+//! The request `open`: what the page needs to know about a scenario file before it plays it.
+
+use super::session::{AFTERWARDS, Prepared, Session};
+use super::subject::Subject;
+use crate::analysis::view::tour;
+use kafka::time::{Micros, Time};
+use serde_json::{Value, json};
+use simulator::scenarios::eras;
+use simulator::scenarios::grammar::challenge::{Challenge, FaultKind, Solution};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::played::Observe;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::words::{Setting, Span};
+
+/// A scenario with faults starts to play this long before the first one.
+const LEAD_IN: Micros = Micros(3_000_000);
+
+pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
+    let prepared = Session { subject: subject.clone(), ..Session::default() }.prepare()?;
+    let scenario = prepared.file.scenario();
+    let challenge = prepared.challenge();
+    let faults = challenge.map_or(&FaultKind::ALL[..], |challenge| &challenge.faults);
+    Ok(json!({
+        "title": scenario.title,
+        "about": scenario.about.join(" "),
+        "notes": prepared.file.warnings(),
+        "era": prepared.file.eras[0].to_string(),
+        "releases": releases(subject, &prepared),
+        "faults": faults,
+        "nodes": challenge.map(|challenge| &challenge.nodes).filter(|nodes| !nodes.is_empty()),
+        "keeps": prepared.keeps,
+        "lasts_us": prepared.last_wait.max(AFTERWARDS).0,
+        "opens_us": opening_time(&prepared)?.0,
+        "challenge": challenge.map(|challenge| describe(challenge, &prepared, &subject.name)),
+    }))
+}
+
+/// Returns the time from which the page plays: shortly before the file's first fault, or else after its steps.
+fn opening_time(prepared: &Prepared) -> Result<Time, Problem> {
+    let window = Time::ZERO..Time::ZERO;
+    let played = prepared.play(Observe { window: Some(window), ..Observe::default() })?;
+    let setup_ends = played.step_times.get(prepared.setup).copied().unwrap_or(played.result.ended);
+    let first_fault = played.actions.iter().map(|action| action.at).find(|at| *at >= setup_ends);
+    Ok(match first_fault {
+        Some(at) if prepared.challenge().is_none() => Time(at.0.saturating_sub(LEAD_IN.0)),
+        _ => setup_ends,
+    })
+}
+
+/// Returns the releases that the learner can choose, newest first. Outside a challenge, that is the last patch release
+/// of each version in which the cluster is valid.
+fn releases(subject: &Subject, prepared: &Prepared) -> Vec<String> {
+    let mut offered = vec![prepared.file.eras[0].release];
+    if let Some(challenge) = prepared.challenge() {
+        offered.extend(challenge.releases.iter().flat_map(|name| eras::read(name)).map(|era| era.release));
+    } else {
+        let mut newer_version = String::new();
+        for release in eras::can_run().rev() {
+            let era = release.to_string();
+            let version = era.rsplit_once('.').map_or("", |(version, _)| version).to_owned();
+            if version != newer_version && is_valid_in(subject, prepared, &era) {
+                offered.push(release);
+            }
+            newer_version = version;
+        }
+    }
+    offered.sort_unstable_by(|one, other| other.cmp(one));
+    offered.dedup();
+    offered.iter().map(ToString::to_string).collect()
+}
+
+fn is_valid_in(subject: &Subject, prepared: &Prepared, era: &str) -> bool {
+    let mut scenario = prepared.ready.scenario().clone();
+    scenario.verdicts.0[0].0 = era.to_owned();
+    ValidScenario::of(scenario, &subject.name).is_ok()
+}
+
+fn describe(challenge: &Challenge, prepared: &Prepared, name: &str) -> Value {
+    let lessons = tour::lessons();
+    let index = lessons.iter().position(|lesson| lesson.challenge_name() == name);
+    let link =
+        |index: usize| Some(json!({ "name": lessons.get(index)?.name, "title": lessons[index].title }));
+    json!({
+        "goals": Value::from_iter(challenge.goals.iter().map(|goal| goal.say.as_str())),
+        "hint": challenge.hint,
+        "lesson": prepared.file.scenario().lesson,
+        "most_changes": challenge.most_changes,
+        "solution": challenge.solution.as_ref().map(describe_solution),
+        "number": index.map(|index| index + 1),
+        "own_lesson": index.and_then(link),
+        "next_lesson": index.and_then(|index| link(index + 1)),
+    })
+}
+
+/// Lists a solution as the page keeps a session: each fault has its time after the file's steps.
+fn describe_solution(solution: &Solution) -> Value {
+    let mut moves = Vec::new();
+    let mut waited = Micros::ZERO;
+    for step in &solution.steps {
+        match step {
+            Step::RunFor(Span(time)) => waited = waited + *time,
+            _ => moves.push(json!({ "after_us": waited.0, "step": step })),
+        }
+    }
+    let era = solution.era.as_deref().and_then(|name| eras::read(name).ok());
+    let set = solution.set.0.iter().map(|(name, Setting(value))| (name.clone(), Value::from(value.as_str())));
+    json!({
+        "era": era.map(|era| era.to_string()),
+        "set": Value::from_iter(set),
+        "moves": moves,
+        "lasts_us": (waited + AFTERWARDS).0,
+    })
+}
