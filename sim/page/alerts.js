@@ -3,7 +3,7 @@
 import { after } from "./run.js";
 import { few, h } from "./dom.js";
 import { progressOfReaders } from "./readers.js";
-import { copiesOf, currentLeader, isAbortedByApplication, lacking } from "./records.js";
+import { acknowledged, copiesOf, currentLeader, isAbortedByApplication, isUnnamed, lacking } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 
@@ -53,7 +53,7 @@ export function alerts({ run, event, draws, partition: selected }) {
     else if (after(partition.agreed, event)?.leader === null) deposed.push(partition.name);
     const leader = currentLeader(run, partition, event);
     const missing = leader ? lacking(partition, leader, event) : [];
-    if (leader && missing.length > 0 && draws("acknowledgements")) losses.push(`${partition.name}: the leader, ${run.name(leader.node)}, does not have the acknowledged ${few(missing.map(({ name }) => name))}.`);
+    if (leader && missing.length > 0 && draws("acknowledgements")) losses.push(`${partition.name}: the leader, ${run.name(leader.node)}, does not have ${missing.some(isUnnamed) ? "" : "the "}${acknowledged(missing)}.`);
   }
   const skips = (selected ? progressOfReaders(run, selected, event) : []).flatMap(({ name, batches }) => {
     const skipped = batches.filter(({ state }) => state === "skipped").map(({ copy }) => copy.name);

@@ -92,6 +92,9 @@ export const scrollable = (label, table) => h("div", { class: "scrollable", role
 
 export const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 
+/** Lets the name of a setting or a class break between its words. @param {string} name */
+export const breakable = (name) => name.split(/(?<=\.)(?=\D)|(?<=[a-z])(?=[A-Z])/).flatMap((part) => [part, h("wbr")]);
+
 /** Lists the first names, and counts the others. @param {string[]} names */
 export function few(names, most = 3) {
   return names.slice(0, most).join(", ") + (names.length > most ? ` and ${names.length - most} more` : "");

@@ -3,6 +3,7 @@
 import { after, HELD } from "./run.js";
 import { h, patch, svg } from "./dom.js";
 import { isGrouped } from "./nodes.js";
+import { readersOf } from "./records.js";
 import { pointAlong, routeBetween } from "./routes.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
@@ -51,6 +52,21 @@ function indexOf(run) {
   return index;
 }
 
+/**
+ * Returns the links between a partition's leader and its followers and clients, even if they are idle.
+ * @param {import("./run.js").Run} run
+ * @param {import("./run.js").Partition} partition
+ * @param {number} event
+ */
+function linksOfLeader(run, partition, event) {
+  const agreed = after(partition.agreed, event);
+  const leader = agreed?.leader ?? null;
+  if (!agreed || leader === null) return [];
+  const producers = new Set(partition.batches?.map(({ sender }) => sender).filter((node) => run.trace.nodes[node].kind === "producer"));
+  const consumers = readersOf(run, partition, event).map(({ node }) => node);
+  return [...agreed.assigned, ...producers, ...consumers].map((node) => [leader, node]);
+}
+
 /** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {ViewContext} context */
 function linksInUse({ run, event, micros, partition, hands }) {
   // At the start of the run, no message has been sent yet.
@@ -61,6 +77,7 @@ function linksInUse({ run, event, micros, partition, hands }) {
   const servers = run.ofKind("controller").length > 0 ? [] : run.ofKind("zookeeper");
   if (hands && brokers.length <= FULLY_LINKED) servers.push(...brokers);
   const idle = servers.flatMap((server) => brokers.map((broker) => [server, broker]));
+  if (hands && partition) idle.push(...(isGrouped(run) ? [partition] : run.trace.partitions).flatMap((own) => linksOfLeader(run, own, event)));
   const all = [...recent.map(({ from, to }) => [from, to]), ...idle].filter((ends) => ends.every((node) => run.status(node, event) !== "down"));
   if (!isGrouped(run)) return all;
   const agreed = partition && after(partition.agreed, event);

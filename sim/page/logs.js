@@ -2,7 +2,7 @@
 
 import { after } from "./run.js";
 import { few, grouped, h } from "./dom.js";
-import { copiesOf, isAbortedByApplication, isCleanup, isRemoved, keysOf, lacking, outcomes, REMOVALS, stored } from "./records.js";
+import { acknowledged, copiesOf, isAbortedByApplication, isCleanup, isRemoved, isUnnamed, keysOf, lacking, outcomes, REMOVALS, stored } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */
@@ -53,7 +53,7 @@ export function withFlags(copies, flags, cellOf) {
   const line = [];
   let skipped = 0;
   const add = (/** @type {HTMLElement[]} */ ...elements) => {
-    if (skipped > 0) line.push(h("span", { class: "from", title: `${skipped} batches are not shown` }, `…${skipped}…`));
+    if (skipped > 0) line.push(h("span", { class: "from", title: `${skipped} records are not shown` }, `…${skipped}…`));
     skipped = 0;
     line.push(...elements);
   };
@@ -66,7 +66,7 @@ export function withFlags(copies, flags, cellOf) {
     addFlags(copy.last);
     const cell = cellOf(copy, index);
     if (cell) add(cell);
-    else skipped++;
+    else skipped += copy.last - copy.base + 1;
   });
   // The flags at the end stay beside the last cell when the line wraps.
   const end = Math.max(0, line.length - 1);
@@ -135,8 +135,9 @@ export function lackNote({ run, event, draws }, partition, replica) {
   const had = copiesOf(partition, replica).filter((copy) => ids.has(copy.id) && isRemoved(copy, event) && !isCleanup(copy));
   const [own, which] = [had.at(0), new Set(had.map(({ name }) => name))];
   const rule = own && run.trace.story.find((storyLine) => storyLine.event === own.until && storyLine.fact?.kind === "Truncated")?.rule;
-  const how = own?.removal && ` (${which.size < missing.length ? `${few([...which])} ` : ""}${REMOVALS[own.removal]}${rule?.value === "to-high-watermark" ? " to its high watermark" : ""})`;
-  return h("span", { class: own ? "lacks bad" : "lacks" }, `lacks acknowledged ${few(missing.map(({ name }) => name))}`, how);
+  const some = had.every(isUnnamed) ? "some " : `${few([...which])} `;
+  const how = own?.removal && ` (${which.size < missing.length ? some : ""}${REMOVALS[own.removal]}${rule?.value === "to-high-watermark" ? " to its high watermark" : ""})`;
+  return h("span", { class: own ? "lacks bad" : "lacks" }, `lacks ${acknowledged(missing)}`, how);
 }
 
 /**

@@ -64,7 +64,7 @@ export class Page {
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
     /** One overview per run, all on the same time scale. */
-    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros), run === runs.at(-1)));
+    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros), { hasAxis: run === runs.at(-1), partition: this.choices.partition }));
     this.tabs = h("span", { class: "tabs" });
     this.toggles = h("span", { class: "toggles" });
     this.partitions = this.chooser("Partition", trace.partitions, (partition) => this.choose({ partition }));
@@ -378,6 +378,7 @@ export class Page {
     this.clock.textContent = inSeconds(Math.floor(this.micros / 1000));
     if (choices.slides) this.slides.show();
 
+    this.caption.classList.toggle("past", showsLesson && !isOnSlide);
     this.caption.setAttribute("aria-live", this.player.isPlaying ? "off" : "polite");
     // Between two slides of a lesson, the text of an event would use words that the lesson has not introduced.
     const said = showsLesson ? this.slides.rows[Math.max(0, this.slides.index)] : now;
@@ -390,7 +391,6 @@ export class Page {
     patch(this.view, view.render(context));
     patch(this.secondRun, [this.other && beside(context, this.other, this.micros)]);
     patch(this.panels, [
-      choices.slides && this.slides.challenge(),
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
       h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
     ]);

@@ -32,6 +32,7 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
   const isActive = draws("controller") && after(run.trace.controller, event)?.[0] === node;
   const cuts = new Set((after(run.trace.cuts, event) ?? []).filter((ends) => ends.includes(node)).flat()).size - 1;
   const isCoordinator = draws("coordinator") && run.trace.groups.some(({ state }) => after(state, event)?.coordinator === node);
+  const group = hands && status === "up" && after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event)?.group;
   const buttons = hands?.buttonsOf(node);
   return h(
     "div",
@@ -41,6 +42,8 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
       { class: "node-head" },
       hands && !buttons ? h("b", {}, name) : h("button", { type: "button" }, name),
       status !== "up" && h("b", { class: `badge ${status}` }, `${SHAPES[status]} ${status.toUpperCase()}`),
+      hands?.isShuttingDown(node) && h("b", { class: "badge paused" }, "shutting down"),
+      group && h("b", { class: "badge" }, `group ${group}`),
       isActive && h("b", { class: "badge active" }, kind === "broker" ? "★ controller" : "★ active"),
       isCoordinator && status === "up" && !isGrouped(run) && h("b", { class: "badge" }, "group coordinator"),
       cuts > 0 && isGrouped(run) && h("b", { class: "badge down" }, `${cuts} ${cuts === 1 ? "link" : "links"} cut`),
@@ -146,7 +149,7 @@ function membership({ run, event, partition, hands }, node) {
   const activity = after(consumers.find((consumer) => consumer.node === node)?.activity ?? [], event);
   const own = owns.partitions.includes(partition?.name ?? "") ? partition?.name : owns.partitions[0];
   const committed = after(groups.find(({ name }) => name === owns.group)?.committed[own ?? ""] ?? [], event);
-  return [assigned, [activity !== "polling" && activity, own && (typeof committed === "number" ? `committed offset ${committed}` : "no commit yet")].filter(Boolean).join(" · ")];
+  return [assigned, [activity !== "polling" && activity, own && (typeof committed === "number" ? `committed offset ${committed}${owns.partitions.length > 1 ? ` in ${own}` : ""}` : "no commit yet")].filter(Boolean).join(" · ")];
 }
 
 /** @param {ViewContext} context */
@@ -179,7 +182,7 @@ export function nodeRows(context) {
   const controllers = run.ofKind(quorum.length > 0 || run.ofKind("controller").length > 0 ? "controller" : "zookeeper");
   return [
     h("div", { class: "tier controllers" }, ...controllers.filter(() => context.draws("controller")).map((node) => nodeBox(context, node))),
-    h("div", { class: isGrouped(run) ? "tier brokers grouped" : "tier brokers" }, ...racks),
+    h("div", { class: isGrouped(run) ? "tier brokers grouped" : "tier brokers", style: `--all-brokers:${run.ofKind("broker").length}` }, ...racks),
     h("div", { class: "tier clients" }, ...(context.draws("clients") ? clientBoxes(context) : [])),
   ];
 }

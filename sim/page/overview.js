@@ -42,9 +42,9 @@ export class Overview {
    * @param {number} until the end of the time axis, in microseconds
    * @param {string} name the label of the run, if two runs are compared
    * @param {(micros: number) => void} go
-   * @param {boolean} hasAxis whether the slider and the times are drawn below this overview
+   * @param {{ hasAxis: boolean, partition: string }} options whether the slider and the times are drawn, and the partition that must have a bar
    */
-  constructor(run, until, name, go, hasAxis) {
+  constructor(run, until, name, go, { hasAxis, partition: wanted }) {
     this.run = run;
     const { trace } = run;
     const begins = run.times[0];
@@ -57,7 +57,7 @@ export class Overview {
      */
     this.place = (event) => this.placeOfTime(run.times[event]);
     const all = trace.partitions.map((partition, index) => ({ partition, index, own: stretches(run, partition) }));
-    const shown = [...all].sort((one, other) => other.own.length - one.own.length || one.index - other.index).slice(0, BARS);
+    const shown = [...all].sort((one, other) => Number(other.partition.name === wanted) - Number(one.partition.name === wanted) || other.own.length - one.own.length || one.index - other.index).slice(0, BARS);
     shown.sort((one, other) => one.index - other.index);
     this.cursor = h("div", { class: "cursor" });
     this.veil = h("div", { class: "veil" });

@@ -2,6 +2,7 @@
 // acknowledged batches a replica lacks.
 
 import { after } from "./run.js";
+import { few } from "./dom.js";
 
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
@@ -52,6 +53,19 @@ export function keysOf(run) {
 
 /** @param {Copy} copy @param {number} event */
 export const isRemoved = ({ until }, event) => until !== null && until <= event;
+
+/** Returns whether a batch is drawn with its offsets, as `#7`, because its records have no names. @param {Copy} copy */
+export const isUnnamed = ({ name }) => name.startsWith("#");
+
+/**
+ * Names acknowledged batches. Those without names are counted, because after a loss other records have their offsets.
+ * @param {Copy[]} copies
+ */
+export function acknowledged(copies) {
+  if (!copies.some(isUnnamed)) return `acknowledged ${few(copies.map(({ name }) => name))}`;
+  const count = copies.reduce((sum, { base, last }) => sum + last - base + 1, 0);
+  return `${count} acknowledged ${count === 1 ? "record" : "records"}`;
+}
 
 /** Returns whether retention, DeleteRecords or compaction removes a copy. @param {Copy} copy */
 export const isCleanup = ({ removal }) => removal === "retention" || removal === "deletion" || removal === "compaction";

@@ -80,8 +80,9 @@ function usualRoutes(one, other) {
   /** @type {Route[]} */
   const routes = gap >= NARROWEST_GAP ? [[[one.right, level], [other.left, level]]] : [];
   // An arc starts near the corners, apart from the links to the next row.
-  const inset = Math.min(18, one.width / 5);
-  const depth = Math.min(40, 24 + gap / 12);
+  // A longer arc is higher and starts further in, so that the arcs of a row can be told apart.
+  const inset = Math.min(12 + gap / 14, one.width / 4);
+  const depth = Math.min(64, 22 + gap / 14);
   const above = Math.min(one.top, other.top) - depth;
   const below = Math.max(one.bottom, other.bottom) + depth;
   routes.push(verticalCurve([one.right - inset, one.top], above, above, [other.left + inset, other.top]));

@@ -49,6 +49,7 @@
  * @typedef {object} Hands
  * @property {(node: number) => HTMLElement | null} buttonsOf renders the buttons of a node, if it has any
  * @property {(one: number, other: number) => boolean} mayCut
+ * @property {(node: number) => boolean} isShuttingDown
  */
 /** @typedef {{ name: string, title: string, challenge: { name: string, title: string } }} Lesson */
 /** @typedef {{ text: string, lasted_us: number, setting: { name: string, value: string } | null }} WaitPart */

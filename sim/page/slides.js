@@ -1,7 +1,7 @@
 // Presents a run as slides. Each `say`, `ask` and `answer` step is one slide, and the events between two slides are
 // played.
 
-import { h, prefersReducedMotion } from "./dom.js";
+import { h, patch, prefersReducedMotion } from "./dom.js";
 import { isRemark } from "./lesson.js";
 import { TRAVEL } from "./packets.js";
 
@@ -16,8 +16,9 @@ export class Slides {
     this.back = h("button", { type: "button", onclick: () => this.turn(-1) }, "Back");
     this.next = h("button", { type: "button", class: "play", onclick: () => this.turn(1) }, "Next");
     this.counter = h("span", { class: "counter" });
+    this.task = h("p", { class: "challenge" });
     this.tour = page.run.trace.tour;
-    this.element = h("nav", { class: "slides", "aria-label": "Slides" }, this.back, this.next, this.counter, this.contents());
+    this.element = h("nav", { class: "slides", "aria-label": "Slides" }, this.back, this.next, this.counter, this.contents(), this.task);
   }
 
   /** Returns the address of a lesson of the tour, if there is one with this index. @param {number} index */
@@ -43,12 +44,12 @@ export class Slides {
     return h("details", { class: "contents" }, h("summary", {}, "Contents"), h("ol", {}, ...entries, course));
   }
 
-  /** Renders the lesson's challenge, on its last slide. */
+  /** Names the lesson's challenge, on its last slide. */
   challenge() {
     const { tour } = this;
-    if (!tour || this.page.now !== this.rows.at(-1)) return null;
+    if (!tour || this.page.now !== this.rows.at(-1)) return [];
     const { name, title } = tour.lessons[tour.index].challenge;
-    return h("p", { class: "challenge" }, h("b", {}, "Your turn: "), `${title}. `, !tour.is_served && `Run \`trial play ${name}\`.`);
+    return [h("b", {}, "Your turn: "), `${title}. `, !tour.is_served && `Run \`trial play ${name}\`.`];
   }
 
   /** The index of the last slide at or before the selected row. */
@@ -84,6 +85,7 @@ export class Slides {
     if (page.player.isPlaying) this.next.textContent = "Skip";
     else if (isLast && this.following) this.next.textContent = tour?.is_served ? "Start the challenge" : "Next lesson";
     else this.next.textContent = "Next";
+    patch(this.task, this.challenge());
     this.next.disabled = isLast && !this.following;
     this.back.disabled = page.now === this.rows[0] && !tour?.index;
   }

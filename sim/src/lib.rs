@@ -56,9 +56,6 @@ mod host;
 mod gateway;
 
 #[cfg(feature = "cli")]
-mod play;
-
-#[cfg(feature = "cli")]
 mod harness;
 
 #[cfg(feature = "cli")]

@@ -75,6 +75,20 @@ impl QuorumController {
         unfenced.filter_map(move |(id, _)| Some((*id, self.sessions.0.get(id)?.last + timeout, timeout)))
     }
 
+    /// Returns each fenced broker whose session still keeps its next process from registering, with the end of that
+    /// session and `broker.session.timeout.ms`.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn fenced_session_deadlines(&self, now: Time) -> impl Iterator<Item = (BrokerId, Time, Micros)> {
+        let timeout = self.config.broker_session_timeout;
+        let fenced = self.state.brokers.iter().filter(|(_, broker)| self.active.is_some() && broker.fenced);
+        let blocking = fenced.filter(move |(id, _)| {
+            self.era.rules.valid_session.blocks(self.has_valid_session(**id, now), true)
+        });
+        blocking.filter_map(move |(id, _)| Some((*id, self.sessions.0.get(id)?.last + timeout, timeout)))
+    }
+
     fn has_valid_session(&self, broker: BrokerId, now: Time) -> bool {
         let contact = self.sessions.0.get(&broker);
         contact.is_some_and(|contact| now.since(contact.last) < self.config.broker_session_timeout)

@@ -1,7 +1,8 @@
 // Locates the browser and the `trial` binary for all browser tests. Set `TRIAL` or `CHROMIUM` to override the defaults.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -16,6 +17,44 @@ const QUIET = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-b
 
 /** Runs `trial` and returns its standard output. @param {string[]} words */
 export const trial = (...words) => execFileSync(command, words, { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 });
+
+/**
+ * Starts `trial play` on a free port, and returns its address and a function that stops it.
+ * @param {string[]} words
+ */
+export async function serve(...words) {
+  const server = spawn(command, ["play", "--no-open", ...words], { cwd: root, stdio: ["ignore", "pipe", "inherit"] });
+  const stop = () => void server.kill();
+  process.on("exit", stop);
+  const [output] = await Promise.race([once(server.stdout, "data"), once(server, "exit")]);
+  const address = /http:\S+/.exec(String(output))?.[0];
+  assert(address, `trial play has printed no address: ${output}`);
+  return { address, stop };
+}
+
+/**
+ * Points at a node of the playground, and presses one of its buttons.
+ * @param {import("playwright-core").Page} page
+ * @param {string} verb
+ * @param {string} node
+ */
+export async function inject(page, verb, node) {
+  await page.getByRole("button", { name: node, exact: true }).hover();
+  await page.getByRole("button", { name: `${verb} ${node}` }).click();
+}
+
+/** Returns the links of a diagram that pass through a box. @param {import("playwright-core").Page} page */
+export function linksThroughBoxes(page) {
+  return page.evaluate(() => {
+    const origin = document.querySelector(".diagram")?.getBoundingClientRect() ?? new DOMRect();
+    const boxes = [...document.querySelectorAll(".diagram .node")].map((box) => box.getBoundingClientRect());
+    const isInside = (/** @type {DOMPoint} */ { x, y }) => boxes.some(({ left, right, top, bottom }) => origin.x + x > left + 2 && origin.x + x < right - 2 && origin.y + y > top + 2 && origin.y + y < bottom - 2);
+    const links = /** @type {SVGPathElement[]} */ ([...document.querySelectorAll(".links .target")]);
+    if (links.length === 0) return ["there is no link"];
+    const crossing = links.filter((link) => Array.from({ length: link.getTotalLength() / 3 }, (_, step) => link.getPointAtLength(3 * step)).some(isInside));
+    return crossing.map((link) => link.parentElement?.querySelector("title")?.textContent);
+  });
+}
 
 export function launch() {
   return chromium.launch({ executablePath: findBrowser(), args: QUIET });

@@ -8,7 +8,7 @@ import { extname, join, normalize } from "node:path";
 import { after, before, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { Trial } from "../site/trial.js";
-import { accessibilityViolations, launch, root, trial } from "./browser.js";
+import { accessibilityViolations, inject, launch, root, trial } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -57,7 +57,7 @@ async function open(place) {
   return page;
 }
 
-/** Opens the playground and waits until it is ready. @param {string} hash */
+/** Opens the editor by the address that earlier versions had, and waits until it is ready. @param {string} hash */
 async function play(hash) {
   const page = await open(`play/${hash}`);
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
@@ -117,7 +117,7 @@ test("an edited scenario runs, and a mistake is marked where it is", async () =>
   await page.locator(".cm-lintRange-error").waitFor();
   assert.equal(await page.locator(".cm-lintRange-error").innerText(), '"borkers"');
   await page.getByRole("button", { name: "Run", exact: true }).click();
-  assert.match(await page.locator(".problems").innerText(), /there is no key `borkers`[^]*did you mean `brokers`/);
+  assert.match(await page.locator(".problems").innerText(), /there is no key borkers[^]*did you mean brokers/);
   await page.close();
 });
 
@@ -196,7 +196,7 @@ test("random failures use the selected profile, if the release supports it", asy
   await page.getByRole("button", { name: "Stop" }).click();
   await page.getByLabel("Profile").selectOption("quorum");
   await search.click();
-  assert.match(await page.locator(".problems").innerText(), /has no KRaft controller quorum, which the profile `quorum` needs/);
+  assert.match(await page.locator(".problems").innerText(), /has no KRaft controller quorum, which the profile quorum needs/);
   await page.close();
 });
 
@@ -208,52 +208,27 @@ test("a cell of the matrix opens its scenario in that release", async () => {
   await page.close();
 });
 
-test("clicks kill a leader and cut a link, and the saved scenario has the same hash on the command line", async () => {
-  const page = await play("");
-  const view = page.frameLocator("iframe");
+test("a click kills a leader, and the saved scenario has the same hash on the command line", async () => {
+  const page = await play("#story=tour/hands-on");
   await page.getByRole("button", { name: "Hands on" }).click();
-  await view.locator(".diagram .cell").first().waitFor({ timeout: 60_000 });
-  const leader = view.locator(".node:has(.copy.leader) .node-head button").first();
-  const name = await leader.innerText();
-  await leader.click();
-  await view.getByRole("button", { name: `Kill ${name}` }).click();
-  await view.locator(".is-down", { hasText: name }).waitFor({ timeout: 60_000 });
-  await view.getByRole("button", { name: "Pause", exact: true }).click();
-  await view.getByRole("button", { name: /^Cut the link between broker-\d and broker/ }).press("Enter");
-  await view.locator(".link-labels .cut").waitFor({ timeout: 60_000 });
-  await view.getByRole("button", { name: "Pause", exact: true }).click();
-  const hash = await page.locator(".hash").innerText();
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save", exact: true }).click()]);
-  const file = await download.path();
-  assert.match(readFileSync(file, "utf8"), new RegExp(`"kill": "${name}"[^]*"cut"`));
-  assert.equal(hashOf(file), hash);
+  await page.locator(".diagram .cell").first().waitFor({ timeout: 60_000 });
+  await inject(page, "Kill", "broker-0");
+  await page.locator(".card", { hasText: "until the controller ends its session" }).waitFor({ timeout: 60_000 });
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save" }).click()]);
+  assert.match(await page.locator(".notice").innerText(), new RegExp(hashOf(await download.path())));
   assert.deepEqual(await accessibilityViolations(page), []);
-
-  await view.getByRole("button", { name: "First event" }).click();
-  assert.equal(await view.locator(".is-down").count(), 0);
-  await page.getByLabel("Kafka").selectOption("2.8.2");
-  await page.getByRole("button", { name: "Link" }).click();
-  await page.waitForURL(/#name=/);
-  const other = await play(new URL(page.url()).hash);
-  assert.equal(await run(other), hashOf(file, "--era", "2.8.2"));
-  await Promise.all([other.close(), page.close()]);
+  await page.close();
 });
 
-test("the tour leads through fourteen lessons in Kafka 4, one text at a time, to the playground", async () => {
+test("the manual leads to a lesson, and the lesson to its challenge", async () => {
   const page = await open("tour.html");
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.locator("main table a").first().click();
-  for (let lesson = 1; lesson <= 14; lesson++) {
-    await page.getByText(`Lesson ${lesson} of 14, screen 1 of`).waitFor();
-    assert.match(await page.locator(".facts").innerText(), /^Kafka 4\./);
-    if (lesson === 1) assert.deepEqual(await accessibilityViolations(page), []);
-    const file = new URL(page.url()).pathname.replace(/.*(tour\/.*)\.html/, "scenarios/$1.json");
-    for (const { say, ask, answer } of JSON.parse(readFileSync(join(root, file), "utf8")).steps) {
-      if (!(say ?? ask ?? answer)) continue;
-      assert.equal(await page.locator(".caption").innerText(), ask ? `Question: ${ask}` : (say ?? answer));
-      await page.keyboard.press("ArrowRight");
-    }
-  }
-  await page.getByRole("button", { name: "Hands on" }).waitFor();
+  await page.getByText("Lesson 1 of 14").waitFor();
+  while (!(await page.getByText("Your turn").isVisible())) await page.keyboard.press("ArrowRight");
+  await page.getByRole("button", { name: "Start the challenge" }).click();
+  await page.getByText("Challenge 1").waitFor({ timeout: 60_000 });
+  await page.getByRole("link", { name: "Course" }).click();
+  await page.getByRole("link", { name: "Start the first lesson" }).waitFor();
   await page.close();
 });

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { withTrace } from "../play/embed.js";
-import { accessibilityViolations } from "./browser.js";
+import { accessibilityViolations, linksThroughBoxes } from "./browser.js";
 import { folder, open, view } from "./pages.js";
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -37,6 +37,7 @@ async function layoutProblems(page) {
       const covered = boxes.filter(({ box }, index) => boxes.slice(index + 1).some((other) => overlaps(box, other.box))).map(({ element }) => element);
       return [...tooWide, ...covered].map((element) => element.className || element.tagName);
     });
+    if (await page.locator(".diagram .links .target").first().isVisible()) found.push(...(await linksThroughBoxes(page)).map(String));
     problems.push(...found.map((name) => `${name} at ${width} px`));
   }
   return problems;
@@ -62,6 +63,7 @@ for (const [story, row, name, facts] of SUBJECTS) {
     const text = (await page.locator(".status, .diagram, .view").allInnerTexts()).join("\n");
     facts.forEach((fact) => assert.match(text, fact));
     await press(page, "Metrics");
+    assert.doesNotMatch(await page.locator("body").innerText(), /`/);
     assert.deepEqual(await layoutProblems(page), []);
     await page.getByRole("searchbox").fill(row);
     assert.deepEqual(await accessibilityViolations(page), []);

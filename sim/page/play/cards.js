@@ -1,16 +1,15 @@
-// The cards that say what each fault has cost, up to the moment that the learner sees. A card has the waits that began,
-// and the records that were lost or repeated, between its fault and the next one.
+// The cards that say what each fault has cost, up to the moment that the learner sees.
 
-import { grouped, h } from "../dom.js";
-import { periodsOf } from "./sentence.js";
+import { breakable, few, grouped, h } from "../dom.js";
+import { causeOfRecord, causeOfWait, IN_FLIGHT, periodsOf } from "./causes.js";
 
 /** @typedef {import("./session.js").ClientWait} ClientWait */
 /** @typedef {import("./session.js").RecordCost} RecordCost */
 
-/** A request that was on its way for at most this many microseconds when a fault struck belongs to that fault. */
-const IN_FLIGHT = 100e3;
 /** The list of a wait leaves out a part that has less than this share of it. */
 const LEAST_SHARE = 0.02;
+/** Up to this number of entries, each record is listed. Consecutive offsets of a longer list become ranges. */
+const MOST_SINGLE = 24;
 /** The number of names that a list of records shows. */
 const MOST_NAMES = 60;
 /** The number of colours that the style sheet has for parts. */
@@ -33,58 +32,62 @@ function partsUntil(wait, micros) {
   const begun = periodsOf(wait).filter(({ from }) => from < micros);
   return [...grouped(begun, ({ part }) => part.text).values()].map((periods) => {
     const lasted = periods.reduce((sum, { from, until }) => sum + Math.min(until, micros) - from, 0);
-    return { ...periods[0].part, began_us: periods[0].from, lasted_us: lasted };
+    return { ...periods[0].part, lasted_us: lasted };
   });
-}
-
-/**
- * Returns the time by which a wait is put on a card: its start, or that of its longest part if it began before any fault.
- * @param {ClientWait} wait
- * @param {number} firstFault
- * @param {number} micros
- */
-function timeOfCause(wait, firstFault, micros) {
-  const longest = partsUntil(wait, micros).sort((one, other) => other.lasted_us - one.lasted_us)[0];
-  return (wait.began_us + IN_FLIGHT < firstFault && longest ? longest.began_us : wait.began_us) + IN_FLIGHT;
 }
 
 /**
  * Renders a wait with its parts, as far as it has come.
  * @param {ClientWait} wait
  * @param {number} micros
+ * @param {string[]} others the further partitions for which a client has waited in the same way
  */
-function waitSection(wait, micros) {
+function waitSection(wait, micros, others) {
   const lasted = lastedUntil(wait, micros);
   const parts = partsUntil(wait, micros).filter((part) => part.lasted_us >= Math.max(50e3, lasted * LEAST_SHARE));
   const isOver = lasted === wait.lasted_us;
-  const subject = wait.kind === "write-wait" ? `a write to ${wait.partition}` : `a record of ${wait.partition}`;
+  const subject = wait.kind === "write-wait" ? `A write to ${wait.partition}` : `A record of ${wait.partition}`;
   const object = wait.kind === "write-wait" ? "" : ` for ${wait.waiter}`;
   const items = parts.map(({ text, setting, lasted_us: time }, index) =>
-    h("li", { class: `part-${index % PART_COLOURS}` }, h("b", {}, inTenths(time)), h("span", {}, text, setting && h("code", { class: "setting" }, `${setting.name}=${setting.value}`))),
+    h("li", { class: `part-${index % PART_COLOURS}` }, h("b", {}, inTenths(time)), h("span", {}, text, setting && h("small", { class: "setting" }, "depends on ", ...breakable(setting.name), `=${setting.value}`))),
   );
   return h(
     "div",
     { class: "cost" },
-    h("p", {}, h("strong", {}, inTenths(lasted)), ` ${subject} ${isOver ? "waited" : "has been waiting"}${object}`),
+    h("p", {}, `${subject} ${isOver ? "waited" : "has been waiting"} `, h("strong", {}, inTenths(lasted)), object),
     // The list says all that the bar shows.
     h("div", { class: "parts", "aria-hidden": "true" }, ...parts.map((part, index) => h("span", { class: `part-${index % PART_COLOURS}`, style: `flex:${Math.round(part.lasted_us)}` }))),
     items.length > 0 && h("ol", {}, ...items),
+    others.length > 0 && h("small", {}, `Also waiting, but not for longer: ${few(others)}`),
   );
+}
+
+/** Names records as the logs draw them: by their value, or else by their offsets. @param {RecordCost[]} records */
+function namesOf(records) {
+  /** @type {{ first: number, last: number }[]} */
+  const ranges = [];
+  for (const { name, offset, count } of records) {
+    if (name !== null || offset === null) continue;
+    const previous = ranges.at(-1);
+    if (records.length > MOST_SINGLE && previous?.last === offset - 1) previous.last += count;
+    else ranges.push({ first: offset, last: offset + count - 1 });
+  }
+  return [...records.flatMap(({ name }) => name ?? []), ...ranges.map(({ first, last }) => (first === last ? `#${first}` : `#${first}..#${last}`))];
 }
 
 /** Renders records to which the same thing has happened. @param {RecordCost[]} records */
 function recordSection(records) {
   const { kind, partition, reason } = records[0];
   const count = countOf(records);
-  const names = [...grouped(records.filter(({ name }) => name !== null), ({ name }) => name)].map(([name, same]) => (same.length > 1 ? `${name} ×${same.length}` : name));
+  const names = [...grouped(namesOf(records), (name) => name)].map(([name, same]) => (same.length > 1 ? `${name} ×${same.length}` : name));
   // A record can be processed again more than once.
-  const subject = kind === "repeated" && names.length < records.length ? `times, a record of ${partition} was` : `${count === 1 ? "record" : "records"} of ${partition}`;
+  const subject = kind === "repeated" ? `${count === 1 ? "time" : "times"}, a record of ${partition} was` : `${count === 1 ? "record" : "records"} of ${partition}`;
   return h(
     "div",
     { class: `cost ${kind}` },
     h("p", {}, h("strong", {}, count), ` ${subject} ${RECORD_FATES[kind]}`),
     h("p", { class: "names" }, ...names.slice(0, MOST_NAMES).map((name) => h("span", { class: "cell" }, name)), names.length > MOST_NAMES && ` and ${names.length - MOST_NAMES} more`),
-    h("small", {}, reason),
+    h("small", {}, reason, kind === "lost" && names.length > 0 && ". New records can get their offsets."),
   );
 }
 
@@ -94,30 +97,42 @@ function recordSection(records) {
  * @param {number} micros
  */
 function sectionsOf({ waits, records }, micros) {
-  const longest = [...grouped(waits, ({ kind }) => kind).values()].map((same) => same.reduce((one, other) => (lastedUntil(other, micros) > lastedUntil(one, micros) ? other : one)));
+  const ofWaits = [...grouped(waits, ({ kind }) => kind).values()].map((same) => {
+    const longest = same.reduce((one, other) => (lastedUntil(other, micros) > lastedUntil(one, micros) ? other : one));
+    const others = new Set(same.map(({ partition }) => partition).filter((partition) => partition !== longest.partition));
+    return waitSection(longest, micros, [...others]);
+  });
   const worstFirst = Object.keys(RECORD_FATES).flatMap((kind) => records.filter((record) => record.kind === kind));
   const alike = grouped(worstFirst, ({ kind, partition, reason }) => `${kind} ${partition} ${reason}`);
-  return [...[...alike.values()].map(recordSection), ...longest.map((wait) => waitSection(wait, micros))];
+  return [...[...alike.values()].map(recordSection), ...ofWaits];
 }
+
+/** The step of each record that was put on a card. It does not change. @type {WeakMap<RecordCost, number>} */
+const CAUSES = new WeakMap();
 
 /**
  * Renders the cards, newest first.
- * @param {import("./session.js").Action[]} actions
- * @param {import("./session.js").Costs | null} costs null while they are computed
+ * @param {{ run: import("../run.js").Run, actions: import("./session.js").Action[], costs: import("./session.js").Costs | null }} history `costs` is null while they are computed
  * @param {{ begins: number, micros: number }} time the start of the time axis, and the moment that is shown
  */
-export function cardsAt(actions, costs, { begins, micros }) {
-  const shown = actions.filter(({ at_us: at }) => at >= begins && at <= micros);
-  const faults = [...grouped(shown, ({ at_us: at }) => at)].map(([at, same]) => ({ at, title: same.map(({ text }) => text).join(", ") }));
+export function cardsAt({ run, actions, costs }, { begins, micros }) {
+  const steps = grouped(actions.filter(({ at_us: at }) => at >= begins && at <= micros), ({ at_us: at }) => at);
+  const cardOf = (/** @type {number} */ cause) => (steps.has(cause) ? cause : -Infinity);
   // A wait that ended before the axis begins is part of the start of the clients.
-  const waits = costs?.waits.filter(({ began_us: began, lasted_us: lasted }) => began < micros && began + lasted > begins + IN_FLIGHT) ?? [];
-  const records = costs?.records.filter(({ at_us: at }) => at <= micros) ?? [];
-  const cards = [{ at: -Infinity, title: "without a fault" }, ...faults].map(({ at, title }, index) => {
-    const isOwn = (/** @type {number} */ time) => at <= time && time < (faults[index]?.at ?? Infinity);
-    const sections = sectionsOf({ waits: waits.filter((wait) => isOwn(timeOfCause(wait, faults[0]?.at ?? Infinity, micros))), records: records.filter((record) => isOwn(record.at_us)) }, micros);
-    if (index === 0 && sections.length === 0) return null;
-    const nothing = index === faults.length ? "No new long wait, and no lost or repeated record so far." : "No new long wait, and no lost or repeated record until the next step.";
-    return h("article", { class: sections.length > 0 ? "card" : "card calm" }, h("h3", {}, title, index > 0 && h("small", {}, `at ${inTenths(at)}`)), ...sections, sections.length === 0 && h("small", {}, costs ? nothing : "…"));
+  const begun = costs?.waits.filter(({ began_us: began, lasted_us: lasted }) => began + IN_FLIGHT < micros && began + lasted > begins + IN_FLIGHT) ?? [];
+  const waits = grouped(begun, (wait) => cardOf(causeOfWait(wait, actions, micros)));
+  const records = grouped(costs?.records.filter(({ at_us: at }) => at <= micros) ?? [], (record) => {
+    const cause = CAUSES.get(record) ?? causeOfRecord(record, { run, actions, waits: costs?.waits ?? [] });
+    CAUSES.set(record, cause);
+    return cardOf(cause);
+  });
+  const cards = [-Infinity, ...steps.keys()].flatMap((at) => {
+    const sections = sectionsOf({ waits: waits.get(at) ?? [], records: records.get(at) ?? [] }, micros);
+    const own = steps.get(at);
+    if (!own && sections.length === 0) return [];
+    const title = own ? h("h3", {}, own.length > 1 ? `${own[0].text} (and ${own.length - 1} more)` : own[0].text, h("small", {}, `at ${inTenths(at)}`)) : h("h3", {}, "from the start");
+    const nothing = sections.length === 0 && h("small", {}, costs ? "No further cost so far." : "…");
+    return h("article", { class: nothing ? "card calm" : "card" }, title, ...sections, nothing);
   });
   return cards.reverse();
 }

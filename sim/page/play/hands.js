@@ -22,11 +22,17 @@ function appliesTo(fault, kind) {
  * @param {import("./session.js").Opening} opening
  * @param {import("../run.js").Run} run
  * @param {number} event
+ * @param {import("./session.js").Action[]} actions
  * @returns {import("../run.js").Hands}
  */
-export function handsAt({ faults, nodes }, run, event) {
+export function handsAt({ faults, nodes }, run, event, actions) {
+  const isShuttingDown = (/** @type {number} */ node) => {
+    const latest = actions.filter((action) => action.at_us <= run.times[event] && ["shutdown", "restart"].includes(action.verb) && action.nodes.includes(node)).at(-1);
+    return latest?.verb === "shutdown" && run.status(node, event) === "up";
+  };
   const isAllowed = (/** @type {number} */ node) => nodes?.includes(run.name(node)) ?? true;
   return {
+    isShuttingDown,
     mayCut: (one, other) => faults.includes("cut") && (isAllowed(one) || isAllowed(other)),
     buttonsOf: (node) => {
       const { name, kind } = run.trace.nodes[node];
@@ -37,7 +43,7 @@ export function handsAt({ faults, nodes }, run, event) {
       const status = run.status(node, event);
       if (status === "down") return h("div", { class: "buttons" }, button("restart", "Restart"));
       if (status === "paused") return h("div", { class: "buttons" }, button("resume", "Resume"));
-      return h("div", { class: "buttons" }, ...offered.map((fault) => button(fault, ...FAULTS[fault])));
+      return h("div", { class: "buttons" }, ...offered.filter((fault) => fault !== "shutdown" || !isShuttingDown(node)).map((fault) => button(fault, ...FAULTS[fault])));
     },
   };
 }

@@ -5,10 +5,10 @@
 
 import { Run } from "../run.js";
 import { h, patch, prefersReducedMotion, withoutMarks } from "../dom.js";
-import { alerts } from "../alerts.js";
 import { Diagram } from "../cluster.js";
-import { countdowns, runningTimers } from "../countdowns.js";
+import { isGrouped } from "../nodes.js";
 import { MESSAGE_NAMES, signOf, TRAVEL } from "../packets.js";
+import { keepSession } from "./address.js";
 import { Axis } from "./axis.js";
 import { cardsAt, inTenths } from "./cards.js";
 import { ChallengePanel } from "./challenge.js";
@@ -17,8 +17,9 @@ import { comparisonOf } from "./comparison.js";
 import { Details } from "./details.js";
 import { download, messageOf } from "./files.js";
 import { handsAt, instructionFor, stepOfLink } from "./hands.js";
+import { Judge } from "./judge.js";
 import { newsOf } from "./news.js";
-import { advanceSlowly, episodesOf, REAL_TIME, speedUp } from "./pace.js";
+import { advanceSlowly, countdownFor, episodesOf, REAL_TIME, speedUp } from "./pace.js";
 import { sentenceAt } from "./sentence.js";
 import { answerTo, beginOf, cutAt, freshSession, LOOKAHEAD, originOf, requestOf, withMove } from "./session.js";
 import { RELEASE, Switches } from "./switches.js";
@@ -44,10 +45,26 @@ const AHEAD = 12e6;
 const LONGEST_SESSION = 30 * 60e6;
 /** A switch plays the run again from this many microseconds before the first fault. */
 const LEAD_IN = 1.5e6;
-/** The least real time between two judgements, and between two drawings of the same event, in milliseconds. */
-const INTERVALS = { judgement: 500, drawing: 100 };
+/** The real time between two drawings of the same event, in milliseconds. */
+const DRAWING_INTERVAL = 100;
+/** A learner is aiming for this many real milliseconds after their pointer has moved over a node. */
+const AIMING = 1500;
 /** The kinds of message in the legend. */
 const LEGEND = ["records", "acknowledgements", "rejections", "fetches", "heartbeats", "requests"];
+
+/** Returns the time from which a run is played: shortly before its first fault. @param {Picture} picture */
+function replayTime(picture) {
+  const begins = beginOf(picture);
+  const first = picture.actions.find(({ at_us: at }) => at >= begins);
+  return Math.max(begins, (first?.at_us ?? begins) - LEAD_IN);
+}
+
+/**
+ * Returns the costs that have begun by a time.
+ * @param {import("./session.js").Costs} costs
+ * @param {number} micros
+ */
+const costsUntil = ({ waits, records }, micros) => ({ waits: waits.filter(({ began_us: at }) => at <= micros), records: records.filter(({ at_us: at }) => at <= micros) });
 
 export class Playground {
   /**
@@ -64,14 +81,18 @@ export class Playground {
     /** @type {Shown | null} */
     this.shown = null;
     /** The virtual time that is shown, and the latest one that was. */
-    this.micros = opening.opens_us;
-    this.seen = this.micros;
+    this.micros = 0;
+    this.seen = 0;
     this.isPlaying = true;
     /** The learner's actions that have not been carried out yet. They run one after the other. @type {Promise<void>} */
     this.actions = Promise.resolve();
     this.pendingActions = 0;
     /** Whether the clock stands until the run of an action has arrived. */
     this.isHeld = false;
+    /** Whether a longer run could not be had. It is not asked for again until the learner acts. */
+    this.isStuck = false;
+    /** The real time until which the learner is aiming at a node. */
+    this.aimsUntil = 0;
     /** The values of the switches before their latest change. @type {Pick<Session, "era" | "set"> | null} */
     this.before = null;
     this.partition = "";
@@ -81,7 +102,8 @@ export class Playground {
     this.sentence = h("p", { class: "sentence", role: "status" });
     this.notice = h("p", { class: "notice", role: "alert", hidden: true });
     this.timers = h("div", { class: "timers" });
-    this.alerts = h("div", { class: "alerts" });
+    this.instruction = h("p", { class: "instruction" });
+    this.caption = h("span");
     this.diagram = new Diagram();
     this.playButton = h("button", { type: "button", class: "primary", "data-do": "play" });
     this.clock = h("span", { class: "clock" });
@@ -89,7 +111,7 @@ export class Playground {
     this.switches = new Switches(opening.releases, (name, value) => this.enqueue(() => this.changeSwitch(name, value)));
     this.challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
     this.comparison = h("section");
-    this.findings = h("div");
+    this.judge = new Judge(this.secondClerk, this.challenge);
     this.cards = h("div", { class: "cards" });
     this.keeping = h("span", { class: "row" }, h("button", { type: "button", "data-do": "save" }, "Save"), h("button", { type: "button", "data-do": "reset" }, "Start again"));
     this.details = new Details();
@@ -104,29 +126,33 @@ export class Playground {
       { class: "stage", "aria-label": "The cluster" },
       this.sentence,
       this.timers,
-      h("div", { class: "canvas" }, this.diagram.element, this.alerts, h("p", { class: "instruction" }, instructionFor(this.opening))),
-      h("p", { class: "legend" }, ...legend, h("span", {}, h("i", { class: "mark" }), "high watermark"), h("span", {}, "ISR: in-sync replicas")),
+      h("div", { class: "canvas" }, this.diagram.element, this.instruction),
+      h("p", { class: "legend" }, ...legend, h("span", {}, h("i", { class: "mark" }), "high watermark"), h("span", {}, "ISR: in-sync replicas"), this.caption),
       h("div", { class: "transport" }, this.playButton, this.clock, this.axis.element),
     );
   }
 
   sidebar() {
-    const costs = h("section", {}, h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping), this.findings, this.cards);
-    return h("div", { class: "sidebar" }, this.notice, this.challenge?.element, this.switches.element, this.comparison, costs);
+    const costs = h("section", {}, h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping), this.judge.element, this.cards);
+    return h("div", { class: "sidebar" }, this.challenge?.element, this.switches.element, this.notice, this.comparison, costs);
   }
 
-  /** Shows the page, and starts its clock. @param {Partial<Session> | null} linked the session that the address has */
+  /** Shows the page, and starts its clock. @param {Partial<Session>} linked the session that the address has */
   async begin(linked) {
     const { title, challenge, notes } = this.opening;
-    await this.load({ ...freshSession(this.opening), ...linked }, (picture) => this.replayTime(picture));
+    await this.load({ ...freshSession(this.opening), ...linked }, { near: 0, timeOf: replayTime });
     document.title = withoutMarks(title);
     const label = challenge && h("span", { class: "label" }, challenge.number ? `Challenge ${challenge.number}` : "Challenge");
     const header = h("header", {}, h("b", { class: "brand" }, "Trial"), h("h1", {}, label, title), h("a", { href: "course.html" }, "Course"), this.detailsButton);
     document.body.replaceChildren(header, h("main", {}, this.board, this.details.element));
-    this.say(notes.join(" "));
+    this.say(notes.join(" "), "plain");
     this.setPlaying(true);
     addEventListener("click", ({ target }) => this.click(target));
     addEventListener("keydown", (event) => this.key(event));
+    this.diagram.tiers.addEventListener("pointermove", ({ target }) => {
+      if (target instanceof Element && target.closest(".is-up:has(.buttons)")) this.aimsUntil = performance.now() + AIMING;
+    });
+    this.diagram.tiers.addEventListener("pointerover", () => this.draw());
     addEventListener("resize", () => this.draw());
     let before = performance.now();
     const frame = (/** @type {number} */ now) => {
@@ -136,7 +162,10 @@ export class Playground {
       requestAnimationFrame(frame);
     };
     requestAnimationFrame(frame);
-    this.keepJudging();
+    this.judge.keepJudging(() => {
+      const { session, picture } = this.current;
+      return { request: requestOf(this.file, cutAt(session, picture, this.micros)), isSolution: session.is_solution ?? false };
+    });
   }
 
   /** The run that is shown. */
@@ -145,39 +174,31 @@ export class Playground {
     return this.shown;
   }
 
-  /** Returns the time from which a run is played: shortly before its first fault. @param {Picture} picture */
-  replayTime(picture) {
-    const begins = beginOf(picture);
-    const first = picture.actions.find(({ at_us: at }) => at >= begins);
-    return Math.max(begins, (first?.at_us ?? begins) - LEAD_IN);
-  }
-
   /**
    * Runs a session, and shows it. The promise ends when its picture is shown; its costs follow.
    * @param {Session} session
-   * @param {(picture: Picture) => number} [timeOf] the moment to show. Default: the clock goes on.
+   * @param {object} options
+   * @param {number} [options.near] about the time that will be shown
+   * @param {(picture: Picture) => number} [options.timeOf] the moment to show. Default: the clock goes on.
+   * @param {boolean} [options.hasSamePast] whether the run equals the shown one until now, so that its costs still hold
    * @returns {Promise<void>}
    */
-  load(session, timeOf) {
+  load(session, { near = this.micros, timeOf, hasSamePast = false }) {
     return new Promise((resolve, reject) => {
       /** @type {Shown | undefined} */
       let shown;
       const onPicture = (/** @type {Picture} */ picture) => {
         const run = new Run(picture.trace);
-        // A longer run of the same actions has the same past.
-        const costs = timeOf && !this.isContinuedBy(session) ? null : (this.shown?.costs ?? null);
+        const known = hasSamePast ? this.current.costs : null;
+        // A fault changes the future, and a longer run does not.
+        const costs = known && timeOf ? costsUntil(known, this.micros) : known;
         shown = { session, picture, run, episodes: episodesOf(run), news: newsOf(run, picture, costs), costs };
         this.show(shown, timeOf?.(picture));
         resolve();
       };
-      const question = { do: "play", session: requestOf(this.file, session), from_us: Math.max(0, Math.floor(this.micros - BEHIND)) };
+      const question = { do: "play", session: requestOf(this.file, session), from_us: Math.max(0, Math.floor(near - BEHIND)) };
       answerTo(this.clerk, question, onPicture).then((costs) => shown && this.onCosts(shown, costs), (error) => (shown ? this.say(messageOf(error)) : reject(error)));
     });
-  }
-
-  /** Returns whether a session has the switches of the shown one, so that both have had the same costs so far. @param {Session} session */
-  isContinuedBy({ era, set }) {
-    return era === this.shown?.session.era && JSON.stringify(set) === JSON.stringify(this.shown.session.set);
   }
 
   /**
@@ -193,12 +214,9 @@ export class Playground {
     }
     this.partition ||= shown.run.trace.partitions[0]?.name ?? "";
     this.switches.show(shown.picture);
-    const address = new URLSearchParams(location.hash.slice(1));
     const { era, set, keeps, moves } = shown.session;
     const isFresh = era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
-    if (isFresh) address.delete("session");
-    else address.set("session", JSON.stringify(shown.session));
-    history.replaceState(null, "", address.size > 0 ? `#${address}` : location.pathname);
+    keepSession(isFresh ? null : shown.session, this.file.text);
     this.keeping.hidden = isFresh && shown.picture.actions.every(({ at_us: at }) => at < beginOf(shown.picture));
     this.draw();
   }
@@ -231,17 +249,19 @@ export class Playground {
     const question = { do: "play", session: requestOf(this.file, { ...session, ...before }) };
     const otherCosts = await answerTo(this.secondClerk, question, (other) => pictures.push(other));
     if (this.before !== before) return;
-    patch(this.comparison, [comparisonOf({ picture: pictures[0], costs: otherCosts }, { picture, costs }, run.trace.shares.length === 0)]);
+    patch(this.comparison, [comparisonOf({ picture: pictures[0], costs: otherCosts }, { picture, costs }, run.trace.shares.length === 0 && run.trace.consumers.length > 0)]);
   }
 
   /** Carries out an action after the earlier ones. If it fails, the page says why and stays as it was. @param {() => Promise<void>} action */
   enqueue(action, holdsClock = true) {
     this.pendingActions++;
     this.isHeld ||= holdsClock;
+    this.isStuck = false;
     const fail = (/** @type {unknown} */ error) => {
       this.say(messageOf(error));
       this.switches.show(this.current.picture);
-      if (!holdsClock) this.setPlaying(false);
+      this.isStuck = !holdsClock;
+      if (this.isStuck) this.setPlaying(false);
     };
     this.actions = this.actions.then(action).catch(fail).finally(() => {
       this.pendingActions--;
@@ -254,7 +274,7 @@ export class Playground {
     const { session, picture } = this.current;
     const past = cutAt(session, picture, this.micros);
     this.say("");
-    await this.load(withMove(past, step), (next) => originOf(next) + past.lasts_us);
+    await this.load(withMove(past, step), { timeOf: (next) => originOf(next) + past.lasts_us, hasSamePast: true });
   }
 
   /** @param {string} name @param {string} value */
@@ -266,13 +286,15 @@ export class Playground {
     if (name === RELEASE || value === (picture.switches.find((one) => one.name === name)?.in_file ?? "")) delete set[name];
     const next = { ...base, era: name === RELEASE ? value : base.era, set };
     const hasPast = picture.actions.length > 0 || Boolean(this.current.costs?.records.length);
-    const offset = this.micros - originOf(picture);
-    this.say("");
-    await this.load(next, (other) => (hasPast ? this.replayTime(other) : originOf(other) + Math.max(0, offset))).catch((error) => {
-      throw new Error(`These faults cannot be played with ${name} ${value}: ${messageOf(error)}`);
+    const offset = Math.max(0, this.micros - originOf(picture));
+    const time = hasPast ? { near: replayTime(picture), timeOf: replayTime } : { timeOf: (/** @type {Picture} */ other) => originOf(other) + offset };
+    await this.load(next, time).catch((error) => {
+      throw new Error(`This run cannot be played with ${name} ${value}: ${messageOf(error)}`);
     });
-    this.before = hasPast ? { era: session.era, set: session.set } : null;
+    const isChanged = next.era !== base.era || JSON.stringify(next.set) !== JSON.stringify(base.set);
+    this.before = hasPast && isChanged ? { era: base.era, set: base.set } : null;
     patch(this.comparison, []);
+    this.say(hasPast ? `The same run plays again, with ${name} ${value}.` : "", "plain");
     this.setPlaying(true);
   }
 
@@ -281,15 +303,14 @@ export class Playground {
     this.before = null;
     patch(this.comparison, []);
     this.say("");
-    await this.load(session, (picture) => this.replayTime(picture));
+    await this.load(session, { near: beginOf(this.current.picture), timeOf: replayTime });
+    this.judge.beginAttempt();
     this.setPlaying(true);
   }
 
   async showSolution() {
     const solution = this.challenge?.challenge.solution;
-    if (!this.challenge || !solution) return;
-    this.challenge.isShown = !this.challenge.isSolved;
-    await this.restart({ ...freshSession(this.opening), ...solution, era: solution.era ?? this.opening.era });
+    if (solution) await this.restart({ ...freshSession(this.opening), ...solution, era: solution.era ?? this.opening.era, is_solution: true });
   }
 
   /** Returns the session as a scenario file. @returns {Promise<{ text: string, hash: string }>} */
@@ -353,6 +374,7 @@ export class Playground {
   /** @param {boolean} isPlaying */
   setPlaying(isPlaying) {
     this.isPlaying = isPlaying;
+    this.isStuck &&= !isPlaying;
     this.playButton.textContent = isPlaying ? "Freeze" : "Play";
     this.diagram.packets.setMoving(isPlaying);
     this.draw();
@@ -372,13 +394,13 @@ export class Playground {
     const [from, until] = picture.window_us;
     const isEnding = this.micros > run.ends - AHEAD && session.lasts_us < LONGEST_SESSION;
     const isOutside = this.micros < from || (this.micros > until - AHEAD && until < run.ends);
-    if (this.pendingActions > 0 || !(isOutside || (isEnding && this.isPlaying))) return;
-    this.enqueue(() => this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session), false);
+    if (this.pendingActions > 0 || this.isStuck || !(isOutside || (isEnding && this.isPlaying))) return;
+    this.enqueue(() => this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session, { hasSamePast: true }), false);
   }
 
   /** @param {number} elapsed the real milliseconds since the last frame */
   advance(elapsed) {
-    if (this.isPlaying || this.notice.hidden) this.keepCovered();
+    this.keepCovered();
     if (!this.isPlaying || this.isHeld) return;
     const { run, episodes, picture } = this.current;
     const since = run.eventAt(this.micros);
@@ -388,7 +410,7 @@ export class Playground {
     this.micros = Math.max(this.micros, Math.min(micros, run.ends, picture.window_us[1]));
     this.seen = Math.max(this.seen, this.micros);
     const event = run.eventAt(this.micros);
-    if (event !== this.drawn.event || performance.now() - this.drawn.at >= INTERVALS.drawing) this.draw();
+    if (event !== this.drawn.event || performance.now() - this.drawn.at >= DRAWING_INTERVAL) this.draw();
     this.diagram.packets.sendRecent(this.context, since, () => travel);
     if (this.micros >= run.ends && this.current.session.lasts_us >= LONGEST_SESSION) {
       this.say(`A session ends after ${LONGEST_SESSION / 60e6} minutes. Go back in time, or start again.`);
@@ -396,42 +418,13 @@ export class Playground {
     }
   }
 
-  /** Has Trial's checks judge the run up to the shown moment, again and again. */
-  async keepJudging() {
-    let judged = "";
-    for (;;) {
-      const began = performance.now();
-      const { session, picture } = this.current;
-      const request = requestOf(this.file, cutAt(session, picture, this.micros));
-      if (JSON.stringify(request) !== judged) {
-        judged = JSON.stringify(request);
-        /** @type {import("./session.js").Judgement | null} */
-        const judgement = await answerTo(this.secondClerk, { do: "judge", session: request }).catch(() => null);
-        this.showJudgement(judgement);
-      }
-      // A long session takes longer to judge, and must not keep a core busy.
-      await new Promise((resolve) => setTimeout(resolve, Math.max(INTERVALS.judgement, 4 * (performance.now() - began))));
-    }
-  }
-
-  /** @param {import("./session.js").Judgement | null} judgement null if the run could not be judged */
-  showJudgement(judgement) {
-    this.challenge?.show(judgement);
-    patch(this.findings, [
-      !judgement && h("p", { class: "finding" }, "This moment is not judged, because Trial has not answered."),
-      judgement && judgement.violates.length > 0 && h("p", { class: "finding bad" }, `Kafka has broken a promise: ${judgement.violates.join(", ")}.`),
-      judgement && judgement.damage.length > 0 && h("p", { class: "finding" }, `So far, ${judgement.damage.join(", and ")}.`),
-      ...(judgement?.missed ?? []).map((step) => h("p", { class: "finding" }, `This step is impossible in this run, or its condition stays false: \`${JSON.stringify(step)}\``)),
-    ]);
-  }
-
   /** @returns {import("../run.js").ViewContext} */
   get context() {
-    const { run } = this.current;
+    const { run, picture } = this.current;
     const event = run.eventAt(this.micros);
     const partition = run.trace.partitions.find(({ name }) => name === this.partition);
     const cells = Math.max(2, Math.min(6, Math.floor(this.diagram.element.clientWidth / run.ofKind("broker").length / 64)));
-    const hands = handsAt(this.opening, run, event);
+    const hands = handsAt(this.opening, run, event, picture.actions);
     // A batch that was added or removed stands out for a moment.
     const since = run.eventAt(this.micros - 300e3);
     return { run, event, micros: this.micros, since, meant: new Set(), draws: (part) => part !== "offsets", partition, group: undefined, record: undefined, cells, hands };
@@ -442,22 +435,31 @@ export class Playground {
     const { context, micros } = this;
     const { session, picture, run, news, costs } = this.current;
     const begins = Math.min(beginOf(picture), micros);
-    const sentence = sentenceAt(context, { news, waits: costs?.waits ?? [], actions: picture.actions });
-    const [timer] = runningTimers(context);
-    // The clock does not hurry before the learner has had the chance to act, or while they aim.
-    const isAiming = this.diagram.element.querySelector(".is-up:hover .buttons") !== null;
-    const isFirstMoveDue = this.challenge !== null && this.opening.faults.length > 0 && session.moves.length === 0;
+    const { actions } = picture;
+    const sentence = sentenceAt(context, { news, costs, actions });
+    const timer = countdownFor(context, sentence);
     const isWaiting = sentence.kind === "wait" || (sentence.kind === "state" && timer !== undefined);
-    const factor = isWaiting && !isAiming && !isFirstMoveDue ? speedUp(timer, micros) : 0;
+    // The clock does not hurry before the learner has had the chance to act, or while they aim.
+    const isFirstMoveDue = this.challenge !== null && this.opening.faults.length > 0 && session.moves.length === 0;
+    let factor = isWaiting && !isFirstMoveDue ? speedUp(timer, micros) : 0;
+    if (performance.now() < this.aimsUntil) factor = Math.min(factor, 1);
     this.drawn = { event: context.event, at: performance.now(), speedUp: factor };
 
     patch(this.sentence, [sentence.text]);
-    patch(this.timers, [...countdowns(context, 1).slice(0, 1), factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`)]);
-    patch(this.alerts, alerts(context));
+    patch(this.timers, [timer?.element, factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`)]);
     patch(this.clock, [inTenths(micros)]);
-    this.axis.show({ begins, ends: run.ends, micros, seen: this.seen }, picture.actions, costs);
-    const cards = cardsAt(picture.actions, costs, { begins, micros }).filter(Boolean);
+    this.axis.show({ begins, ends: run.ends, micros, seen: this.seen }, actions, costs);
+    const cards = cardsAt({ run, actions, costs }, { begins, micros });
     patch(this.cards, cards.length > 0 ? cards : [h("p", { class: "empty" }, "After each fault, a card here shows who waited and why, and which records were lost or repeated.")]);
     this.diagram.show(context);
+    const aimed = this.diagram.element.querySelector(".buttons [title]:is(:hover, :focus-visible)");
+    patch(this.instruction, [aimed ? `${aimed.textContent}: ${aimed.getAttribute("title")}` : instructionFor(this.opening)]);
+    patch(this.caption, [this.captionOf(run)]);
+  }
+
+  /** Explains what the brokers' boxes show. @param {Run} run */
+  captionOf(run) {
+    if (isGrouped(run)) return `Roles and lines are those of ${this.partition}; the counts are of partitions that a broker leads and follows`;
+    return `#7: an offset, coloured by leader epoch${run.trace.partitions.length > 3 ? `; only ${this.partition} is drawn` : ""}`;
   }
 }

@@ -78,8 +78,24 @@ function newsOfOwner(run, { node, owns }) {
 /** @param {import("./session.js").RecordCost[]} records @returns {News[]} */
 function newsOfRecords(records) {
   return records.flatMap(({ kind, at_us: at, partition, reason }) => {
-    if (kind === "lost") return { at, rank: RANKS.records, text: `${partition} has lost acknowledged records: ${reason}.` };
+    if (kind === "lost") return { at, rank: RANKS.records, text: `${partition} has lost records: ${reason}.` };
     return kind === "skipped" ? { at, rank: RANKS.records, text: `Records of ${partition} are skipped: ${reason}.` } : [];
+  });
+}
+
+/** @param {Run} run @param {import("../run.js").Group} group */
+function newsOfGroup(run, { name, state }) {
+  return newsOfChanges(run, state, (before, now) => {
+    const gone = before?.members.find(([node]) => node !== null && now?.members.every(([other]) => other !== node))?.[0];
+    return typeof gone === "number" ? [RANKS.process, `${run.name(gone)} is no longer a member of group ${name}.`] : undefined;
+  });
+}
+
+/** @param {Run} run @param {import("../run.js").Transaction} transaction */
+function newsOfTransaction(run, { id, state }) {
+  return newsOfChanges(run, state, (before, now) => {
+    const isAborted = now?.state === "CompleteAbort" && before?.state === "PrepareAbort";
+    return isAborted ? [RANKS.leader, `The transaction of ${id} is aborted: consumers with read_committed skip its records.`] : undefined;
   });
 }
 
@@ -112,6 +128,8 @@ export function newsOf(run, picture, costs) {
     ...newsOfLinks(run),
     ...partitions.flatMap((partition) => newsOfPartition(run, partition)),
     ...owners.flatMap((owner) => newsOfOwner(run, owner)).filter(({ at }) => at > beginOf(picture) + FIRST_ASSIGNMENT),
+    ...run.trace.groups.flatMap((group) => newsOfGroup(run, group)),
+    ...run.trace.transactions.flatMap((transaction) => newsOfTransaction(run, transaction)),
     ...run.trace.shares.flatMap((share) => newsOfShare(run, share)),
     ...newsOfRecords(costs?.records ?? []),
   ];

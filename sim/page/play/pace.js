@@ -1,6 +1,7 @@
 // How fast the clock of the playground runs. It slows down while a record travels, so that each message can be seen in
 // its true order, and it speeds up during a long wait.
 
+import { countdown, countdownOf, dependsOn, runningTimers } from "../countdowns.js";
 import { TRAVEL } from "../packets.js";
 
 /** A time during which the clock is slow. `rate` is in virtual microseconds per real millisecond. @typedef {{ from: number, until: number, rate: number }} Episode */
@@ -43,8 +44,25 @@ export function episodesOf(run) {
 }
 
 /**
+ * Returns the countdown that belongs to a sentence. If the sentence names a part of a wait that a setting decides, that
+ * is the timer of this setting, or else the part itself.
+ * @param {import("../run.js").ViewContext} context
+ * @param {import("./sentence.js").Sentence} sentence
+ * @returns {{ ends_us: number, length_us: number, element: HTMLElement } | undefined}
+ */
+export function countdownFor(context, { period }) {
+  const setting = period?.part.setting;
+  const timer = runningTimers(context).find((one) => !setting || dependsOn(one, setting.name));
+  if (timer) return { ...timer, element: countdownOf(context, timer) };
+  // A part that lasts until the run ends has no known end.
+  if (!period || !setting || period.until >= context.run.ends || period.until <= context.micros) return undefined;
+  const time = { left: period.until - context.micros, length: period.until - period.from };
+  return { ends_us: period.until, length_us: time.length, element: countdown("part", time, "until this part of the wait ends", `depends on ${setting.name}=${setting.value}`) };
+}
+
+/**
  * Returns by which factor a wait passes faster than real time.
- * @param {{ ends_us: number, length_us: number } | undefined} timer the countdown that ends first
+ * @param {{ ends_us: number, length_us: number } | undefined} timer its countdown
  * @param {number} micros
  */
 export function speedUp(timer, micros) {

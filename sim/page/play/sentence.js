@@ -2,8 +2,15 @@
 
 import { after } from "../run.js";
 import { few, grouped } from "../dom.js";
+import { countOf } from "./cards.js";
+import { IN_FLIGHT, periodsOf } from "./causes.js";
 
 /** @typedef {import("./session.js").ClientWait} ClientWait */
+/** @typedef {import("./session.js").RecordCost} RecordCost */
+/**
+ * A sentence tells a change, a wait or only the state. For a wait of a client, `period` is the part that it names.
+ * @typedef {{ text: string, kind: "news" | "wait" | "state", period?: { from: number, until: number, part: import("./session.js").Part } }} Sentence
+ */
 
 /** A change is told for this many virtual microseconds. */
 const NEWS_LASTS = 1.5e6;
@@ -11,6 +18,8 @@ const NEWS_LASTS = 1.5e6;
 const TOGETHER = 200e3;
 /** A part of a wait that is shorter than this many microseconds passes before it can be read. */
 const SHORTEST_PART = 300e3;
+/** A reader counts as repeating its work for this many microseconds after it has processed a record again. */
+const REPEATING = 3e6;
 
 /** @param {import("./news.js").News[]} news @param {number} micros */
 function latestNews(news, micros) {
@@ -20,28 +29,22 @@ function latestNews(news, micros) {
 }
 
 /**
- * Returns the periods of a wait, each with its part.
- * @param {ClientWait} wait
- */
-export function periodsOf({ periods, parts, began_us: began, lasted_us: lasted }) {
-  return periods.map(([from, part], index) => ({ from, until: periods[index + 1]?.[0] ?? began + lasted, part: parts[part] }));
-}
-
-/**
- * Describes a wait that is in progress. It prefers one that began after the latest fault, and then that of a producer.
+ * Describes a wait that is in progress. It prefers one that began with the latest fault, then that of a producer, and
+ * then the longest, which the card names too.
  * @param {ClientWait[]} waits
  * @param {number} since the time of the latest fault
  * @param {number} micros
+ * @returns {Sentence | undefined}
  */
 function currentWait(waits, since, micros) {
-  const weight = (/** @type {ClientWait} */ wait) => (wait.began_us >= since ? 2 : 0) + (wait.kind === "write-wait" ? 1 : 0);
+  const weight = (/** @type {ClientWait} */ wait) => (wait.began_us + IN_FLIGHT >= since ? 2 : 0) + (wait.kind === "write-wait" ? 1 : 0);
   const running = waits.filter(({ began_us: began, lasted_us: lasted }) => began <= micros && micros < began + lasted);
-  const wait = running.sort((one, other) => weight(other) - weight(one))[0];
+  const wait = running.sort((one, other) => weight(other) - weight(one) || other.lasted_us - one.lasted_us)[0];
   if (!wait) return undefined;
   const readable = periodsOf(wait).filter(({ from, until }) => until - from >= SHORTEST_PART);
   const period = readable.filter(({ from }) => from <= micros).at(-1) ?? periodsOf(wait).find(({ until }) => until > micros);
-  const subject = wait.waiter.replace(/^group /, "Group ");
-  return period ? `${subject} is waiting: ${period.part.text}.` : `${subject} is waiting for ${wait.partition}.`;
+  const subject = wait.kind === "write-wait" ? `Writes to ${wait.partition} wait` : `Records of ${wait.partition} wait for ${wait.waiter}`;
+  return { text: period ? `${subject}: ${period.part.text}.` : `${subject}.`, kind: "wait", period };
 }
 
 /** @param {string[]} names */
@@ -53,11 +56,27 @@ function startingBrokers({ run, event }) {
   const hasRestarted = (/** @type {number} */ node) => run.trace.nodes[node].life.some(([at, status]) => at <= event && status === "down");
   const starting = [...grouped(assigned, ({ node }) => node)].filter(([node, own]) => hasRestarted(node) && own.every((replica) => run.part(replica, event).part === "neither"));
   const names = starting.map(([node]) => run.name(node));
-  return names.length > 0 && `${listed(names)} ${names.length === 1 ? "has started, and waits" : "have started, and wait"} for a role from the controller.`;
+  return names.length > 0 && `${listed(names)} ${names.length === 1 ? "has started, and waits" : "have started, and wait"} to be accepted by the controller.`;
 }
 
-/** Describes the state of the cluster. @param {import("../run.js").ViewContext} context */
-function stateOfCluster({ run, event }) {
+/**
+ * Describes a group that repeats its work, or that has no stable assignment.
+ * @param {import("../run.js").ViewContext} context
+ * @param {RecordCost[]} records
+ */
+function troubledGroup({ run, event, micros }, records) {
+  const repeated = records.find(({ kind, at_us: at }) => kind === "repeated" && at <= micros && at > micros - REPEATING);
+  if (repeated) return `Records of ${repeated.partition} are processed again: ${repeated.reason}.`;
+  const rebalancing = run.trace.groups.find(({ state }) => after(state, event)?.state === "PreparingRebalance");
+  return rebalancing && `Group ${rebalancing.name} is rebalancing: its coordinator waits for the members to join.`;
+}
+
+/**
+ * Describes the state of the cluster.
+ * @param {import("../run.js").ViewContext} context
+ * @param {RecordCost[]} records
+ */
+function stateOfCluster({ run, event, micros }, records) {
   const { nodes, partitions, cuts } = run.trace;
   const sentences = [];
   for (const status of ["down", "paused"]) {
@@ -68,6 +87,8 @@ function stateOfCluster({ run, event }) {
   const existing = partitions.filter(({ agreed }) => after(agreed, event));
   const leaderless = existing.filter((partition) => run.leader(partition, event) === null).map(({ name }) => name);
   const isFull = existing.every(({ agreed }) => after(agreed, event)?.isr.length === after(agreed, event)?.assigned.length);
+  const lost = countOf(records.filter(({ kind, at_us: at }) => kind === "lost" && at <= micros));
+  if (lost > 0) sentences.push(`${lost} ${lost === 1 ? "record is" : "records are"} lost`);
   if (leaderless.length > 0) sentences.push(`no leader is running for ${listed(leaderless)}`);
   else if (sentences.length > 0) sentences.push("every partition has a running leader");
   else return isFull ? "Every partition has a leader, and all its replicas are in sync." : "Every partition has a leader, but some replicas are not in sync.";
@@ -77,16 +98,17 @@ function stateOfCluster({ run, event }) {
 }
 
 /**
- * Returns the sentence for a moment, and whether it tells a change, a wait or only the state.
+ * Returns the sentence for a moment.
  * @param {import("../run.js").ViewContext} context
- * @param {{ news: import("./news.js").News[], waits: ClientWait[], actions: import("./session.js").Action[] }} history
- * @returns {{ text: string, kind: "news" | "wait" | "state" }}
+ * @param {{ news: import("./news.js").News[], costs: import("./session.js").Costs | null, actions: import("./session.js").Action[] }} history
+ * @returns {Sentence}
  */
-export function sentenceAt(context, { news, waits, actions }) {
+export function sentenceAt(context, { news, costs, actions }) {
   const { micros } = context;
   const change = latestNews(news, micros);
   if (change) return { text: change, kind: "news" };
-  const wait = currentWait(waits, actions.filter(({ at_us: at }) => at <= micros).at(-1)?.at_us ?? 0, micros);
-  const text = wait ?? startingBrokers(context);
-  return text ? { text, kind: "wait" } : { text: stateOfCluster(context), kind: "state" };
+  const wait = currentWait(costs?.waits ?? [], actions.filter(({ at_us: at }) => at <= micros).at(-1)?.at_us ?? 0, micros);
+  if (wait) return wait;
+  const text = startingBrokers(context) || troubledGroup(context, costs?.records ?? []);
+  return text ? { text, kind: "wait" } : { text: stateOfCluster(context, costs?.records ?? []), kind: "state" };
 }

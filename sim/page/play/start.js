@@ -2,7 +2,7 @@
 // a healthy cluster.
 
 import { h } from "../dom.js";
-import { unpacked } from "./address.js";
+import { keptSession, unpacked } from "./address.js";
 import { Clerk } from "./clerk.js";
 import { fetchFile, messageOf } from "./files.js";
 import { Playground } from "./learn.js";
@@ -33,7 +33,7 @@ async function start(address) {
     const clerk = new Clerk();
     const file = await chosenFile(clerk, address);
     const playground = new Playground(clerk, file, await answerTo(clerk, { do: "open", subject: file }));
-    await playground.begin(JSON.parse(address.get("session") ?? "null"));
+    await playground.begin(keptSession(file.text));
   } catch (error) {
     status.replaceChildren(h("h1", {}, "This scenario cannot be played"), h("p", { role: "alert" }, messageOf(error)), h("a", { href: `#open=${HANDS_ON}` }, "Open a healthy cluster"));
     document.body.replaceChildren(status);

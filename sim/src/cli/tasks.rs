@@ -5,8 +5,8 @@ pub(super) const TASKS: &[(&str, &[(&str, &str)])] = &[
     (
         "Start here",
         &[
-            ("play", "Break a running cluster by hand, in your browser"),
             ("run", "Print the story of a scenario, and check its verdicts"),
+            ("play", "Break a running cluster by hand, in your browser"),
             ("new", "Create a scenario with your cluster and an incident"),
             ("view", "Write a run as a web page, a trace or a diagram"),
             ("replay", "Repeat a failing trial or a recorded session"),

@@ -132,7 +132,8 @@ fn every_example_of_every_help_runs_in_an_empty_folder() {
             }
             let mut arguments: Vec<&str> = words.iter().map(String::as_str).collect();
             // `init` needs a project, and tests/suite/init.rs gives it one.
-            if arguments[0] == "init" || SLOW.contains(&arguments[0]) && !size::is_full() {
+            // `play` runs until it is stopped, and sim/page/check/play.test.js does that.
+            if ["init", "play"].contains(&arguments[0]) || SLOW.contains(&arguments[0]) && !size::is_full() {
                 arguments.push("--help");
             }
             // Exit code 1 is accepted: it means that a scenario failed or that a bug was found.

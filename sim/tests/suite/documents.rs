@@ -201,7 +201,7 @@ fn the_counts_in_the_readme_are_true() {
         format!("and {} [checked properties]", trial::checkers::PROPERTIES.len()),
         format!("About {} [rules]", nearest_hundred(Rules::list().len())),
         format!("of the {} safety checks that Trial models", SafetyCheck::all().count()),
-        format!("(docs/tour.md) has {lessons} as slides"),
+        format!("(docs/tour.md) of {lessons} lessons"),
         format!("[{confirmed_flaws} flaws of Kafka"),
         format!("[{}]", confirmed.replace("of these", "of")),
     ];

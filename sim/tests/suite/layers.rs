@@ -89,7 +89,6 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["report"],
     &["host"],
     &["gateway"],
-    &["play"],
     &["harness/plan"],
     &["harness/history"],
     &["harness/checks"],

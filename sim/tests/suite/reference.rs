@@ -200,7 +200,15 @@ fn key_list(schema: &Value, argument: &Value, indent: &str) -> String {
 /// without a description are omitted. For any other type, returns an empty string.
 fn value_list(schema: &Value, part: &Value, indent: &str) -> String {
     let mut text = String::new();
-    for form in alternatives(schema, part) {
+    let forms = alternatives(schema, part);
+    // Steps and conditions have pages of their own.
+    if ["Step", "Condition"]
+        .iter()
+        .any(|kind| forms.contains(&alternatives(schema, &schema["$defs"][kind])[0]))
+    {
+        return text;
+    }
+    for form in forms {
         let about = description(form);
         if about.is_empty() || is_older_name(form) {
             continue;
@@ -271,8 +279,20 @@ fn older_names(schema: &Value) -> String {
 fn the_page_of_keys_matches_the_schema() {
     let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
     let mut body = format!("\n## Scenario\n\n{}", key_list(&schema, &schema, ""));
-    let objects =
-        ["Cluster", "Topic", "Client", "Network", "Disks", "CpuCosts", "RequestCost", "WhatIf", "Verdict"];
+    let objects = [
+        "Cluster",
+        "Topic",
+        "Client",
+        "Network",
+        "Disks",
+        "CpuCosts",
+        "RequestCost",
+        "WhatIf",
+        "Challenge",
+        "Goal",
+        "Solution",
+        "Verdict",
+    ];
     for name in objects {
         let part = &schema["$defs"][name];
         let text = format!("{}\n\n{}", description(part), key_list(&schema, part, ""));

@@ -334,7 +334,10 @@ fn every_about_line_fits_the_width_of_a_story() {
 fn every_story_names_the_view_and_the_moment_of_its_point() {
     let without_a_point = ["scenarios/reference.json", "scenarios/tour/hands-on.json"];
     let lacks_it = |(name, text): &(String, String)| {
-        !text.contains(r#"{ "show": "#) && !without_a_point.contains(&name.as_str())
+        // The learner plays the steps that make the point of a challenge.
+        let has_a_point =
+            !without_a_point.contains(&name.as_str()) && !name.starts_with("scenarios/challenges/");
+        has_a_point && !text.contains(r#"{ "show": "#)
     };
     let found = files("scenarios", "json").into_iter().filter(lacks_it).map(|(name, _)| name);
     nothing(found.collect(), "without a `show` step");

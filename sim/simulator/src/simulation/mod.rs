@@ -126,7 +126,7 @@ pub struct World {
     pub(crate) unmet_steps: Vec<UnmetStep>,
     /// The time of the first fault or operation after the start. The waits that ended earlier are part of the set-up.
     pub(crate) incident_began: Option<Time>,
-    /// `None` unless the run is repeated to explain a wait.
+    /// Empty unless the run is repeated to explain its waits.
     wait_traces: Vec<WaitTrace>,
     /// `None` unless a test has asked for it.
     application_log: Option<Vec<application_log::Entry>>,

@@ -43,6 +43,9 @@ pub(super) fn costs(prepared: &Prepared, played: &Played) -> Result<Value, Probl
 fn describe_wait(DividedWait { wait, parts, periods }: &DividedWait, result: &RunResult) -> Value {
     let nodes = &result.world.nodes;
     let mut data = wait_json(wait, &in_words(wait, nodes), parts);
+    for (index, part) in parts.iter().enumerate() {
+        data["parts"][index]["fault_us"] = json!(part.intervention.as_ref().map(|fault| fault.at.0));
+    }
     data["periods"] = periods.iter().map(|(began, part)| json!([began.0, part])).collect();
     data["waiter"] = match &wait.waiter {
         Waiter::Producer { node, .. } => nodes.name(*node).into(),

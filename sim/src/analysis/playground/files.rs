@@ -31,6 +31,7 @@ const WRITTEN: &[(&str, &str)] = page_files![
     "play/address.js",
     "play/axis.js",
     "play/cards.js",
+    "play/causes.js",
     "play/challenge.js",
     "play/clerk.js",
     "play/comparison.js",
@@ -46,6 +47,7 @@ const WRITTEN: &[(&str, &str)] = page_files![
     "play/files.js",
     "play/hands.js",
     "play/index.html",
+    "play/judge.js",
     "play/learn.css",
     "play/learn.js",
     "play/news.js",
@@ -74,10 +76,15 @@ pub(super) fn paths() -> Vec<String> {
     paths
 }
 
+/// Returns the text of a file that needs no work, or `None` if there is no such file with this path.
+pub fn written(path: &str) -> Option<&'static str> {
+    WRITTEN.iter().find(|(known, _)| *known == path).map(|(_, text)| *text)
+}
+
 /// Returns the text of a file, or `None` if no file has this path. The page of a lesson is made by running it.
 pub fn file(path: &str) -> Result<Option<String>, Problem> {
-    if let Some((_, text)) = WRITTEN.iter().find(|(known, _)| *known == path) {
-        return Ok(Some((*text).to_owned()));
+    if let Some(text) = written(path) {
+        return Ok(Some(text.to_owned()));
     }
     if path == RUN_PAGE {
         return Ok(Some(page::page(&Value::Null)));

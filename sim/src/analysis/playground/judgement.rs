@@ -2,6 +2,8 @@
 
 use super::session::{AFTERWARDS, Prepared, Session, for_each_missed, wait};
 use serde_json::{Value, json};
+use simulator::observers::checkers::PROPERTIES;
+use simulator::observers::checkers::findings::Property;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::played::{GoalState, Observe, Played};
 use simulator::simulation::figures::Damage;
@@ -15,20 +17,16 @@ pub(super) fn judge(session: &Session) -> Result<Value, Problem> {
         missed.push(json!(step))
     });
     let Played { result, goals, .. } = played;
-    // A wait that has just begun, or a loss that the next election causes, must not pass as a success.
-    let mut is_solved = are_all_met(&goals);
-    if is_solved {
-        let mut longer = session.clone();
-        wait(&mut longer.steps, AFTERWARDS);
-        is_solved = are_all_met(&play(&longer.prepare()?)?.goals);
-    }
+    let is_solved = are_all_met(&goals) && stays_solved(session)?;
     let name = |state: &GoalState| match state {
         GoalState::Met => "met",
         GoalState::Open => "open",
         GoalState::Failed => "failed",
     };
+    let is_violated = |property: &&Property| result.verdict.violates.iter().any(|name| name == property.name);
+    let describe = |property: &Property| json!({ "name": property.name, "text": property.broken });
     Ok(json!({
-        "violates": result.verdict.violates,
+        "violates": Value::from_iter(PROPERTIES.iter().filter(is_violated).map(describe)),
         "damage": Value::from_iter(result.damage().into_iter().filter(is_not_a_cost).map(Damage::in_words)),
         "goals": Value::from_iter(goals.iter().map(name)),
         "missed": missed,
@@ -36,10 +34,11 @@ pub(super) fn judge(session: &Session) -> Result<Value, Problem> {
     }))
 }
 
-/// Returns whether the waits and the records of a session's costs leave a kind of damage out.
+/// Returns whether the costs of a session leave out a kind of damage that is worth telling. Every pause of a producer
+/// leaves records unsent, and every outage has moments without a leader or a result.
 fn is_not_a_cost(damage: &Damage) -> bool {
-    !damage.is_final_state()
-        && !matches!(damage, Damage::FailedSends | Damage::ProcessedAgain | Damage::Skipped)
+    use Damage::*;
+    !matches!(damage, FailedSends | ProcessedAgain | Skipped | NeverSent | Leaderless | Unanswered)
 }
 
 fn play(prepared: &Prepared) -> Result<Played, Problem> {
@@ -47,6 +46,19 @@ fn play(prepared: &Prepared) -> Result<Played, Problem> {
     prepared.play(Observe { goals, first_judged_step: prepared.setup, ..Observe::default() })
 }
 
-fn are_all_met(goals: &[GoalState]) -> bool {
+/// Returns whether the goals are still met after a while. A wait that has just begun, or a loss that the next election
+/// causes, must not pass as a success.
+fn stays_solved(session: &Session) -> Result<bool, Problem> {
+    let mut longer = session.clone();
+    wait(&mut longer.steps, AFTERWARDS);
+    Ok(are_all_met(&goals_after(&longer)?))
+}
+
+/// Returns the state of each goal at the end of a session.
+pub(super) fn goals_after(session: &Session) -> Result<Vec<GoalState>, Problem> {
+    Ok(play(&session.prepare()?)?.goals)
+}
+
+pub(super) fn are_all_met(goals: &[GoalState]) -> bool {
     !goals.is_empty() && goals.iter().all(|state| *state == GoalState::Met)
 }

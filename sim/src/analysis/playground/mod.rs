@@ -219,4 +219,6 @@ fn in_json(problem: &Problem) -> Value {
 }
 
 #[cfg(test)]
+mod session_tests;
+#[cfg(test)]
 mod tests;

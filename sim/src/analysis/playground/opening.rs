@@ -1,20 +1,19 @@
 //! The request `open`: what the page needs to know about a scenario file before it plays it.
 
-use super::session::{AFTERWARDS, Prepared, Session};
+use super::judgement::{are_all_met, goals_after};
+use super::session::{AFTERWARDS, Prepared, Session, wait};
 use super::subject::Subject;
 use crate::analysis::view::tour;
-use kafka::time::{Micros, Time};
+use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::scenarios::check::challenge::is_liveness;
 use simulator::scenarios::eras;
-use simulator::scenarios::grammar::challenge::{Challenge, FaultKind, Solution};
+use simulator::scenarios::grammar::challenge::{Challenge, FaultKind, Goal, Solution};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::played::Observe;
+use simulator::scenarios::run::played::GoalState;
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Setting, Span};
-
-/// A scenario with faults starts to play this long before the first one.
-const LEAD_IN: Micros = Micros(3_000_000);
 
 pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
     let prepared = Session { subject: subject.clone(), ..Session::default() }.prepare()?;
@@ -24,28 +23,59 @@ pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
     Ok(json!({
         "title": scenario.title,
         "about": scenario.about.join(" "),
-        "notes": prepared.file.warnings(),
+        "notes": notes(subject, &prepared)?,
         "era": prepared.file.eras[0].to_string(),
         "releases": releases(subject, &prepared),
         "faults": faults,
         "nodes": challenge.map(|challenge| &challenge.nodes).filter(|nodes| !nodes.is_empty()),
         "keeps": prepared.keeps,
         "lasts_us": prepared.last_wait.max(AFTERWARDS).0,
-        "opens_us": opening_time(&prepared)?.0,
         "challenge": challenge.map(|challenge| describe(challenge, &prepared, &subject.name)),
     }))
 }
 
-/// Returns the time from which the page plays: shortly before the file's first fault, or else after its steps.
-fn opening_time(prepared: &Prepared) -> Result<Time, Problem> {
-    let window = Time::ZERO..Time::ZERO;
-    let played = prepared.play(Observe { window: Some(window), ..Observe::default() })?;
-    let setup_ends = played.step_times.get(prepared.setup).copied().unwrap_or(played.result.ended);
-    let first_fault = played.actions.iter().map(|action| action.at).find(|at| *at >= setup_ends);
-    Ok(match first_fault {
-        Some(at) if prepared.challenge().is_none() => Time(at.0.saturating_sub(LEAD_IN.0)),
-        _ => setup_ends,
-    })
+/// Returns what the author of the file should know.
+///
+/// # Errors
+/// If the file's challenge is decided before the learner has acted.
+fn notes(subject: &Subject, prepared: &Prepared) -> Result<Vec<String>, Problem> {
+    let mut notes = prepared.file.warnings();
+    let mut liveness = prepared.file.scenario().in_force.clone();
+    liveness.retain(|name| is_liveness(name));
+    if !liveness.is_empty() {
+        let names = liveness.join(", ");
+        notes.push(format!(
+            "Not judged here, because this run has no end: {names}. `trial run` judges the file."
+        ));
+    }
+    let Some(challenge) = prepared.challenge() else { return Ok(notes) };
+    let untouched = goals_after(&Session { subject: subject.clone(), ..Session::default() })?;
+    let is_decided = |(goal, state): &(&Goal, &GoalState)| match state {
+        GoalState::Failed => true,
+        GoalState::Met => !goal.causes.is_empty() || are_all_met(&untouched),
+        GoalState::Open => false,
+    };
+    if let Some((goal, _)) = challenge.goals.iter().zip(&untouched).find(is_decided) {
+        return Err(Problem::new(format!("the scenario's own steps decide the goal \"{}\"", goal.say)).help(
+            "a challenge needs a goal that only the learner can reach, and none that has failed already",
+        ));
+    }
+    if let Some(solution) = &challenge.solution
+        && !are_all_met(&goals_after(&session_of(subject, solution))?)
+    {
+        notes.push(
+            "The `solution` of this challenge does not solve it within 30 s after its last step.".to_owned(),
+        );
+    }
+    Ok(notes)
+}
+
+fn session_of(file: &Subject, solution: &Solution) -> Session {
+    let set = solution.set.0.iter().map(|(name, Setting(value))| format!("{name}={value}")).collect();
+    let subject = Subject { era: solution.era.clone().unwrap_or_default(), set, ..file.clone() };
+    let mut steps = solution.steps.clone();
+    wait(&mut steps, AFTERWARDS);
+    Session { subject, keeps: None, steps }
 }
 
 /// Returns the releases that the learner can choose, newest first. Outside a challenge, that is the last patch release

@@ -9,7 +9,7 @@ use crate::analysis::view::trace::trace;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::played::{Observe, Played};
+use simulator::scenarios::run::played::{Action, Observe, Played};
 use simulator::scenarios::step::Step;
 
 /// The trace has the messages and timers of this much time. The page asks again before it has played them.
@@ -21,7 +21,11 @@ pub(super) fn play(session: &Session, from: Option<Time>, report: Tell<'_>) -> R
     let prepared = session.prepare()?;
     let window = from.map_or(Time::ZERO..Time::ZERO, |from| from..Time(from.0.saturating_add(WINDOW.0)));
     let played = prepared.play(Observe { window: Some(window.clone()), ..Observe::default() })?;
-    let actions = played.actions.iter().map(|it| json!({ "at_us": it.at.0, "text": it.heading }));
+    let actions = played.actions.iter().map(|action| {
+        let nodes = Vec::from_iter(action.nodes.iter().map(|node| node.0));
+        let Action { at, heading, verb, is_repair, .. } = action;
+        json!({ "at_us": at.0, "text": heading, "verb": verb, "nodes": nodes, "is_repair": is_repair })
+    });
     let mut picture = json!({
         "era": prepared.ready.eras[0].to_string(),
         "switches": switches(&prepared),
@@ -32,9 +36,8 @@ pub(super) fn play(session: &Session, from: Option<Time>, report: Tell<'_>) -> R
     if from.is_some() {
         picture["trace"] = trace(&ViewModel::of_state(&played.result));
     }
-    if !report(&picture) {
-        return Ok(Value::Null);
-    }
+    // The callback ends searches that take too long. The costs are no search, so its result does not apply.
+    report(&picture);
     costs::costs(&prepared, &played)
 }
 

@@ -1,18 +1,18 @@
 //! The records that a session has lost, repeated or skipped, each with the time at which that happened.
 
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use serde_json::{Value, json};
 use simulator::base::facts::EventId;
-use simulator::base::nodes::Nodes;
 use simulator::observers::checkers::accounts::audit::{AuditedRecord, RecordFate};
 use simulator::observers::checkers::accounts::consumed::Reader;
-use simulator::observers::checkers::accounts::ledger::{Outcome, Send};
+use simulator::observers::checkers::accounts::ledger::Outcome;
 use simulator::observers::consumption::ReaderFigures;
-use simulator::observers::timeline::{Cell, Replica, ReplicaRole, Timeline};
+use simulator::observers::timeline::{Cell, Replica, ReplicaRole, Series, Timeline};
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::scenarios::run::RunResult;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Consecutive records to which the same thing has happened.
 pub(super) struct RecordCost {
@@ -20,46 +20,87 @@ pub(super) struct RecordCost {
     kind: &'static str,
     at: Time,
     partition: TopicPartition,
-    /// The records as the page draws them: a value, or offsets such as `#7`. `None` if no log has ever had them.
+    /// The name that the story gives the records, if they have one of their own.
     name: Option<String>,
+    /// The offset of the first record. `None` if no log has ever had it.
+    offset: Option<Offset>,
     count: u64,
     /// A clause that says how it happened.
     reason: String,
+    /// For lost records, the leader that had appended them.
+    leader: Option<NodeId>,
 }
 
 impl RecordCost {
     pub fn json(&self) -> Value {
-        let RecordCost { kind, at, partition, name, count, reason } = self;
-        let partition = partition.to_string();
-        json!({ "kind": kind, "at_us": at.0, "partition": partition, "name": name, "count": count, "reason": reason })
+        json!({
+            "kind": self.kind,
+            "at_us": self.at.0,
+            "partition": self.partition.to_string(),
+            "name": self.name,
+            "offset": self.offset.map(|offset| offset.0),
+            "count": self.count,
+            "reason": self.reason,
+            "leader": self.leader.map(|node| node.0),
+        })
+    }
+}
+
+/// The copies of each batch in the logs, each with its broker, oldest first. A batch is identified by its partition,
+/// its first offset and its CRC.
+struct Copies<'a>(BTreeMap<(TopicPartition, Offset, u32), Vec<(NodeId, &'a Cell)>>);
+
+impl<'a> Copies<'a> {
+    fn new(timeline: &'a Timeline) -> Copies<'a> {
+        let mut copies: BTreeMap<_, Vec<(NodeId, &Cell)>> = BTreeMap::new();
+        for ((partition, node), replica) in &timeline.replicas {
+            for cell in &replica.log.cells {
+                copies
+                    .entry((*partition, cell.batch.base_offset, cell.batch.crc))
+                    .or_default()
+                    .push((*node, cell));
+            }
+        }
+        copies.values_mut().for_each(|all| all.sort_by_key(|(_, cell)| cell.from));
+        Copies(copies)
+    }
+
+    fn of(&self, partition: TopicPartition, batch: &BatchInfo) -> &[(NodeId, &'a Cell)] {
+        self.0.get(&(partition, batch.base_offset, batch.crc)).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether the log of a broker had a batch after an event.
+    fn had(&self, node: NodeId, partition: TopicPartition, batch: &BatchInfo, event: EventId) -> bool {
+        let mut own = self.of(partition, batch).iter().filter(|(holder, _)| *holder == node);
+        own.any(|(_, cell)| cell.from <= event && cell.until.is_none_or(|until| until > event))
     }
 }
 
 /// Lists the costs of a run that has recorded its timeline, oldest first.
 pub(super) fn all(result: &RunResult, readers: &[ReaderFigures]) -> Vec<RecordCost> {
     let timeline = result.world.moments.as_deref().expect("the run has recorded its timeline");
-    let mut costs = of_sends(result, timeline);
-    costs.extend(duplicates(timeline));
-    costs.extend(redeliveries(timeline));
-    for reader in readers {
-        costs.extend(repetitions(reader));
-        costs.extend(skips(reader, &result.world.nodes, timeline));
+    let mut costs = redeliveries(timeline);
+    costs.extend(readers.iter().flat_map(repetitions));
+    let has_skips = readers.iter().any(|reader| !reader.skips.offsets.is_empty());
+    let has_copies = timeline.details.batches.all.values().flatten().any(|batch| batch.duplicates.is_some());
+    // Most runs have nothing that needs the index.
+    if has_skips || has_copies || result.audit.losses().next().is_some() || result.figures.failed() > 0 {
+        let copies = Copies::new(timeline);
+        costs.extend(of_sends(result, timeline, &copies));
+        costs.extend(duplicates(timeline, &copies));
+        costs.extend(readers.iter().flat_map(|reader| skips(reader, result, timeline, &copies)));
     }
     costs.sort_by_key(|cost| cost.at);
     costs
 }
 
-fn offsets_in_words(first: Offset, count: u64) -> String {
-    if count == 1 { format!("#{first}") } else { format!("#{first}..#{}", first + (count as i64 - 1)) }
-}
-
 /// Lists the records that are lost, and those whose `send()` has failed.
-fn of_sends(result: &RunResult, timeline: &Timeline) -> Vec<RecordCost> {
+fn of_sends(result: &RunResult, timeline: &Timeline, copies: &Copies<'_>) -> Vec<RecordCost> {
     let mut costs = Vec::new();
     for (send, record) in result.world.checks.ledger.sends().zip(result.audit.records.all()) {
         let (kind, at, reason) = match (&record.fate, &send.outcome) {
             (RecordFate::Lost { declared, .. }, _) => {
-                let at = time_of_loss(send, &record, result.ended, timeline);
+                let at = time_of_loss(send.at + send.waited(result.ended), &record, timeline, copies);
                 ("lost", at, reason_of_loss(declared.and_then(DeclaredLoss::parse)).to_owned())
             }
             (_, Outcome::Failed(at, ..)) => {
@@ -67,12 +108,11 @@ fn of_sends(result: &RunResult, timeline: &Timeline) -> Vec<RecordCost> {
             }
             _ => continue,
         };
-        let first = record.offsets().map(|offsets| Offset(offsets.start));
-        let name = match record.is_named {
-            true => Some(record.name.to_string()),
-            false => first.map(|first| offsets_in_words(first, record.count)),
-        };
-        costs.push(RecordCost { kind, at, partition: record.partition, name, count: record.count, reason });
+        let offset = record.offsets().map(|offsets| Offset(offsets.start));
+        let name = record.is_named.then(|| record.name.to_string());
+        let AuditedRecord { partition, count, batch, .. } = record;
+        let leader = batch.and_then(|batch| Some(copies.of(partition, &batch).first()?.0));
+        costs.push(RecordCost { kind, at, partition, name, offset, count, reason, leader });
     }
     costs
 }
@@ -93,20 +133,21 @@ fn reason_of_loss(allowed_by: Option<DeclaredLoss>) -> &'static str {
 
 /// Returns when a replica without the record first became the leader. If none did after the record was acknowledged,
 /// the record was lost from the start.
-fn time_of_loss(send: &Send, record: &AuditedRecord, ended: Time, timeline: &Timeline) -> Time {
-    let acknowledged = send.at + send.waited(ended);
+fn time_of_loss(
+    acknowledged: Time,
+    record: &AuditedRecord,
+    timeline: &Timeline,
+    copies: &Copies<'_>,
+) -> Time {
     let Some(batch) = record.batch else { return acknowledged };
-    let is_it = |cell: &&Cell| (cell.batch.base_offset, cell.batch.crc) == (batch.base_offset, batch.crc);
     let mut elections = Vec::new();
-    for replica in replicas_of(timeline, record.partition) {
+    for (node, replica) in replicas_of(timeline, record.partition) {
         for (event, (role, epoch)) in &replica.part.0 {
             let at = timeline.time(*event);
             // A former leader can acknowledge a record after the election of its successor.
             let is_later = at >= acknowledged || batch.epoch.0 >= 0 && *epoch > batch.epoch;
-            let mut copies = replica.log.cells.iter().filter(is_it);
-            let has_it =
-                copies.any(|cell| cell.from <= *event && cell.until.is_none_or(|until| until > *event));
-            if *role == ReplicaRole::Leader && is_later && !has_it {
+            if *role == ReplicaRole::Leader && is_later && !copies.had(node, record.partition, &batch, *event)
+            {
                 elections.push(at.max(acknowledged));
             }
         }
@@ -114,25 +155,29 @@ fn time_of_loss(send: &Send, record: &AuditedRecord, ended: Time, timeline: &Tim
     elections.into_iter().min().unwrap_or(acknowledged)
 }
 
-/// Lists the batches that a log has received while it already had a batch with the same records.
-fn duplicates(timeline: &Timeline) -> Vec<RecordCost> {
-    let batches = &timeline.details.batches;
-    let mut costs: Vec<RecordCost> = Vec::new();
-    for (partition, all) in &batches.all {
-        for copy in all {
-            let Some(original) = copy.duplicates.map(|index| &all[index]) else { continue };
-            let appended = replicas_of(timeline, *partition).filter_map(|replica| {
-                let cell = replica.log.cells.iter().find(|cell| cell.batch == copy.info)?;
-                replica.log.at(cell.from).iter().any(|other| other.batch == original.info).then_some(cell)
-            });
-            costs.extend(appended.min_by_key(|cell| cell.from).map(|cell| RecordCost {
+/// Lists the batches that a leader has appended while its log already had a batch with the same records.
+fn duplicates(timeline: &Timeline, copies: &Copies<'_>) -> Vec<RecordCost> {
+    let mut costs = Vec::new();
+    for (partition, all) in &timeline.details.batches.all {
+        for batch in all {
+            let Some(original) = batch.duplicates.map(|index| &all[index].info) else { continue };
+            let Some((leader, cell)) = copies.of(*partition, &batch.info).first() else { continue };
+            // A retry can also replace a copy that was truncated, at the same offset.
+            if original.base_offset == batch.info.base_offset
+                || !copies.had(*leader, *partition, original, cell.from)
+            {
+                continue;
+            }
+            costs.push(RecordCost {
                 kind: "duplicated",
                 at: timeline.time(cell.from),
                 partition: *partition,
-                name: Some(cell.name.to_string()),
-                count: (copy.info.last_offset - copy.info.base_offset + 1) as u64,
+                name: None,
+                offset: Some(batch.info.base_offset),
+                count: (batch.info.last_offset - batch.info.base_offset + 1) as u64,
                 reason: "the producer has sent them again, although the log had them".to_owned(),
-            }));
+                leader: None,
+            });
         }
     }
     costs
@@ -146,9 +191,11 @@ fn repetitions(reader: &ReaderFigures) -> impl Iterator<Item = RecordCost> {
             kind: "repeated",
             at: repetition.at,
             partition: repetition.partition,
-            name: Some(offsets_in_words(repetition.offsets.start, count)),
+            name: None,
+            offset: Some(repetition.offsets.start),
             count,
             reason: format!("{} had processed them before", reader.name),
+            leader: None,
         }
     })
 }
@@ -166,11 +213,13 @@ fn redeliveries(timeline: &Timeline) -> Vec<RecordCost> {
                     kind: "repeated",
                     at: timeline.time(*event),
                     partition: *partition,
-                    name: Some(offsets_in_words(Offset(offset), 1)),
+                    name: None,
+                    offset: Some(Offset(offset)),
                     count: 1,
                     reason: format!(
                         "share group {group} had delivered them before, without an acknowledgement"
                     ),
+                    leader: None,
                 }));
             }
         }
@@ -178,43 +227,74 @@ fn redeliveries(timeline: &Timeline) -> Vec<RecordCost> {
     costs
 }
 
-/// Lists the records that a reader will never process. They count from when its position was first beyond them.
-fn skips(reader: &ReaderFigures, nodes: &Nodes, timeline: &Timeline) -> Vec<RecordCost> {
-    let consumers = &timeline.details.consumers.all;
+/// Lists the records that a reader will never process, batch by batch.
+fn skips(
+    reader: &ReaderFigures,
+    result: &RunResult,
+    timeline: &Timeline,
+    copies: &Copies<'_>,
+) -> Vec<RecordCost> {
+    let nodes = &result.world.nodes;
+    let all = timeline.details.consumers.all.iter();
+    let consumers = Vec::from_iter(all.filter(|(node, _)| Reader::on(**node, nodes) == reader.reader));
     let mut costs = Vec::new();
-    for (partition, offsets) in &reader.skips.offsets {
-        let appended = last_append(timeline, *partition, offsets.start);
-        let mut passed = Vec::new();
-        for (_, consumer) in consumers.iter().filter(|(node, _)| Reader::on(**node, nodes) == reader.reader) {
-            let Some(positions) = consumer.positions.get(partition) else { continue };
-            let is_beyond = |position: &Option<Offset>| position.is_some_and(|at| at > offsets.start);
-            passed.extend(positions.at(appended).is_some_and(is_beyond).then_some(appended));
-            let later = positions.0.iter().find(|(event, position)| *event > appended && is_beyond(position));
-            passed.extend(later.map(|(event, _)| *event));
+    for (partition, batches) in &timeline.details.batches.all {
+        let ranges =
+            Vec::from_iter(reader.skips.offsets.iter().filter(|(of, _)| of == partition).map(|it| &it.1));
+        let positions = Vec::from_iter(consumers.iter().filter_map(|(_, it)| it.positions.get(partition)));
+        // After a loss, several batches have had the same offsets. The reader has skipped the last of them.
+        let mut replaced_from = Offset(i64::MAX);
+        for batch in batches.iter().rev().map(|batch| &batch.info).filter(|_| !ranges.is_empty()) {
+            let end = (batch.last_offset + 1).min(replaced_from);
+            replaced_from = replaced_from.min(batch.base_offset);
+            let appended = copies.of(*partition, batch).first().map_or(timeline.first, |(_, cell)| cell.from);
+            for range in ranges.iter().map(|range| range.start.max(batch.base_offset)..range.end.min(end)) {
+                if range.is_empty() {
+                    continue;
+                }
+                let is_beyond = |offset: &Offset| *offset > range.start;
+                let has_passed = |position: &Option<Offset>| position.as_ref().is_some_and(is_beyond);
+                let passed = positions.iter().filter_map(|it| first_event(it, appended, &has_passed)).min();
+                let starts = replicas_of(timeline, *partition).map(|(_, replica)| &replica.start);
+                let deleted = starts.filter_map(|start| first_event(start, appended, &is_beyond)).min();
+                let is_deleted_first =
+                    deleted.is_some_and(|deleted| passed.is_none_or(|passed| deleted <= passed));
+                let count = (range.end - range.start) as u64;
+                costs.push(RecordCost {
+                    kind: "skipped",
+                    at: passed
+                        .into_iter()
+                        .chain(deleted)
+                        .min()
+                        .map_or(result.ended, |event| timeline.time(event)),
+                    partition: *partition,
+                    name: None,
+                    offset: Some(range.start),
+                    count,
+                    reason: match is_deleted_first {
+                        true => format!("they were deleted before {} read them", reader.name),
+                        false => format!("{} has moved past them without processing them", reader.name),
+                    },
+                    leader: None,
+                });
+            }
         }
-        let count = (offsets.end - offsets.start) as u64;
-        costs.push(RecordCost {
-            kind: "skipped",
-            at: timeline.time(passed.into_iter().min().unwrap_or(appended)),
-            partition: *partition,
-            name: Some(offsets_in_words(offsets.start, count)),
-            count,
-            reason: format!("{} has moved past them without processing them", reader.name),
-        });
     }
+    costs.reverse();
     costs
 }
 
-/// Returns the event in which a log first received the last batch that a leader has written at an offset.
-fn last_append(timeline: &Timeline, partition: TopicPartition, offset: Offset) -> EventId {
-    let mut batches =
-        timeline.details.batches.all.get(&partition).into_iter().flatten().map(|batch| batch.info);
-    let batch = batches.rfind(|batch| (batch.base_offset..=batch.last_offset).contains(&offset));
-    let cells = replicas_of(timeline, partition).flat_map(|replica| &replica.log.cells);
-    cells.filter(|cell| Some(cell.batch) == batch).map(|cell| cell.from).min().unwrap_or(timeline.first)
+/// Returns the first event from `since` on after which a value passes a test.
+fn first_event<T: PartialEq>(
+    series: &Series<T>,
+    since: EventId,
+    passes: &dyn Fn(&T) -> bool,
+) -> Option<EventId> {
+    let current = series.0.partition_point(|(event, _)| *event <= since).saturating_sub(1);
+    series.0[current..].iter().find(|(_, value)| passes(value)).map(|(event, _)| since.max(*event))
 }
 
-fn replicas_of(timeline: &Timeline, partition: TopicPartition) -> impl Iterator<Item = &Replica> {
+fn replicas_of(timeline: &Timeline, partition: TopicPartition) -> impl Iterator<Item = (NodeId, &Replica)> {
     let replicas = timeline.replicas.range((partition, NodeId(0))..=(partition, NodeId(u16::MAX)));
-    replicas.map(|(_, replica)| replica)
+    replicas.map(|((_, node), replica)| (*node, replica))
 }

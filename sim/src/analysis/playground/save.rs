@@ -17,7 +17,7 @@ pub(super) fn save(session: &Session) -> Result<Value, Problem> {
     let mut scenario = prepared.ready.scenario().clone();
     // A step that was missed must not end a run of the file.
     for_each_missed(&mut scenario.steps, &played, &mut |step| *step = Step::MayMiss(Box::new(step.clone())));
-    scenario.title = format!("A session of trial play with {}", session.subject.name);
+    scenario.title = format!("A session of trial play, from {}", session.subject.name);
     scenario.verdicts.0[0].1 = played.result.verdict;
     let text = write_with_plain_names(&scenario);
 

@@ -8,7 +8,9 @@ use crate::scenarios::text::parse::read_text;
 use kafka::era::Era;
 use kafka::time::Micros;
 use serde::Deserialize;
-use simulator::scenarios::check::challenge::{allows_changes, allows_step};
+use simulator::observers::checkers::PROPERTIES;
+use simulator::scenarios::check::broker_settings::remove_ignored;
+use simulator::scenarios::check::challenge::{allows_changes, allows_step, is_liveness};
 use simulator::scenarios::cluster::ClientSpec;
 use simulator::scenarios::file::{Phases, Scenario};
 use simulator::scenarios::grammar::challenge::{Challenge, FaultKind};
@@ -29,7 +31,7 @@ pub(super) const AFTERWARDS: Micros = Micros(30_000_000);
 pub(super) struct Session {
     /// The file. Its options `era` and `set` have the changed switches.
     pub subject: Subject,
-    /// How many of the file's steps run, counted without its narration. Default: all but the waits at the end.
+    /// How many of the file's steps run, counted without its narration. Default: all.
     pub keeps: Option<usize>,
     /// The learner's faults and the waits between them. They follow the file's steps.
     pub steps: Vec<Step>,
@@ -45,7 +47,7 @@ pub(super) struct Prepared {
     pub setup: usize,
     /// The number of the file's steps in `ready`.
     pub keeps: usize,
-    /// The sum of the waits at the end of the file, which are not in `ready`.
+    /// The sum of the waits at the end of the file, which are left to the learner unless they prepare a challenge.
     pub last_wait: Micros,
 }
 
@@ -70,16 +72,19 @@ impl Session {
             scenario.rules.put(&rule, value);
         }
         scenario.steps.retain(|step| !only_comments(step));
+        let challenge = file.scenario().challenge.as_deref();
         let mut last_wait = Micros::ZERO;
-        while let Some(Step::RunFor(Span(time))) = scenario.steps.last() {
-            last_wait = last_wait + *time;
-            scenario.steps.pop();
+        match challenge {
+            Some(challenge) => check_properties_of(challenge, &mut scenario),
+            None => {
+                while let Some(Step::RunFor(Span(time))) = scenario.steps.last() {
+                    last_wait = last_wait + *time;
+                    scenario.steps.pop();
+                }
+            }
         }
         let all = scenario.steps.len();
-        let setup = match file.scenario().challenge {
-            Some(_) => all,
-            None => scenario.steps.iter().position(ends_setup).unwrap_or(all),
-        };
+        let setup = scenario.steps.iter().position(ends_setup).filter(|_| challenge.is_none()).unwrap_or(all);
         let keeps = self.keeps.unwrap_or(all).clamp(setup, all);
         scenario.steps.truncate(keeps);
         scenario.steps.extend(self.steps.iter().cloned());
@@ -111,15 +116,14 @@ impl Prepared {
 
 /// Returns a copy of a scenario that names one release and seed, and says nothing about how its run goes.
 pub(super) fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scenario {
-    Scenario {
+    let mut scenario = Scenario {
         seed: (seed != 0).then_some(seed),
         // A run with another seed than that of its file starts its timers at random points.
         phases: if seed == seed_of(ready, None) { ready.scenario().phases } else { Phases::Drawn },
         // A kept step may have had its effect after the click, and a cut link may have no traffic.
         may_miss: true,
         // The run ends at an arbitrary time, so liveness cannot be judged.
-        in_force: Vec::new(),
-        verdicts: Table(vec![(era.to_string(), Default::default())]),
+        in_force: ready.scenario().in_force.iter().filter(|name| !is_liveness(name)).cloned().collect(),
         lesson: None,
         about: Vec::new(),
         what_if: Vec::new(),
@@ -129,6 +133,18 @@ pub(super) fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scen
         trace: None,
         not_since: Table::default(),
         ..ready.scenario().clone()
+    };
+    remove_ignored(&mut scenario, era);
+    scenario.verdicts = Table(vec![(era.to_string(), Default::default())]);
+    scenario
+}
+
+/// Makes a scenario check the properties that the goals of its challenge name, even if Kafka does not promise them.
+fn check_properties_of(challenge: &Challenge, scenario: &mut Scenario) {
+    for name in challenge.goals.iter().flat_map(|goal| goal.causes.iter().chain(&goal.avoids)) {
+        if PROPERTIES.iter().any(|property| property.name == name) && !scenario.in_force.contains(name) {
+            scenario.in_force.push(name.clone());
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use super::session::Prepared;
 use serde_json::{Value, json};
 use simulator::scenarios::given::current_value;
-use simulator::scenarios::names::ClientKind;
+use simulator::scenarios::names::{Client, ClientKind};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Many, Setting};
 
@@ -42,10 +42,20 @@ fn offered(prepared: &Prepared) -> Vec<(String, Vec<String>)> {
     let mut offer = |name: &str, values: &[&str]| {
         offered.push((name.to_owned(), values.iter().map(|value| (*value).to_owned()).collect()));
     };
-    if names.simulated_clients().any(|client| client.kind == ClientKind::Producer) {
+    let mut producers =
+        names.simulated_clients().filter(|client| client.kind == ClientKind::Producer).peekable();
+    if producers.peek().is_some() && !producers.any(needs_all_acks) {
         offer("acks", &["0", "1", "all"]);
     }
     offer("min.insync.replicas", &["1", "2", "3"][..names.brokers.len().clamp(1, MOST_IN_SYNC)]);
     offer("unclean.leader.election.enable", &["false", "true"]);
     offered
+}
+
+/// Returns whether Kafka refuses every `acks` but `all` for a producer.
+fn needs_all_acks(producer: &Client) -> bool {
+    let settings = &producer.spec.settings;
+    let is_idempotent =
+        settings.get("enable.idempotence").is_some_and(|it| it.0.eq_ignore_ascii_case("true"));
+    is_idempotent || settings.get("transactional.id").is_some()
 }

@@ -22,7 +22,7 @@ impl Access {
         if !host.parse().is_ok_and(|host| self.is_own(&host)) {
             return Err((
                 StatusCode::FORBIDDEN,
-                "`Host` must be localhost, an IP address or the advertised host",
+                "`Host` must be localhost, an IP address or the host that this server has printed",
             ));
         }
         if header("origin").is_some_and(|origin| origin.strip_prefix("http://") != Some(host))

@@ -113,8 +113,10 @@ pub fn page(all: &[ValidScenario], directory: &str) -> String {
         text += &format!("| {} | {} |\n", question.text.replace("__", "\\_\\_"), answers.join(", "));
     }
     text += "\n## Chapters\n\n";
-    for Chapter { name: chapter_name, about: description, .. } in CHAPTERS {
-        text += &format!("- [{chapter_name}](#{chapter_name}): {description}\n");
+    for Chapter { name, about, order } in CHAPTERS {
+        // A chapter without lessons has no section on this page.
+        let target = if order.is_empty() { format!("../../{directory}/{name}") } else { format!("#{name}") };
+        text += &format!("- [{name}]({target}): {about}\n");
     }
     let mut chapter = "";
     for (path, ready) in &sorted {

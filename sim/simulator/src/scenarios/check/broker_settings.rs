@@ -44,7 +44,7 @@ fn has_tiered_topic(scenario: &Scenario) -> bool {
 
 /// Removes the ZooKeeper-only or KRaft-only broker settings that `era` ignores. Validation accepts such a setting only
 /// if some release in the scenario's `verdicts` has it, so a copy with fewer verdicts must not keep it.
-pub(crate) fn remove_ignored(scenario: &mut Scenario, era: &Era) {
+pub fn remove_ignored(scenario: &mut Scenario, era: &Era) {
     let mut cluster = scenario.cluster.clone();
     let of_brokers = cluster.brokers.0.0.iter_mut().map(|(_, settings)| settings);
     for settings in of_brokers.chain([&mut cluster.settings]) {

@@ -1,9 +1,10 @@
 //! Validates the challenge of a scenario, and tells whether it allows what a learner has done.
 
-use super::mentions::link_end;
+use super::given::CAUSED_BY_SET;
 use super::several::targets;
 use super::variations::{self, WhatIf};
 use crate::observers::checkers::PROPERTIES;
+use crate::observers::checkers::findings::PropertyKind;
 use crate::scenarios::eras;
 use crate::scenarios::file::{DeclaredLoss, Scenario};
 use crate::scenarios::given::Given;
@@ -32,8 +33,14 @@ pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
         let problem = Problem::new("the challenge allows no action");
         return Err((path, problem.help("add `faults`, `switches` or `releases`")));
     }
-    for (index, node) in challenge.nodes.iter().enumerate() {
-        link_end(names, &Role::Node(node.clone()), &path.key("nodes").index(index))?;
+    let mut nodes = vec!["zookeeper"];
+    nodes.extend(names.brokers.iter().map(|broker| broker.name.as_str()));
+    nodes.extend(names.controllers.iter().map(String::as_str));
+    nodes.extend(names.clients.iter().map(|client| client.name.as_str()));
+    if let Some(index) = challenge.nodes.iter().position(|node| !nodes.contains(&node.as_str())) {
+        let node = &challenge.nodes[index];
+        let problem = Problem::new(format!("there is no node named `{node}`")).near_or_list(node, nodes);
+        return Err((path.key("nodes").index(index), problem));
     }
     let scenario = Arc::new(Scenario { challenge: None, ..(*parsed.scenario).clone() });
     let plain = Parsed { scenario, ..parsed.clone() };
@@ -42,7 +49,7 @@ pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
         for value in values {
             let change = WhatIf { set: Table(vec![(name.clone(), value.clone())]), ..unchanged.clone() };
             variations::changed(&plain, &change)
-                .map_err(|problem| (path.key("switches").key(name), problem))?;
+                .map_err(|problem| (path.key("switches").key(name), of_switch(problem)))?;
         }
     }
     for (index, release) in challenge.releases.iter().enumerate() {
@@ -54,6 +61,13 @@ pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
         Some(solution) => check_solution(challenge, solution, names, &path.key("solution")),
         None => Ok(()),
     }
+}
+
+/// A switch is validated as the option `--set` is, which the file's author has not typed.
+fn of_switch(mut problem: Problem) -> Problem {
+    problem.what = problem.what.replacen("`--set ", "the switch `", 1);
+    problem.help.retain(|help| help != CAUSED_BY_SET);
+    problem
 }
 
 fn check_goal(goal: &Goal, names: &Names, path: &Path) -> Result<(), Found> {
@@ -76,6 +90,12 @@ fn check_goal(goal: &Goal, names: &Names, path: &Path) -> Result<(), Found> {
     known.extend(PROPERTIES.iter().map(|property| property.name));
     for (key, failures) in [("causes", &goal.causes), ("avoids", &goal.avoids)] {
         for (index, failure) in failures.iter().enumerate() {
+            if is_liveness(failure) {
+                let problem =
+                    Problem::new(format!("`{failure}` cannot be judged in a run that ends at any time"));
+                let help = "use the damage `stuck-reader`, or a condition in `ends_with`";
+                return Err((path.key(key).index(index), problem.help(help)));
+            }
             if !known.contains(&failure.as_str()) {
                 let problem = Problem::new(format!("there is no failure `{failure}`"));
                 return Err((path.key(key).index(index), problem.near_or_list(failure, known)));
@@ -83,6 +103,11 @@ fn check_goal(goal: &Goal, names: &Names, path: &Path) -> Result<(), Found> {
         }
     }
     Ok(())
+}
+
+/// Returns whether a name is that of a property which says that something happens in the end.
+pub fn is_liveness(name: &str) -> bool {
+    PROPERTIES.iter().any(|property| property.name == name && property.kind == PropertyKind::Liveness)
 }
 
 fn check_solution(

@@ -60,8 +60,8 @@ pub struct Goal {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<Condition>>")]
     pub ends_with: Vec<Condition>,
-    /// Failures of which the run must have one: `lost-records`, a property, an allowed loss such as `acks=1`, or a
-    /// damage such as `repeated-processing`.
+    /// Failures of which the run must have one: `lost-records`, a safety property, an allowed loss such as `acks=1`, or
+    /// a damage such as `repeated-processing`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<String>>")]
     pub causes: Vec<String>,
@@ -100,7 +100,7 @@ pub struct Solution {
     /// The switches to change, each with its value.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub set: Table<Setting>,
-    /// The faults, with `run_for` steps between them. They replace the `run_for` steps at the end of the scenario.
+    /// The faults, with `run_for` steps between them. They follow the steps of the scenario.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<Step>>")]
     pub steps: Vec<Step>,

@@ -336,7 +336,7 @@ impl<'a> Runner<'a> {
             self.world.on_intervention(|| unmet_steps::indexes(at.step));
         }
         self.notice_simplification(step);
-        let before = (self.world.now(), self.world.recorder.entries().len());
+        let before = self.before_step();
         step.act(self, at).inspect_err(|_| self.stages.clear())?;
         self.note_action(step, before);
         self.fail_calls_of_ended_clients();

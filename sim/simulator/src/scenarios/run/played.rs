@@ -16,6 +16,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use crate::scenarios::step::{Kind, Step};
 use crate::scenarios::validate::ValidScenario;
+use kafka::ids::NodeId;
 use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -37,7 +38,7 @@ pub struct Played {
     pub result: RunResult,
     /// The time at which each step began.
     pub step_times: Vec<Time>,
-    /// The faults and admin commands, if the run has recorded its story.
+    /// The faults and admin commands, if the run has recorded its timeline.
     pub actions: Vec<Action>,
     /// The JSON paths of the steps that were impossible, or whose condition was not met.
     pub missed_steps: BTreeSet<String>,
@@ -50,6 +51,18 @@ pub struct Action {
     pub at: Time,
     /// The step's heading in the story.
     pub heading: String,
+    pub verb: &'static str,
+    /// The nodes whose faults the timeline has recorded during the step. A link counts as one of its ends.
+    pub nodes: Vec<NodeId>,
+    /// Whether the step has only ended faults.
+    pub is_repair: bool,
+}
+
+/// The state of a run before a step.
+pub(super) struct Before {
+    at: Time,
+    story_entries: usize,
+    faults: usize,
 }
 
 /// Whether a run meets a goal.
@@ -155,22 +168,25 @@ impl<'a> Runner<'a> {
     fn play_steps(&mut self, observe: &Observe<'a>) -> Result<Vec<Time>, Stop> {
         self.boot()?;
         let mut times = Vec::new();
-        for (index, step) in self.ready.scenario().steps.iter().enumerate() {
-            if index == observe.first_judged_step {
-                let begin = |goal: &'a Goal| GoalProgress {
-                    goal,
-                    unreached: goal.reaches.iter().collect(),
-                    is_kept: true,
-                };
-                self.played.as_mut().expect("the run has notes").goals =
-                    observe.goals.iter().map(begin).collect();
-            }
+        let (setup, judged) = self.ready.scenario().steps.split_at(observe.first_judged_step);
+        self.play_each(setup, &mut times)?;
+        let begin =
+            |goal: &'a Goal| GoalProgress { goal, unreached: goal.reaches.iter().collect(), is_kept: true };
+        self.played.as_mut().expect("the run has notes").goals = observe.goals.iter().map(begin).collect();
+        self.watch_goals();
+        self.play_each(judged, &mut times)?;
+        Ok(times)
+    }
+
+    /// Executes the next steps. `times` has the start of each earlier step, and gets theirs.
+    fn play_each(&mut self, steps: &[Step], times: &mut Vec<Time>) -> Result<(), Stop> {
+        for step in steps {
+            self.at_step = times.len();
             times.push(self.world.now());
-            self.at_step = index;
-            self.attempt(step, Path::default().key("steps").index(index), false)?;
+            self.attempt(step, Path::default().key("steps").index(self.at_step), false)?;
             self.watch_goals();
         }
-        Ok(times)
+        Ok(())
     }
 
     /// Evaluates the conditions of the goals in the current state.
@@ -184,16 +200,29 @@ impl<'a> Runner<'a> {
         self.played = Some(notes);
     }
 
-    /// Notes a step that began at the time `at`, when the story had `entries` entries.
-    pub(super) fn note_action(&mut self, step: &Step, (at, entries): (Time, usize)) {
-        let Some(notes) = self.played.as_mut() else { return };
+    pub(super) fn before_step(&self) -> Before {
+        let faults = self.world.moments.as_ref().map_or(0, |timeline| timeline.done.len());
+        Before { at: self.world.now(), story_entries: self.world.recorder.entries().len(), faults }
+    }
+
+    /// Notes a step that has been executed, if it is a fault or an admin command.
+    pub(super) fn note_action(&mut self, step: &Step, before: Before) {
+        let Some((notes, timeline)) = self.played.as_mut().zip(self.world.moments.as_ref()) else { return };
         if !matches!(step.kind(), Kind::Fault | Kind::Operator) {
             return;
         }
-        let heading = self.world.recorder.entries().iter().skip(entries).find_map(|entry| match entry {
-            Entry::Step { heading, .. } => Some(heading.clone()),
-            _ => None,
-        });
-        notes.actions.extend(heading.map(|heading| Action { at, heading }));
+        let heading =
+            self.world.recorder.entries().iter().skip(before.story_entries).find_map(|entry| match entry {
+                Entry::Step { heading, .. } => Some(heading.clone()),
+                _ => None,
+            });
+        let faults = &timeline.done[before.faults..];
+        notes.actions.extend(heading.map(|heading| Action {
+            at: before.at,
+            heading,
+            verb: step.verb(),
+            nodes: faults.iter().map(|fault| fault.node).collect(),
+            is_repair: !faults.is_empty() && faults.iter().all(|fault| fault.mends),
+        }));
     }
 }

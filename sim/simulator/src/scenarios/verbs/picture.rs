@@ -87,7 +87,8 @@ keywords! {
         Lag = "lag",
         /// What each member of a group is doing.
         Members = "members",
-        /// The diagram of the cluster in place of the lesson's view, on the next slide only. Each part below implies it.
+        /// The diagram of the cluster in place of the lesson's view, on the next slide only. A part whose name
+        /// begins with `latest-` implies it.
         Diagram = "diagram",
         /// The latest Produce request of each producer, on the next slide only.
         LatestWrite = "latest-write",

@@ -109,6 +109,12 @@ impl TimerSearch<'_> {
         for (broker, ends, length) in controller.session_deadlines() {
             self.add_session("broker-session", node, nodes.broker_node(broker), (ends, length));
         }
+        for (broker, ends, length) in controller.fenced_session_deadlines(nodes.now) {
+            let waits = |peer: &NodeId| nodes.broker(*peer).is_some_and(|it| it.registered_epoch().is_none());
+            if let Some(peer) = nodes.broker_node(broker).filter(waits) {
+                self.add("former-session", node, &nodes.slot(peer).name, (ends, length));
+            }
+        }
         if let Role::Follower { until, .. } = raft.role()
             && raft.is_voter()
         {

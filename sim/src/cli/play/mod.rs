@@ -1,11 +1,16 @@
 //! `trial play`: serves the playground, the tour and the course, and opens them in the browser.
 
+mod routes;
+mod server;
+mod work;
+
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use crate::analysis::view::tour;
-use crate::play::{GivenFile, Server};
 use crate::scenarios::text::parse::read_text;
 use clap::Args;
+use routes::GivenFile;
+use server::Server;
 use simulator::scenarios::builtin;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;

@@ -1,6 +1,6 @@
 //! Answers one HTTP request of the playground's pages.
 
-use super::work::{Lines, Workers, on_own_thread};
+use super::work::{Lines, Workers};
 use crate::analysis::playground::files;
 use crate::gateway::control::Access;
 use bytes::Bytes;
@@ -102,8 +102,11 @@ impl Routes {
             Some((_, "json")) => JSON,
             _ => TEXT,
         };
+        if let Some(text) = files::written(path) {
+            return whole(StatusCode::OK, media_type, text);
+        }
         let path = path.to_owned();
-        match on_own_thread(move || files::file(&path)).await {
+        match self.workers.run(move || files::file(&path)).await {
             Ok(Some(text)) => whole(StatusCode::OK, media_type, text),
             Ok(None) => {
                 whole(StatusCode::NOT_FOUND, TEXT, "there is no such page; the playground is at /play/")

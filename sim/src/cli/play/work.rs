@@ -66,27 +66,29 @@ impl Workers {
         Workers(Arc::new(Semaphore::new(MOST_AT_ONCE)))
     }
 
-    /// Starts to answer a request, as soon as few enough others run.
+    /// Starts to answer a request.
     pub async fn ask(&self, question: String) -> Lines {
-        let permit = Arc::clone(&self.0).acquire_owned().await.expect("the semaphore is never closed");
         let (sender, receiver) = mpsc::unbounded_channel();
-        spawn(move || {
-            answer_within(&question, LIMITS, &sender);
-            drop(permit);
-        });
+        self.start(move || answer_within(&question, LIMITS, &sender)).await;
         Lines(receiver)
     }
-}
 
-/// Calls `work` without blocking the server.
-pub(super) async fn on_own_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let (sender, receiver) = oneshot::channel();
-    spawn(move || _ = sender.send(work()));
-    receiver.await.expect("a panic ends the process")
-}
+    /// Returns the result of `work`, which runs only built-in scenarios and so needs no limits.
+    pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        let (sender, receiver) = oneshot::channel();
+        self.start(move || _ = sender.send(work())).await;
+        receiver.await.expect("a panic ends the process")
+    }
 
-fn spawn(work: impl FnOnce() + Send + 'static) {
-    std::thread::Builder::new().stack_size(STACK).spawn(work).expect("the system has room for a thread");
+    /// Starts a thread, as soon as few enough others run.
+    async fn start(&self, work: impl FnOnce() + Send + 'static) {
+        let permit = Arc::clone(&self.0).acquire_owned().await.expect("the semaphore is never closed");
+        let thread = std::thread::Builder::new().stack_size(STACK).spawn(move || {
+            work();
+            drop(permit);
+        });
+        thread.expect("the system has room for a few threads");
+    }
 }
 
 /// Answers a request on the calling thread, and sends each line of the response to `lines`.
@@ -121,7 +123,7 @@ mod tests {
     /// Returns the error with which a session of `wait` ends under the limits.
     fn error_of(wait: &str, limits: Limits) -> String {
         let text = r#"{ "title": "Busy", "cluster": { "brokers": 1, "topics": { "orders": {} } },
-            "steps": [{ "workload": { "to": "orders", "every": "10ms", "size": "10kB", "for": "24h" } }, { "run_for": "1s" }],
+            "steps": [{ "workload": { "to": "orders", "every": "10ms", "size": "1kB", "for": "10m" } }, { "run_for": "1s" }],
             "verdicts": { "4.4": "holds" } }"#;
         let session =
             json!({ "subject": { "name": "busy.json", "text": text }, "steps": [{ "run_for": wait }] });

@@ -9,15 +9,10 @@
 //!
 //! These routes serve only the pages of the same version of Trial, and may change with them.
 
-mod routes;
-mod work;
-
-pub use routes::GivenFile;
-
+use super::routes::{GivenFile, Routes};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use routes::Routes;
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
