@@ -36,7 +36,7 @@ fn a_countdown_ends_shortly_before_the_event_that_it_announces() {
 
 #[test]
 fn a_healthy_cluster_has_no_countdown_and_no_cut() {
-    let trace = trace_of("tour/01-replicas");
+    let trace = trace_of("tour/11-keys");
     assert_eq!((&trace["timers"], &trace["cuts"]), (&json!([[0, []]]), &json!([[0, []]])));
 }
 
