@@ -48,7 +48,7 @@ await page.waitForTimeout(2500);
 await pointAt(page.getByRole("button", { name: "broker-0", exact: true }));
 await pointAt(page.getByRole("button", { name: "Kill broker-0" }));
 await page.getByRole("button", { name: "Kill broker-0" }).click();
-await page.mouse.move(60, 330, { steps: 20 });
+await page.mouse.move(50, 560, { steps: 20 });
 await page.getByText("has elected").waitFor();
 await page.waitForTimeout(3500);
 await devTools.send("Page.stopScreencast");
