@@ -40,7 +40,7 @@ import { RELEASE, Switches } from "./switches.js";
 /** A run is asked for from this many microseconds before the shown moment, so that its links are known. */
 const BEHIND = 6e6;
 /** The next run is asked for this many microseconds before the shown one ends. */
-const AHEAD = 12e6;
+const AHEAD = 8e6;
 /** The longest session, in virtual microseconds. Each click runs all of it again. */
 const LONGEST_SESSION = 30 * 60e6;
 /** A switch plays the run again from this many microseconds before the first fault. */

@@ -13,7 +13,7 @@ use simulator::scenarios::run::played::{Action, Observe, Played};
 use simulator::scenarios::step::Step;
 
 /// The trace has the messages and timers of this much time. The page asks again before it has played them.
-const WINDOW: Micros = Micros(40_000_000);
+const WINDOW: Micros = Micros(24_000_000);
 
 /// Reports the picture of a session from the time `from`, and returns its costs. The picture comes first because the
 /// costs need a second run. Without `from`, only the costs are wanted.
