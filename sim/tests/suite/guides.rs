@@ -355,7 +355,7 @@ fn test_your_service() {
 #[test]
 #[ignore = "needs PostgreSQL, and Python with psycopg and confluent-kafka; .ci/examples runs it"]
 fn test_with_postgresql() {
-    follow_with("systems", "docs/guides/test-with-postgresql.md");
+    follow_with("systems", "docs/topics/systems.md");
 }
 
 #[test]
@@ -392,7 +392,7 @@ fn the_guides_quote_the_system_files_that_are_run() {
     let shop = pages::read("sim/examples/systems/shop.yaml");
     assert!(pages::read("sim/examples/systems/README.md").contains(&shop));
     let ledger = pages::read("sim/examples/systems/ledger.yaml");
-    assert!(pages::read("docs/guides/test-with-postgresql.md").contains(&ledger));
+    assert!(pages::read("docs/topics/systems.md").contains(&ledger));
 }
 
 const README: &str = "README.md";

@@ -72,13 +72,13 @@ fn a_task_finds_its_guide_first() {
         ("write a scenario", "tutorial"),
         ("test my service", "test-your-service"),
         ("test my settings", "tutorial"),
-        ("debug a failed test", "debug-a-failure"),
-        ("GitHub Actions", "ci"),
-        ("replace Testcontainers", "from-testcontainers"),
+        ("debug a failed test", "test-your-service"),
+        ("GitHub Actions", "test-your-service"),
+        ("replace Testcontainers", "test-suites"),
         ("report on my cluster", "report"),
         ("teach a failover", "teach-a-failover"),
         ("test an outbox", "systems/README"),
-        ("test with Postgres", "test-with-postgresql"),
+        ("test with Postgres", "topics/systems"),
     ] {
         let first = answers(&STORIES, task).first().copied();
         let is_wanted =
