@@ -9,6 +9,15 @@ use crate::messages::api_error::ApiError;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// A client library, as it names itself in an ApiVersions request (KIP-511).
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Software {
+    /// The name, such as `apache-kafka-java`.
+    pub name: Arc<str>,
+    /// The version, such as `4.1.0`.
+    pub version: Arc<str>,
+}
+
 /// The most different topic names that the clients of one cluster can use in their requests. The names are never
 /// freed. A further name gets POLICY_VIOLATION.
 pub const MOST_TOPIC_NAMES: usize = 100_000;
@@ -32,6 +41,8 @@ pub(crate) struct Cluster {
     pub is_before_login: bool,
     /// What the user must be told about the request that is being decoded.
     pub warning: Option<String>,
+    /// The client software that the request which is being decoded names.
+    pub software: Option<Software>,
     names: SortedSet<&'static str>,
     /// The topic name for each topic id that was sent in a response. Clients learn topic ids only from responses, so
     /// they can know no other ids.
@@ -162,6 +173,10 @@ impl Context<'_> {
     /// Tells the user of the server something about this request.
     pub fn warn(&mut self, warning: String) {
         self.cluster.warning = Some(warning);
+    }
+
+    pub fn set_software(&mut self, software: Software) {
+        self.cluster.software = Some(software);
     }
 
     /// Returns an error for a request that would add to the cluster's metadata at the memory limit.

@@ -30,7 +30,7 @@ pub mod secrets;
 mod translator;
 mod unsupported;
 
-pub use context::{Address, MOST_TOPIC_NAMES};
+pub use context::{Address, MOST_TOPIC_NAMES, Software};
 pub use decode::MOST_VALUES;
 pub use translator::{Call, MOST_REQUESTS, Pending, Translator};
 

@@ -8,7 +8,7 @@ use crate::messages::api_versions::ApiVersionsRequest;
 use crate::messages::error_codes::ErrorField;
 use crate::messages::{ApiKey, Request, Response};
 use crate::wire::apis::{self, Respond, Translation};
-use crate::wire::context::{Address, Cluster, Context, Origin};
+use crate::wire::context::{Address, Cluster, Context, Origin, Software};
 use crate::wire::decode::{Header, Reader};
 use crate::wire::schema::{self, Message};
 use crate::wire::{Refusal, encode, unsupported};
@@ -40,6 +40,8 @@ pub struct Call {
     pub pending: Pending,
     /// What the user must be told, if a limit of Trial affects the request.
     pub warning: Option<String>,
+    /// The client library, if the request names it.
+    pub software: Option<Software>,
 }
 
 /// A request whose response frame has not been written yet.
@@ -113,6 +115,7 @@ impl Translator {
             apis::offered(release, self.cluster.has_zookeeper).find(|(api, _)| api.key.key() == key);
         let (api, offered) = offered.ok_or_else(|| unsupported::api(key, release))?;
         self.cluster.warning = None;
+        self.cluster.software = None;
         let [request, schema] = schema::of(key).expect("every offered API has a schema");
         let mut origin = Origin { broker, era: Arc::new(era.clone()), version, client_id: client_id.clone() };
         let Translation { mut requests, respond } =
@@ -142,6 +145,7 @@ impl Translator {
         Ok(Call {
             api: api.key,
             warning: self.cluster.warning.take(),
+            software: self.cluster.software.take(),
             client_id,
             requests,
             pending: Pending { origin, correlation_id, schema, requests: count, respond },

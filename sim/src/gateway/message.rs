@@ -5,8 +5,19 @@ use super::system::Notice;
 use crate::host::{ConnectionId, ProcessEvent, ProcessId, Stop};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
+use serde::{Deserialize, Serialize};
+use simulator::base::part_name::PartName;
 use std::net::SocketAddr;
 use std::sync::Arc;
+
+/// What a program connects to.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Peer {
+    /// The broker with this id.
+    Broker(i32),
+    Server(PartName),
+}
 
 /// Something that a program or the user has done.
 pub(crate) enum Message {

@@ -13,6 +13,6 @@ mod router;
 pub(crate) mod security;
 pub(crate) mod system;
 
-pub(crate) use message::Message;
+pub(crate) use message::{Message, Peer};
 pub(crate) use ports::{Addresses, Listen, is_virtual_port_of_cluster};
 pub(crate) use router::Gateway;

@@ -2,7 +2,7 @@
 
 use super::brokers::Brokers;
 use super::control::{Access, Control};
-use super::message::Message;
+use super::message::{Message, Peer};
 use super::ports::{Addresses, Listen, Ports};
 use super::security::Security;
 use super::system::{Relay, Served};
@@ -57,6 +57,12 @@ impl<'a> Gateway<'a> {
 
     pub fn addresses(&self) -> &Addresses {
         &self.ports.public
+    }
+
+    /// Returns the broker or the part of a system that has a port on loopback.
+    pub fn peer_at(&self, port: u16) -> Option<Peer> {
+        let broker = self.ports.broker_at(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port));
+        broker.map(|broker| Peer::Broker(broker.0)).or_else(|| self.relay.name_at(port).map(Peer::Server))
     }
 
     /// Serves a stub or a registry on an address. The programs learn the URL of the first registry.

@@ -159,6 +159,10 @@ pub(crate) enum ProcessEvent {
     /// The process has exited, and its descendants were killed.
     Exited(Exit),
     Printed(Vec<u8>),
+    /// A connection to a port of [`Host::listen`] or [`Host::declare`] was refused.
+    Refused {
+        port: u16,
+    },
     /// No thread of the process runs for this time, from now on.
     Stalled(Duration),
     /// One thread has woken up late.

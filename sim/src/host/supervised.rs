@@ -119,6 +119,9 @@ impl SupervisedHost<'_> {
                 self.supervisor.close(server.0);
                 None
             }
+            supervisor::Event::Refused { port, group } => {
+                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Refused { port }))
+            }
             supervisor::Event::Received(connection, bytes) => {
                 Some(Event::Received(connection.0, bytes.into()))
             }

@@ -122,6 +122,13 @@ pub enum Event {
         /// The connection with the process that listens, and its group.
         server: (ConnectionId, GroupId),
     },
+    /// A connection to a port of [`Supervisor::listen`] or [`Supervisor::relay`] was refused.
+    Refused {
+        /// The port.
+        port: u16,
+        /// The group of the process that has tried to connect.
+        group: GroupId,
+    },
     /// These bytes have arrived on a connection.
     Received(ConnectionId, Vec<u8>),
     /// The program has closed a connection, at least for sending.

@@ -9,7 +9,7 @@ use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::ApiKey;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::wire::Refusal;
-use crate::wire::context::Context;
+use crate::wire::context::{Context, Software};
 use crate::wire::value::Struct;
 use std::ops::RangeInclusive;
 
@@ -39,6 +39,10 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let names = ["ClientSoftwareName", "ClientSoftwareVersion"].map(|name| request.str(name));
     if context.version >= 3 && !names.iter().all(|name| is_software_name(name)) {
         return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::InvalidRequest }));
+    }
+    if context.version >= 3 {
+        let [name, version] = names.map(Into::into);
+        context.set_software(Software { name, version });
     }
     if context.version >= NAMES_BROKER
         && let Some(error) = check_expected_broker(request, context)

@@ -15,7 +15,7 @@ use kafka::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 
 /// The watched topics, and their changes that the owner of the run has not taken yet.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct LogChanges {
     topics: BTreeSet<Topic>,
     reported: SortedMap<TopicPartition, Reported>,
@@ -74,15 +74,13 @@ pub(super) fn read_batch(
 }
 
 impl World {
-    /// Makes [`World::next_log_change`] report these topics. This does not change the run.
+    /// Makes [`World::next_log_change`] report these topics too, each partition from its start at its next change.
+    /// This does not change the run.
     ///
     /// Internal: not covered by the compatibility promise.
     #[doc(hidden)]
     pub fn watch_topics(&mut self, topics: BTreeSet<Topic>) {
-        assert!(self.log_changes.is_none(), "the topics are chosen once");
-        let changes =
-            LogChanges { topics, reported: SortedMap::new(), states_version: 0, changes: VecDeque::new() };
-        self.log_changes = Some(Box::new(changes));
+        self.log_changes.get_or_insert_default().topics.extend(topics);
     }
 
     /// Takes the oldest change of a watched topic, with its time.

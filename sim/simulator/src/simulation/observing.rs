@@ -3,9 +3,11 @@
 use crate::base::facts::{EventId, Fact, Observed};
 use crate::engine::kernel::probe::Category;
 use crate::observers::unmet_steps::UnmetStep;
-use crate::observers::waits::{DividedWait, Scene, Wait, WaitPart, WaitTrace};
+use crate::observers::waits::{Awaited, DividedWait, MemberProcess, Scene, Wait, WaitPart, WaitTrace};
+use crate::programs::request_faults::Identity;
 use crate::simulation::World;
-use kafka::ids::NodeId;
+use kafka::ids::{ConnectionId, NodeId};
+use std::sync::Arc;
 
 impl World {
     /// Completes a simulator event. Checks the correctness properties against the state that the event changed. Then
@@ -77,13 +79,35 @@ impl World {
         if !self.wait_traces.iter().any(|trace| trace.wait().is_in_progress(self.now())) {
             return;
         }
-        let halted = Vec::from_iter(
-            self.halted().filter(|it| !it.has_restarted).filter_map(|it| self.nodes.find(it.node)),
-        );
+        let halted = self.still_halted();
         let World { wait_traces, nodes, kernel, outages, consumption, .. } = self;
         for trace in wait_traces {
             trace.observe(Scene { nodes, kernel, outages, consumption, halted: &halted });
         }
+    }
+
+    fn still_halted(&self) -> Vec<NodeId> {
+        self.halted().filter(|it| !it.has_restarted).filter_map(|it| self.nodes.find(it.node)).collect()
+    }
+
+    /// Returns a clause that says why the oldest request on a real client's connection has no response, if the state
+    /// of the cluster shows that.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn why_unanswered(&self, connection: ConnectionId, awaited: &Awaited) -> Option<String> {
+        let World { nodes, kernel, outages, consumption, programs, .. } = self;
+        let process_of = |group: &Arc<str>, member: &Arc<str>| {
+            let identity = Identity::Member { group: Arc::clone(group), member: Arc::clone(member) };
+            match programs.instances.owner(&identity) {
+                Some(instance) => MemberProcess::Running(instance),
+                None if programs.instances.orphans.contains(&identity) => MemberProcess::Ended,
+                None => MemberProcess::Unknown,
+            }
+        };
+        let connection = kernel.network.connections.all().find(|one| one.id == connection)?;
+        let scene = Scene { nodes, kernel, outages, consumption, halted: &self.still_halted() };
+        scene.why_unanswered(connection, awaited, &process_of)
     }
 
     /// Returns the steps that did not go as written, in the order in which that was found.

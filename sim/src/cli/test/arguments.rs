@@ -89,8 +89,9 @@ pub struct TestArguments {
     #[arg(long, value_name = "IN:OUT:GUARANTEE", help_heading = "Input and output")]
     pub expect: Vec<Expectation>,
     /// Also fail for these remarks: missing, unfed, duplicated, split-key, exit, ignored-sigterm, retry-storm,
-    /// no-commit, idle-instance, refused, stall, delay=TIME [default: 30s], no-fault, no-expectation, weak-check; or
-    /// if a reported record is repeated or pending. Takes a list, as in duplicated,exit.
+    /// no-commit, idle-instance, refused, no-acks, slow, slow-recovery, stall, delay=TIME [default: 30s], no-fault,
+    /// no-expectation, weak-check; or if a reported record is repeated or pending. Takes a list, as in
+    /// duplicated,exit.
     #[arg(long, value_name = "FINDINGS", value_delimiter = ',', value_parser = finding)]
     pub fail_on: Vec<String>,
     /// The number of copies of the service [default: 1].
@@ -104,7 +105,7 @@ pub struct TestArguments {
     #[arg(long, value_name = "PROFILE", value_parser = Profile::read)]
     pub chaos: Option<Profile>,
     /// Add faults that a correct service with usual settings may not survive: reject_record, offset_out_of_range,
-    /// add_partitions, fatal_errors, power_off_instance, first_start. Takes a list.
+    /// add_partitions, fatal_errors, power_off_instance, first_start, lose_bootstrap. Takes a list.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = Optional::read)]
     pub(crate) with: Vec<Optional>,
     /// Leave out these random faults. Takes a list of their steps, error codes and servers, as in

@@ -83,7 +83,11 @@ pub(super) fn search<'a>(
     }
     let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
-    for secret in system.iter().flat_map(|read| system::secrets_of(&read.system)) {
+    let inherited = Vec::from_iter(
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok())),
+    );
+    let of_command = System::of_command(&arguments.command);
+    for secret in system::secrets_of(system.as_ref().map_or(&of_command, |read| &read.system), &inherited) {
         security.users.hide_too(&secret);
     }
     check_fail_on(&service)?;

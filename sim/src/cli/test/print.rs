@@ -206,7 +206,9 @@ impl<'a> Printer<'a> {
     fn faults_in_short(&self, results: &Results) -> Vec<String> {
         let mut lines = coverage::summary(&results.coverage);
         let chaos = &self.search.chaos;
-        let left_out = Optional::ALL.into_iter().filter(|kind| !chaos.with.contains(kind));
+        // The summary names `lose_bootstrap` if it would make a difference.
+        let is_offered = |kind: &Optional| !chaos.with.contains(kind) && *kind != Optional::LoseBootstrap;
+        let left_out = Optional::ALL.into_iter().filter(is_offered);
         let mut names: Vec<&str> = left_out.map(Optional::name).collect();
         // Some services get new partitions without the option.
         names.retain(|name| results.coverage.possible.iter().all(|cell| cell.kind != *name));

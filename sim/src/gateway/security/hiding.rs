@@ -9,6 +9,9 @@ use std::sync::LazyLock;
 /// The length in bytes from which a password is hidden even inside a longer word.
 const DISTINCTIVE: usize = 8;
 
+/// The length in bytes from which a line of a secret is hidden. A shorter one, such as `}`, reveals nothing.
+const SHORTEST_LINE: usize = 4;
+
 /// The most bytes of one escaped character.
 const LONGEST_CHARACTER: usize = 12;
 
@@ -77,6 +80,26 @@ impl Secret {
             None => text.match_indices(&self.text).collect(),
         }
     }
+}
+
+/// Returns the texts that hide a secret in output that is read line by line. A program may print a PEM key with its
+/// line feeds or with `\n` in their place, and a JSON document with other spaces.
+pub(super) fn lines_of(secret: &str) -> Vec<&str> {
+    let lines = Vec::from_iter(secret.lines().flat_map(|line| line.split("\\n")));
+    if lines.len() == 1 {
+        return lines;
+    }
+    // A backslash may be a plain character of a password.
+    let mut texts = Vec::from_iter(Some(secret).filter(|secret| !secret.contains('\n')));
+    for line in lines {
+        let value = line.split_once("\":").map_or(line, |(_, value)| value);
+        let text =
+            value.trim_matches(|character: char| character.is_whitespace() || "\",{}".contains(character));
+        if text.len() >= SHORTEST_LINE {
+            texts.push(text);
+        }
+    }
+    texts
 }
 
 /// Returns the start and the text of each password in a URL, as in `postgres://app:password@host`.

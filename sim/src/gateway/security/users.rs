@@ -1,6 +1,6 @@
 //! The users that can log in, with their passwords. No error message quotes a password.
 
-use super::hiding::{Secret, without_secrets};
+use super::hiding::{Secret, lines_of, without_secrets};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::borrow::Cow;
@@ -79,9 +79,9 @@ impl Users {
         Ok(())
     }
 
-    /// Makes [`Users::hidden_in`] replace a secret that is no user's password.
+    /// Makes [`Users::hidden_in`] replace a secret that is no user's password, and each of its lines.
     pub fn hide_too(&mut self, secret: &str) {
-        self.secrets.push(Secret::new(secret));
+        self.secrets.extend(lines_of(secret).into_iter().map(Secret::new));
     }
 
     pub fn is_empty(&self) -> bool {

@@ -80,6 +80,10 @@ impl Relay {
         assert!(earlier.is_none(), "a port is declared once");
     }
 
+    pub(in crate::gateway) fn name_at(&self, port: u16) -> Option<PartName> {
+        self.ports.get(&port).map(|port| port.name)
+    }
+
     /// Returns whether a stub or a registry has a port.
     pub(in crate::gateway) fn serves(&self, port: u16) -> bool {
         self.ports.get(&port).is_some_and(|port| port.served.is_some())

@@ -1,8 +1,8 @@
 //! Learns from two runs without faults what each id's outputs are, and compares the outputs of another run with them.
 
 use super::finding::Breach;
-use super::parts;
 use super::records::{Records, committed, is_waiting};
+use super::{detours, parts};
 use crate::harness::history::baseline::{Baseline, Expected, Output, Part};
 use crate::harness::history::{Entry, Position, Positions, ServiceHistory};
 use kafka::ids::TopicPartition;
@@ -123,6 +123,16 @@ pub(crate) fn learn(expectation: &Expectation, runs: [&ServiceHistory; 2]) -> Ba
         if let Some(partition) = abandoned(records, &run.positions) {
             return Baseline::unusable(format!(
                 "even without faults, the service does not finish {partition}"
+            ));
+        }
+        let mut detours = detours::of(expectation, records, run).into_iter();
+        if let Some((id, detour)) =
+            detours.find(|(_, detour)| detour.is_waiting && detour.has_commits && !detour.has_output)
+        {
+            let (partition, _) = detour.place;
+            return Baseline::unusable(format!(
+                "even without faults, {} still waits in {partition} at the end; --catch-up gives it more time",
+                named(id)
             ));
         }
     }

@@ -4,9 +4,13 @@ use super::baseline::named;
 use super::before::Lack;
 use super::clues::{quoted, store_error, unnamed_topics};
 use super::flow::Flow;
+use crate::gateway::Peer;
 use crate::harness::history::conduct::Trouble;
 use crate::harness::history::system::ServerExchange;
 use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
+use kafka::ids::BrokerId;
+use kafka::time::Time;
+use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::Caller;
 use simulator::observers::trace::layout::few;
 use simulator::scenarios::verbs::expectation::Dataset;
@@ -25,6 +29,36 @@ pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
         "the service keeps asking for the {subject} {}, which {predicate} not exist (add {object} to {place})",
         few(&names, ", ")
     ))
+}
+
+/// Returns a clause about a service that cannot start, because the only broker that it tries refuses its connections.
+pub(super) fn single_address(service: &ServiceHistory, cluster: &ClusterHistory) -> Option<String> {
+    let conduct = &service.observed.conduct;
+    let bootstrap_brokers = conduct.bootstrap_brokers();
+    let mut refused = conduct.refused_connections.iter().rev();
+    // A service that keeps crashing may have begun a process that has not connected yet.
+    let previous_start = |instance: InstanceId| {
+        let starts =
+            cluster.incidents.iter().filter(|one| one.instance == Some(instance) && one.what.is_start());
+        starts.rev().take(2).last().map_or(Time::ZERO, |one| one.at)
+    };
+    let (_, instance, Peer::Broker(id)) = refused.find(|(at, instance, peer)| {
+        let is_only_address = bootstrap_brokers.get(&instance.service).is_some_and(|brokers| {
+            brokers.len() == 1 && brokers.iter().all(|only| *peer == Peer::Broker(only.0))
+        });
+        is_only_address
+            && conduct.work.get(instance).is_some_and(|work| !work.knows_cluster)
+            && *at >= previous_start(*instance)
+    })?
+    else {
+        return None;
+    };
+    let broker = service.plan.brokers.get(&BrokerId(*id))?;
+    (service.plan.brokers.len() > 1 && cluster.had_fault()).then(|| {
+        format!(
+            "{instance} has only one address in bootstrap.servers, that of {broker}, which is down (give it the others too)"
+        )
+    })
 }
 
 /// Returns a clause for each likely cause of a lack, the most certain first.

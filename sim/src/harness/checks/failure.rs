@@ -1,9 +1,10 @@
 //! The ways in which a service can fail, each with its sentence.
 
 use super::baseline::named;
+use super::detours::Detour;
 use super::finding::{Breach, Delay, Finding};
 use super::flow::Flow;
-use super::stalls::{Stall, in_seconds};
+use super::stalls::{Stall, in_seconds, partition_called};
 use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
@@ -37,6 +38,8 @@ pub(crate) enum Kind {
     KeepsCrashing,
     /// The ids of a feed's command are not accepted again after the faults.
     KeepsRefusing,
+    /// An output that has had ids before the faults gets none after them.
+    Fallback,
     Behind,
     CheckFailed,
     CommandFailed,
@@ -69,6 +72,9 @@ pub(crate) struct ServiceFailure {
     /// Whether no record at all has reached the output, which suggests a wrong topic or id.
     #[serde(skip)]
     pub has_no_output: bool,
+    /// Where the first record has been in an own topic of the service, if it waits there or others do not go there.
+    #[serde(skip)]
+    pub detour: Option<Detour>,
     /// The instance whose output may show the cause.
     #[serde(skip)]
     pub instance: Option<InstanceId>,
@@ -99,6 +105,7 @@ impl ServiceFailure {
             delay: None,
             stall: None,
             has_no_output: false,
+            detour: None,
             instance,
             output: None,
         }
@@ -140,6 +147,11 @@ impl ServiceFailure {
             count,
             finding: Some(first.clone()),
             has_no_output: flow.arrived == 0,
+            detour: flow
+                .detours
+                .get(&first.id)
+                .copied()
+                .filter(|it| it.is_waiting || flow.has_direct_records),
             ..ServiceFailure::new(kind, message, None)
         })
     }
@@ -172,7 +184,7 @@ impl ServiceFailure {
         let has_all_output = |flow: &Flow| {
             let is_its_input = |topic: Topic| {
                 service.positions.has_commits(topic)
-                    && partition.rsplit_once('-').is_some_and(|(own, _)| own == topic.name())
+                    && partition_called(partition).is_some_and(|own| own.topic == topic)
             };
             let guarantee = flow.expectation.guarantee;
             let owes_each_id = guarantee != Guarantee::Never && !guarantee.needs_baseline();
@@ -285,7 +297,14 @@ pub(super) fn sentence(finding: &Finding, flow: &Flow) -> String {
 fn not_yet(finding: &Finding, flow: &Flow) -> String {
     match (&finding.breach, finding.without_faults) {
         (Breach::Missing { .. }, None | Some(1)) => {
-            format!("{} has not reached {}", named(&finding.id), flow.outputs())
+            let mut text = format!("{} has not reached {}", named(&finding.id), flow.outputs());
+            if let Some(Detour { place: (partition, _), is_waiting: true, has_commits, .. }) =
+                flow.detours.get(&finding.id)
+            {
+                let verb = if *has_commits { "waits" } else { "may wait" };
+                text += &format!(", and {verb} in {partition}");
+            }
+            text
         }
         _ => sentence(finding, flow),
     }

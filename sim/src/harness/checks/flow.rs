@@ -1,6 +1,7 @@
 //! Compares the ids in the input of an expectation with those in its outputs.
 
 use super::baseline::abandoned;
+use super::detours::{self, Detour};
 use super::finding::{Breach, Delay, Finding};
 use super::order::Order;
 use super::records::{Records, committed, is_waiting, unfinished};
@@ -53,6 +54,10 @@ pub(crate) struct Flow {
     pub repeated: Vec<Box<str>>,
     /// The missing ids that a store had at an earlier reading, with that store and the time of the reading.
     pub vanished: BTreeMap<Box<str>, (PartName, Time)>,
+    /// The ids that have been in an own topic of the service, and that wait there or have no output.
+    pub detours: BTreeMap<Box<str>, Detour>,
+    /// Whether some id has an output, and has been in no such topic.
+    pub has_direct_records: bool,
     /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
     pub split_keys: BTreeSet<Bytes>,
     /// Under `in-order`: what was compared.
@@ -114,7 +119,7 @@ fn origins<'a>(expectation: &Expectation, service: &'a ServiceHistory) -> BTreeM
 }
 
 /// Returns when the first of the outputs of an id was written.
-fn arrival(id: &str, copies: &[&Entry], service: &ServiceHistory) -> Option<Arrival> {
+pub(super) fn arrival(id: &str, copies: &[&Entry], service: &ServiceHistory) -> Option<Arrival> {
     let of_copy = |copy: &&Entry| match copy.position.dataset() {
         Dataset::Store(store) if service.plan.is_printed(Dataset::Store(store)) => {
             service.observed.system.arrivals.get(&store)?.get(id).copied()
@@ -141,6 +146,8 @@ impl Flow {
             other_ids: Vec::new(),
             repeated: Vec::new(),
             vanished: BTreeMap::new(),
+            detours: BTreeMap::new(),
+            has_direct_records: false,
             split_keys: BTreeSet::new(),
             order: (expectation.guarantee == Guarantee::InOrder).then(Order::default),
             journeys: Vec::new(),
@@ -159,6 +166,7 @@ impl Flow {
             }
             return flow;
         }
+        flow.find_detours(&records, service);
         let baseline = service.observed.baselines.get(&expectation.to_string());
         if expectation.guarantee.needs_baseline() {
             flow.unreadable = match baseline {
@@ -207,13 +215,41 @@ impl Flow {
         }
     }
 
+    fn find_detours(&mut self, records: &Records<'_>, service: &ServiceHistory) {
+        let all = detours::of(&self.expectation, records, service);
+        if all.is_empty() {
+            return;
+        }
+        for id in records.inputs.keys() {
+            let has_output = records.outputs_of(id).iter().any(|entry| entry.is_committed());
+            match all.get(id) {
+                Some(detour) if detour.is_waiting || !has_output => {
+                    _ = self.detours.insert((*id).into(), *detour)
+                }
+                Some(_) => {}
+                None => self.has_direct_records |= has_output,
+            }
+        }
+    }
+
+    /// Returns whether an id may still come back from an own topic, although nothing says which outputs it should have.
+    pub fn awaits_detour(&self) -> bool {
+        let may_return =
+            |detour: &Detour| !detour.has_output && (detour.is_waiting || self.has_direct_records);
+        self.unreadable.is_some() && self.detours.values().any(may_return)
+    }
+
     /// Checks each id of the input.
     fn compare_fed(&mut self, records: &Records<'_>, baseline: Option<&Baseline>, service: &ServiceHistory) {
         let positions = &service.positions;
         let origins = origins(&self.expectation, service);
+        // The runs without faults have not repeated their last round.
+        let round = service.observed.controls.last_round.as_ref();
+        let repeated_from = round.and_then(|round| round.repetitions.first().copied()).unwrap_or(Time::NEVER);
         let mut findings = Vec::new();
         for (id, entry) in records.first_inputs() {
-            if baseline.is_some_and(|baseline| baseline.is_beyond(id)) {
+            let origin = origins.get(id).copied();
+            if baseline.is_some_and(|it| it.is_beyond(id) || origin.unwrap_or(entry).at >= repeated_from) {
                 continue;
             }
             let copies = committed(records.outputs_of(id));
@@ -232,11 +268,11 @@ impl Flow {
                 self.superseded += 1;
                 continue;
             }
-            let origin = origins.get(id).copied();
             self.count(&copies);
             self.measure(id, (entry, origin), &copies, service);
             let is_passed = records.is_passed(id, positions)
-                && !origin.is_some_and(|origin| is_waiting(origin, positions));
+                && !origin.is_some_and(|origin| is_waiting(origin, positions))
+                && !self.detours.get(id).is_some_and(|detour| detour.is_waiting);
             if let Some(baseline) = baseline {
                 let finding = self.compare_with(baseline, (id, Some(entry)), &copies, is_passed);
                 findings.extend(finding.map(|finding| (entry, finding)));
@@ -360,7 +396,8 @@ impl Flow {
             self.lacks_input = baseline.by_id.keys().any(|id| is_derived(id));
             return;
         }
-        let is_finished = unfinished(records.input.iter().copied(), &service.positions).is_none();
+        let is_finished = unfinished(records.input.iter().copied(), &service.positions).is_none()
+            && !self.detours.values().any(|detour| detour.is_waiting && !detour.has_output);
         let ids: BTreeSet<&str> =
             baseline.by_id.keys().map(|id| &**id).chain(records.outputs.keys().copied()).collect();
         for id in ids.into_iter().filter(|id| is_derived(id)) {

@@ -4,11 +4,12 @@
 //! |---|---|
 //! | `records`, `flow`, `finding`, `checked` | the records of one expectation |
 //! | `order`, `never`, `unfed` | their order, their absence, and the outputs without an input |
+//! | `detours` | their way through the service's own topics |
 //! | `baseline`, `parts` | the same records, beside two runs without faults |
 //! | `excuse` | whether Kafka may have caused a finding |
 //! | `before`, `causes`, `clues` | whether the system works without faults, and why not |
-//! | `after`, `commits` | whether it works after them |
-//! | `service`, `system`, `stalls`, `failure`, `remarks` | the service |
+//! | `after`, `commits`, `fallbacks` | whether it works after them |
+//! | `service`, `system`, `stalls`, `pace`, `failure`, `remarks` | the service |
 //! | `verdict`, `summary` | one cluster |
 //! | `outcome`, `awaited` | the whole run, and one that was stopped |
 
@@ -20,13 +21,16 @@ mod causes;
 mod checked;
 mod clues;
 pub(super) mod commits;
+pub(super) mod detours;
 mod excuse;
 pub(crate) mod failure;
+pub(super) mod fallbacks;
 pub(super) mod finding;
 pub(super) mod flow;
 mod never;
 mod order;
 mod outcome;
+mod pace;
 mod parts;
 mod records;
 pub(crate) mod remarks;

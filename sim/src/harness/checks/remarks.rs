@@ -5,10 +5,12 @@ use super::before::FIRST_COMMIT;
 use super::commits::Lag;
 use super::finding::{Breach, Delay};
 use super::flow::Flow;
+use super::pace::{recovery_in_words, slow_recovery, slowness};
 use super::stalls::{Stall, in_seconds, refusals};
 use crate::harness::history::conduct::{Conduct, Series, Trouble};
 use crate::harness::history::{ClusterHistory, ServiceHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
+use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
@@ -64,10 +66,18 @@ pub(super) fn all(
     let mut remarks = Remarks { service, cluster, all: Vec::new() };
     for flow in flows {
         remarks.of_flow(flow);
+        remarks.of_detours(flow);
     }
     remarks.of_delay(flows);
     if let Some(stall) = stall {
         remarks.add(RemarkKind::Stall, None, format!("STALLED: {}", stall.sentence()));
+    }
+    // A stall says more.
+    if let Some(wait) = slow_recovery(service, cluster).filter(|_| stall.is_none()) {
+        remarks.add(RemarkKind::SlowRecovery, None, recovery_in_words(&wait, service));
+    }
+    if let Some(sentence) = slowness(service) {
+        remarks.add(RemarkKind::Slow, None, sentence);
     }
     if let Some(lag) = lag {
         remarks.add(RemarkKind::NoCommit, None, lag.sentence());
@@ -82,6 +92,7 @@ pub(super) fn all(
         if service.plan.is_fed() {
             remarks.of_work();
             remarks.of_refusals();
+            remarks.of_acks();
         }
         remarks.of_untested();
     }
@@ -140,6 +151,41 @@ impl Remarks<'_> {
                 key = named(&String::from_utf8_lossy(key))
             );
             self.add(RemarkKind::SplitKey, None, message);
+        }
+    }
+
+    /// Reports the records that a comparison accepts as filtered, although the service has kept them for later.
+    fn of_detours(&mut self, flow: &Flow) {
+        let baseline = self.service.observed.baselines.get(&flow.expectation.to_string());
+        let Some(baseline) = baseline.filter(|_| flow.unreadable.is_none() && flow.has_direct_records) else {
+            return;
+        };
+        let mut dropped = flow.detours.iter().filter(|(id, _)| !baseline.by_id.contains_key(*id));
+        let Some((id, detour)) = dropped.next() else { return };
+        let (partition, _) = detour.place;
+        let message = format!(
+            "{count} of {records} records went to {topic}, which the service reads, and never reached {outputs}, such as \
+             {id}; they lack an output even without faults, so they count as filtered",
+            count = 1 + dropped.count(),
+            records = flow.records,
+            topic = partition.topic,
+            outputs = flow.outputs(),
+            id = named(id)
+        );
+        self.add(RemarkKind::Missing, None, message);
+    }
+
+    fn of_acks(&mut self) {
+        let topics = self.service.observed.conduct.topics.iter();
+        let without_acks = topics.filter(|(_, usage)| usage.weak_acks == Some(Acks::None));
+        let mut names = Vec::from_iter(without_acks.map(|(topic, _)| topic.name()));
+        names.retain(|name| self.service.plan.outputs().any(|output| output.name() == *name));
+        if !names.is_empty() {
+            let message = format!(
+                "the service writes to {} with acks=0, so it cannot notice a lost record",
+                few(&names, ", ")
+            );
+            self.add(RemarkKind::NoAcks, None, message);
         }
     }
 
@@ -249,7 +295,7 @@ impl Remarks<'_> {
     /// Returns when the process began that was `instance` at the time `at`.
     fn last_start(&self, instance: InstanceId, at: Time) -> Time {
         let own = self.cluster.incidents.iter().filter(|one| one.instance == Some(instance) && one.at <= at);
-        let starts = own.filter(|one| matches!(one.what, What::Started | What::Added));
+        let starts = own.filter(|one| one.what.is_start());
         starts.map(|one| one.at).max().unwrap_or(Time::ZERO)
     }
 
@@ -283,6 +329,9 @@ impl Remarks<'_> {
         let why = match self.service.observed.conduct.work.get(&instance) {
             _ if exits > 0 => format!("it exited {} by itself", counted(exits, "time", "times")),
             None => "it sent no request".to_owned(),
+            Some(work) if !work.knows_cluster && !work.has_fetched => {
+                "it never learned of the cluster's brokers".to_owned()
+            }
             // An added instance that has joined has caused its rebalance, even if no partition was left for it.
             Some(work) if is_added && work.is_member => return,
             Some(_) if is_added && was_hindered => return,

@@ -12,7 +12,7 @@ use super::records::Records;
 use super::remarks::{self, Remark};
 use super::stalls::{Stall, Stalls};
 use super::system::{SystemVerdict, reused_id};
-use super::{after, causes, clues, never};
+use super::{after, causes, clues, fallbacks, never, pace};
 use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
 use kafka::collections::SharedSort;
@@ -139,8 +139,13 @@ impl ServiceVerdict {
             verdict.notes.extend(system.notes(history));
             verdict.system = Some(system);
         }
+        verdict.add_fallbacks(history, cluster);
         verdict.add_progress(&flows, history, cluster);
-        if let Some(reason) = limit_reached(history) {
+        if let Some(reason) = verdict.why_too_slow(history) {
+            verdict.withdraw(&reason, history);
+            verdict.failures =
+                vec![ServiceFailure::new(Kind::NotJudged, format!("not judged: {reason}"), None)];
+        } else if let Some(reason) = limit_reached(history) {
             verdict.withdraw(reason, history);
         } else if let Some(Ending::Broken(failure)) = &history.ending {
             verdict.withdraw(&failure.message, history);
@@ -157,6 +162,7 @@ impl ServiceVerdict {
             match remark.kind {
                 RemarkKind::Delay => failure.delay = remarks::longest_delay(&flows.all).cloned(),
                 RemarkKind::Stall => failure.stall.clone_from(&verdict.stall),
+                RemarkKind::SlowRecovery => failure.stall = pace::slow_recovery(history, cluster),
                 _ => {}
             }
             verdict.failures.push(failure);
@@ -164,6 +170,35 @@ impl ServiceVerdict {
         verdict.failures.shared_sort_by_key(|failure| failure.kind);
         verdict.notes.retain(|note| !verdict.failures.iter().any(|failure| failure.message.ends_with(note)));
         verdict
+    }
+
+    /// Judges the outputs that have got no id after the faults, unless another failure explains that.
+    fn add_fallbacks(&mut self, history: &ServiceHistory, cluster: &ClusterHistory) {
+        if !matches!(history.ending, Some(Ending::Done | Ending::OutOfTime { .. }))
+            || !self.failures.is_empty()
+        {
+            return;
+        }
+        for silence in fallbacks::silences(history, &cluster.incidents) {
+            match silence.judge(history) {
+                Ok(failure) => self.failures.push(failure),
+                Err(note) => self.notes.push(note),
+            }
+        }
+    }
+
+    /// Returns why the run says nothing, if it has ended while a slow service was still working through its input.
+    fn why_too_slow(&self, history: &ServiceHistory) -> Option<String> {
+        let is_only_behind = match history.ending {
+            Some(Ending::OutOfTime { is_progressing, .. }) => {
+                is_progressing
+                    && !self.failures.is_empty()
+                    && self.failures.iter().all(|it| it.kind == Kind::Behind)
+            }
+            Some(Ending::AtLimit) => !history.observed.was_memory_full,
+            _ => false,
+        };
+        pace::slowness(history).filter(|_| is_only_behind)
     }
 
     /// Judges the stalls, and how far the consumers have come. Adds all remarks.
@@ -234,7 +269,9 @@ impl ServiceVerdict {
                 Kind::NeverConnected | Kind::KeepsCrashing | Kind::KeepsRefusing | Kind::Behind
             )
         };
-        match (self.failures.iter_mut().find(has_stopped), missing_topics) {
+        let single_address = causes::single_address(history, cluster)
+            .filter(|_| self.failures.iter_mut().any(|it| has_stopped(&it)));
+        match (self.failures.iter_mut().find(has_stopped), single_address.or(missing_topics)) {
             (Some(failure), Some(clause)) => failure.message += &format!("; {clause}"),
             (None, Some(clause)) => self.notes.push(format!("warning: {clause}")),
             (Some(failure), None) if !had_fault => {

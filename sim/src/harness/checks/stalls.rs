@@ -1,8 +1,10 @@
 //! Finds the times in which a service made no progress, although it could work.
 
 use super::flow::Flow;
+use crate::harness::history::controls::PartitionStall;
 use crate::harness::history::{Entry, ServiceHistory, entries_of};
 use kafka::collections::SharedSort;
+use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::verbs::expectation::Dataset;
@@ -14,6 +16,8 @@ pub(crate) const UNREMARKABLE_STALL: Micros = Micros(60_000_000);
 pub(crate) struct Stall {
     /// What did not happen, as in `the service did not advance orders-0`.
     what: String,
+    /// The partition whose records have waited, if the stall is that of one.
+    pub partition: Option<TopicPartition>,
     pub since: Time,
     pub until: Time,
     /// The part of that time in which the service could work.
@@ -22,7 +26,19 @@ pub(crate) struct Stall {
 
 impl Stall {
     fn between(what: String, since: Time, until: Time, service: &ServiceHistory) -> Stall {
-        Stall { what, since, until, waited: service.observed.controls.calm.between(since, until) }
+        let waited = service.observed.controls.calm.between(since, until);
+        Stall { what, partition: None, since, until, waited }
+    }
+
+    pub(super) fn of_partition(stall: &PartitionStall) -> Stall {
+        let at = |millis: u64| Time(millis.saturating_mul(1000));
+        Stall {
+            what: format!("the service did not advance {}", stall.partition),
+            partition: partition_called(&stall.partition),
+            since: at(stall.since_ms),
+            until: at(stall.until_ms),
+            waited: at(stall.waited_ms).since(Time::ZERO),
+        }
     }
 
     pub fn sentence(&self) -> String {
@@ -48,13 +64,7 @@ pub(super) struct Stalls {
 impl Stalls {
     pub fn of(service: &ServiceHistory, flows: &[Flow]) -> Stalls {
         let controls = &service.observed.controls;
-        let at = |millis: u64| Time(millis.saturating_mul(1000));
-        let of_partition = controls.stall.as_ref().map(|stall| Stall {
-            what: format!("the service did not advance {}", stall.partition),
-            since: at(stall.since_ms),
-            until: at(stall.until_ms),
-            waited: at(stall.waited_ms).since(Time::ZERO),
-        });
+        let of_partition = controls.stall.as_ref().map(Stall::of_partition);
         let mut all = Vec::from_iter(flows.iter().filter_map(|flow| longest_gap(flow, service)));
         for feed in service.observed.system.refusals.keys() {
             all.extend(refusals(*feed, service).into_iter().filter(|one| one.has_ended).map(|one| one.stall));
@@ -123,6 +133,12 @@ pub(super) fn refusals(feed: PartName, service: &ServiceHistory) -> Vec<Refusals
         }
     }
     all
+}
+
+/// Returns the partition that an event of a session names, such as `orders-0`.
+pub(crate) fn partition_called(name: &str) -> Option<TopicPartition> {
+    let (topic, number) = name.rsplit_once('-')?;
+    Some(TopicPartition::new(topic, number.parse().ok()?))
 }
 
 /// Returns a duration as in `12.4 s`.

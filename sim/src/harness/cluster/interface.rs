@@ -1,10 +1,11 @@
 //! What the harness needs of a cluster: it takes inputs, lets time pass on request, gives outputs, and can be examined.
 
 use super::state::ClusterState;
+use crate::gateway::Peer;
 use crate::gateway::control::{Caller, Query};
 use crate::gateway::security::Login;
 use crate::harness::history::baseline::Baseline;
-use crate::harness::history::controls::{PartitionStall, WithoutServices};
+use crate::harness::history::controls::{PartitionStall, Slowness, WithoutServices};
 use crate::harness::history::system::{CommandFailure, Item, Reading};
 use crate::harness::history::{ClusterHistory, Ending, Observations, ServiceHistory};
 use crate::harness::plan::ServicePlan;
@@ -367,6 +368,11 @@ pub(crate) enum ServiceEvent {
         instance: InstanceId,
         exit: Exit,
     },
+    /// A connection of an instance was refused. Only virtual time shows that, at most once a second for each peer.
+    Refused {
+        instance: InstanceId,
+        peer: Peer,
+    },
     /// The supervisor keeps all threads of an instance from running, from now on.
     Stalls {
         instance: InstanceId,
@@ -395,6 +401,10 @@ pub(crate) enum ServiceEvent {
     },
     /// A partition has advanced, after a longer stall than any before.
     Advanced(PartitionStall),
+    /// A partition has advanced, after a much longer wait than its usual one.
+    AdvancedLate(PartitionStall),
+    /// Whether the service is slower than its input, as far as the run has shown.
+    Slow(Option<Slowness>),
     /// The output suggests a failure, so the feed ends before its time.
     FeedEnds,
     /// The server waits for the service no longer, so that what is missing now counts.

@@ -212,10 +212,6 @@ impl dyn ClusterState + '_ {
             } else if service.is_system() && !service.fed.contains(&topic) && !instances.has_fetched(topic) {
                 positions.unread.insert(topic);
             }
-            for group in &groups {
-                let own = group.offsets.iter().filter(|(partition, _)| partition.topic == topic);
-                positions.of_groups.entry(group.name.clone()).or_default().extend(own);
-            }
             for partition in self.partitions_of(topic) {
                 let committed = groups.iter().map(|group| group.offsets.get(&partition).copied());
                 let shared =
@@ -225,7 +221,8 @@ impl dyn ClusterState + '_ {
                 positions.offsets.insert(partition, lowest.unwrap_or(Offset::ZERO));
             }
         }
-        positions
+        let of_groups = all_groups.into_iter().map(|group| (group.name, group.offsets)).collect();
+        Positions { of_groups, of_shares: shares, ..positions }
     }
 
     /// Returns the history that a service would have if its run ended now.

@@ -1,7 +1,8 @@
 //! Says which random faults have taken effect, and which were never tried.
 
-use crate::harness::history::coverage::{Cell, Coverage, Point};
+use crate::harness::history::coverage::{Cell, Coverage, Length, Limit, Point};
 use simulator::observers::trace::layout::{counted, few};
+use simulator::scenarios::words::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the moments of some cells of one kind, as in `before Produce, Fetch; at any time`.
@@ -85,6 +86,54 @@ pub(crate) fn summary(coverage: &Coverage) -> Vec<String> {
     if !clauses.is_empty() {
         lines.push(format!("never tried: {}", clauses.join("; ")));
     }
+    for (limit, cells) in &coverage.left_out {
+        lines.push(left_out(*limit, cells, coverage));
+    }
+    lines.extend(spared_brokers(coverage));
+    lines
+}
+
+/// Returns the line that names the faults which a limit has excluded.
+fn left_out(limit: Limit, cells: &BTreeSet<Cell>, coverage: &Coverage) -> String {
+    let reason = match limit {
+        Limit::RealTime => "in real time".to_owned(),
+        Limit::ShortFeed(least) => format!("because the feed is shorter than {}", Span(least)),
+        Limit::CatchUp(time) => format!("because a correct service could miss --catch-up {}", Span(time)),
+        Limit::Delay(time) => format!("because a correct service could miss --fail-on delay={}", Span(time)),
+    };
+    let mut names = Vec::new();
+    if cells.iter().any(|cell| cell.with.is_some()) {
+        let has_others = coverage.possible.iter().any(|cell| cell.with.is_some());
+        names.push(if has_others { "some pairs of faults" } else { "pairs of faults" }.to_owned());
+    }
+    let mut long = Vec::new();
+    for (kind, cells) in by_kind(cells.iter()) {
+        if coverage.possible.iter().all(|cell| cell.kind != kind) {
+            names.push(kind.to_owned());
+        } else if cells.iter().any(|cell| cell.length == Length::BeyondTimeouts) {
+            long.push(kind);
+        }
+    }
+    if !long.is_empty() {
+        names.push(format!("the longest forms of {}", long.join(", ")));
+    }
+    format!("left out {reason}: {}", names.join("; "))
+}
+
+/// Returns a line for each service that seems to have one address in `bootstrap.servers`.
+fn spared_brokers(coverage: &Coverage) -> Vec<String> {
+    let mut lines = Vec::new();
+    if coverage.possible.iter().all(|cell| cell.kind != "lose_broker") {
+        return lines;
+    }
+    for (service, brokers) in &coverage.bootstrap_brokers {
+        let [broker] = Vec::from_iter(brokers)[..] else { continue };
+        let service = service.map_or("the service".to_owned(), |name| name.to_string());
+        lines.push(format!(
+            "{service} has used only one address to find the cluster, so lose_broker has spared {broker}; list all \
+             brokers in bootstrap.servers, or remove that one too: --with lose_bootstrap"
+        ));
+    }
     lines
 }
 
@@ -103,6 +152,24 @@ mod tests {
     use super::*;
     use crate::harness::history::coverage::Target;
     use kafka::messages::ApiKey;
+
+    #[test]
+    fn the_summary_names_what_an_option_leaves_out_and_a_single_address() {
+        let long = |kind| Cell { length: Length::BeyondTimeouts, ..Cell::at_any_time(kind) };
+        let pair = Cell { with: Some("leader_down"), ..Cell::at_any_time("evict") };
+        let left_out = [pair, long("cut"), Cell::at_any_time("set_quota")];
+        let mut coverage = Coverage {
+            possible: [Cell::at_any_time("cut"), long("lose_broker")].into(),
+            left_out: [(Limit::CatchUp(kafka::time::Micros(20_000_000)), left_out.into())].into(),
+            bootstrap_brokers: [(None, ["broker-0".to_owned()].into())].into(),
+            ..Coverage::default()
+        };
+        let lines = summary(&coverage);
+        assert!(lines[2].ends_with("--catch-up 20s: pairs of faults; set_quota; the longest forms of cut"));
+        assert!(lines[3].contains("only one address") && lines[3].contains("spared broker-0"));
+        coverage.bootstrap_brokers.get_mut(&None).unwrap().insert("broker-1".to_owned());
+        assert_eq!(summary(&coverage).len(), 3);
+    }
 
     #[test]
     fn the_summary_names_what_took_effect_and_what_was_never_tried() {

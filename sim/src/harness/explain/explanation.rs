@@ -5,7 +5,8 @@ use super::account::{AFTERMATH, Account, IN_FLIGHT};
 use super::route::{Route, Subject, Touch};
 use super::shape::Shape;
 use super::wording::{Actor, Event, is_forced_expiry, is_injected, seconds, stall};
-use super::{mistake, outside, reported};
+use super::{libraries, mistake, outside, reported};
+use crate::harness::checks::detours::Detour;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::finding::{Delay, Finding};
 use crate::harness::checks::flow::Flows;
@@ -13,7 +14,8 @@ use crate::harness::checks::named;
 use crate::harness::checks::stalls;
 use crate::harness::history::audit::RecordFailure;
 use crate::harness::history::traffic::{About, Exchange, FaultSpan, Followed, Stall, Traffic};
-use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
+use crate::harness::history::waiting::Standstill;
+use crate::harness::history::{ClusterHistory, Ending, Position, ServiceHistory};
 use kafka::collections::SharedSort;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
@@ -44,6 +46,8 @@ pub(crate) struct Explanation {
     pub remark: Option<String>,
     /// The request that was the mistake.
     pub(super) mistake: Option<String>,
+    /// The settings, the client libraries and their known bugs that may matter.
+    notes: Vec<String>,
     /// The time of the last event that concerns the record.
     #[serde(skip)]
     focus: Option<Time>,
@@ -56,13 +60,9 @@ impl Explanation {
         if let Some(stall) = &failure.stall {
             return Explanation::of_stall(stall, cluster);
         }
-        let stalled_since = (failure.kind == Kind::Behind).then(|| start_of_stall(service, cluster));
-        let counted = match &failure.delay {
-            Some(delay) => Some(delay.since..delay.since + delay.span),
-            None => stalled_since.map(|since| since..Time::NEVER),
-        };
+        let standstill = standstill(failure, service, cluster);
         let traffic_of = |followed| {
-            cluster.recording.as_ref()?.traffic(&Followed { counted: counted.clone(), ..followed })
+            cluster.recording.as_ref()?.traffic(&Followed { standstill: standstill.clone(), ..followed })
         };
         let Some(finding) = failure.finding.as_ref().filter(|finding| finding.input.is_some()) else {
             let mut explanation = Explanation::of_process(failure, cluster);
@@ -94,7 +94,10 @@ impl Explanation {
                 explanation.add_faults_before(input.at, &traffic, cluster);
             }
             // The record may have come long after the fault that has stalled the service, but never before it.
-            explanation.focus = stalled_since;
+            explanation.focus = standstill.map(|standstill| standstill.period.start);
+        }
+        if failure.kind == Kind::Lost {
+            explanation.name_acks(finding, &traffic, service);
         }
         explanation.complete(&traffic, cluster);
         // A marker is long, and the message of the failure has it.
@@ -110,7 +113,8 @@ impl Explanation {
 
     /// Explains a stall that has ended by the faults before it and in it, and by what the instances did meanwhile.
     pub(super) fn of_stall(stall: &stalls::Stall, cluster: &ClusterHistory) -> Option<Explanation> {
-        let followed = Followed { counted: Some(stall.since..stall.until), ..Followed::default() };
+        let standstill = Standstill { period: stall.since..stall.until, partition: stall.partition };
+        let followed = Followed { standstill: Some(standstill), ..Followed::default() };
         let traffic = cluster.recording.as_ref()?.traffic(&followed)?;
         let is_near = |at: Time| at + FAULT_WINDOW >= stall.since && at <= stall.until;
         let incidents = cluster.incidents.iter().filter(|one| one.what != What::Started && is_near(one.at));
@@ -125,8 +129,40 @@ impl Explanation {
         if events.len() > MOST_INCIDENTS {
             events.drain(MOST_INCIDENTS - MOST_FAULTS..events.len() - MOST_FAULTS);
         }
-        events.extend(super::stall::events(&traffic, cluster));
-        Some(Explanation { focus: Some(stall.since), ..Explanation::of_events(events, None) })
+        let mut explanation =
+            Explanation { focus: Some(stall.since), ..Explanation::of_events(events, None) };
+        explanation.add_waiting(&traffic, cluster);
+        Some(explanation)
+    }
+
+    /// Adds what the instances have waited for, if the failure is a stall, a delay or a crash loop.
+    fn add_waiting(&mut self, traffic: &Traffic, cluster: &ClusterHistory) {
+        let Some(waiting) = &traffic.waiting else { return };
+        self.events.extend(super::stall::events(waiting, cluster));
+        self.events.shared_sort_by_key(|event| event.at);
+        self.notes.extend(libraries::lines(waiting, cluster));
+    }
+
+    /// Names an output that is written without acknowledgements, unless the mistake already does. A request with
+    /// `acks=0` that is sent on a closed connection reaches no broker, so the record's own requests may not show it.
+    fn name_acks(&mut self, finding: &Finding, traffic: &Traffic, service: &ServiceHistory) {
+        let has_write =
+            traffic.writes(&finding.id).into_iter().any(|write| traffic.produced(write).acks == Acks::None);
+        if self.mistake.is_some() && has_write {
+            return;
+        }
+        for topic in finding.outputs.iter().filter_map(|output| output.topic()) {
+            if service.observed.conduct.topics.get(&topic).is_some_and(|it| it.weak_acks == Some(Acks::None))
+            {
+                let text = format!(
+                    "the service writes to {topic} with acks=0, so it cannot notice that a write has failed"
+                );
+                match &self.mistake {
+                    None if !traffic.faults.is_empty() => self.mistake = Some(text),
+                    _ => self.notes.push(text),
+                }
+            }
+        }
     }
 
     /// Explains an id that does not stay in Kafka.
@@ -162,12 +198,18 @@ impl Explanation {
 
     pub(super) fn of_events(mut events: Vec<Event>, remark: Option<String>) -> Explanation {
         events.shared_sort_by_key(|event| event.at);
-        Explanation { focus: events.last().map(|event| event.at), events, remark, mistake: None }
+        Explanation {
+            focus: events.last().map(|event| event.at),
+            events,
+            remark,
+            mistake: None,
+            notes: Vec::new(),
+        }
     }
 
     /// Adds what the instances have done in a stall, and all faults of a run that has only a few.
     fn complete(&mut self, traffic: &Traffic, cluster: &ClusterHistory) {
-        self.events.extend(super::stall::events(traffic, cluster));
+        self.add_waiting(traffic, cluster);
         let is_own_fault = |incident: &&Incident| {
             is_injected(incident)
                 && !is_consequence(incident, &cluster.incidents)
@@ -356,7 +398,7 @@ impl Explanation {
         let width = self.events.last().map_or(0, |last| seconds(last.at).len());
         let events = self.events.iter().map(|event| format!("{:>width$}  {event}", seconds(event.at)));
         let mistake = self.mistake.iter().map(|mistake| format!("the mistake: {mistake}"));
-        events.chain(self.remark.clone()).chain(mistake).collect()
+        events.chain(self.remark.clone()).chain(mistake).chain(self.notes.clone()).collect()
     }
 }
 
@@ -365,15 +407,41 @@ fn is_same_event(one: &Event, other: &Event) -> bool {
     one.to_string() == other.to_string() && one.at.max(other.at) <= one.at.min(other.at) + IN_FLIGHT
 }
 
-/// Returns the time from which a service that stays behind has made no progress.
-fn start_of_stall(service: &ServiceHistory, cluster: &ClusterHistory) -> Time {
-    let waited = match service.ending {
-        Some(Ending::Stuck { waited_ms: millis, .. } | Ending::OutOfTime { waited_ms: Some(millis), .. }) => {
-            Micros(millis * 1000)
-        }
-        _ => service.plan.catch_up,
+/// Returns the time in which the service has made no progress, if that is what a failure is about.
+fn standstill(
+    failure: &ServiceFailure,
+    service: &ServiceHistory,
+    cluster: &ClusterHistory,
+) -> Option<Standstill> {
+    let partition_of = |position: Position| position.place().map(|(partition, _)| partition);
+    if let Some(delay) = &failure.delay {
+        return Some(Standstill {
+            period: delay.since..delay.since + delay.span,
+            partition: partition_of(delay.input),
+        });
+    }
+    let mut partition = match failure.detour {
+        Some(Detour { place: (partition, _), .. }) => Some(partition),
+        None => failure.finding.as_ref().and_then(|finding| partition_of(finding.input?)),
     };
-    cluster.ended - waited
+    let before_end = |millis: u64| cluster.ended - Micros(millis.saturating_mul(1000));
+    let since = match (failure.kind, service.ending.as_ref()?) {
+        (Kind::Behind, Ending::Stuck { partition: name, waited_ms, .. }) => {
+            partition = stalls::partition_called(name);
+            before_end(*waited_ms)
+        }
+        (Kind::Behind, Ending::OutOfTime { waited_ms: Some(millis), .. }) => before_end(*millis),
+        (Kind::Behind, _) => cluster.ended - service.plan.catch_up,
+        (Kind::KeepsRefusing, _) => service.observed.controls.last_round.as_ref()?.began,
+        (Kind::KeepsCrashing, Ending::KeptCrashing { instance, crashes }) => {
+            let own = cluster.incidents.iter().rev().filter(|one| one.instance == Some(*instance));
+            let exits = own.clone().filter(|one| matches!(one.what, What::Exited(_)));
+            let first_crash = exits.take(*crashes as usize).last()?.at;
+            own.filter(|one| one.what.is_start()).find(|one| one.at < first_crash)?.at
+        }
+        _ => return None,
+    };
+    Some(Standstill { period: since..Time::NEVER, partition })
 }
 
 /// Returns whether an incident only follows from another: an expiry from the end or the pause of a process, and a kill

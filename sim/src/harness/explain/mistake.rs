@@ -26,7 +26,12 @@ const MEMBER_SINCE: i16 = 3;
 pub(super) fn followed(finding: &Finding) -> Followed {
     let others =
         if let Breach::Overtaken { by, .. } = &finding.breach { vec![by.clone()] } else { Vec::new() };
-    Followed { id: finding.id.clone(), place: finding.input.and_then(Position::place), others, counted: None }
+    Followed {
+        id: finding.id.clone(),
+        place: finding.input.and_then(Position::place),
+        others,
+        standstill: None,
+    }
 }
 
 /// `input` is the place of the finding's record. Unless that is missing or aborted, its outputs must be topics too.

@@ -2,6 +2,7 @@
 
 use super::explanation::Explanation;
 use super::wording::seconds;
+use crate::harness::checks::detours::Detour;
 use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::service::ServiceVerdict;
@@ -21,7 +22,7 @@ const NO_FAULT: &str = "no random fault was injected; the first comes a few seco
 const FAILS_WITHOUT_FAULTS: &str = "this expectation already fails without faults";
 
 const OTHER_GUARANTEES: &str = "if the service filters, batches or fans out on purpose, expect `same-as-without-faults`, \
-    or `at-least-as-without-faults` to allow repeats";
+    or `at-least-as-without-faults` to allow repeats; both accept every record that is lost even without faults";
 
 /// The most failures of Kafka in one run whose cause is searched.
 const MOST_FLAWS: usize = 3;
@@ -115,7 +116,15 @@ impl FailureReport {
             explanation = explanation.map(Explanation::without_mistake);
         }
         let mut lines = explanation.as_ref().map_or(Vec::new(), Explanation::lines);
-        if may_be_intended && !matches!(failure.kind, Kind::OutOfOrder | Kind::Forbidden) {
+        if let Some(Detour { place: (partition, offset), is_waiting: false, .. }) = failure.detour {
+            lines.push(format!(
+                "it was at offset {offset} of {partition}, and the service has committed past it there too"
+            ));
+        }
+        // A service does not keep a record for later if it means to leave it out.
+        let may_be_filtered =
+            failure.detour.is_none() && !matches!(failure.kind, Kind::OutOfOrder | Kind::Forbidden);
+        if may_be_intended && may_be_filtered {
             lines.push(format!("{FAILS_WITHOUT_FAULTS}; {OTHER_GUARANTEES}"));
         } else if fails_without_faults {
             lines.push(FAILS_WITHOUT_FAULTS.to_owned());

@@ -26,7 +26,7 @@ pub(super) fn followed(
     cluster: &ClusterHistory,
 ) -> Followed {
     let others = neighbours(&failure.id, reports, cluster).map_or(Vec::new(), Vec::from);
-    Followed { id: failure.id.clone(), place: failure.origin.place, others, counted: None }
+    Followed { id: failure.id.clone(), place: failure.origin.place, others, standstill: None }
 }
 
 /// Returns the ids before and after `id` among those that were reported as acknowledged and are not lost: in the order

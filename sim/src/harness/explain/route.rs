@@ -283,6 +283,8 @@ impl<'a> Route<'a> {
         let call = calls.find(|call| call.id.as_deref() == Some(self.id))?;
         let result = match call.state {
             State::Committed => "succeeds, so it is accepted",
+            // An id in a store or a topic must arrive, whatever has become of its call.
+            State::Unconfirmed if self.subject.input.is_some_and(|input| input != call.position) => "fails",
             State::Unconfirmed => "fails, so it need not arrive",
             _ => return None,
         };

@@ -33,6 +33,8 @@ pub(super) enum Use {
     Setback(Setback),
     /// The fault changes an instance or its membership, and comes only with this setback. Its steps do not wait.
     Accompanies(Setback),
+    /// The fault has three parts: a request of a recovery is held, that recovery is caused, and a second fault follows.
+    Interrupts,
     /// The fault outlasts the feed, so no other follows it.
     Last,
     /// Like [`Use::Last`], and the clients can do nothing until it ends.
@@ -50,7 +52,7 @@ impl Use {
 
     /// Returns whether the fault is outside the table that the seeds of its theme share.
     pub fn is_extra(self) -> bool {
-        matches!(self, Use::Setback(_) | Use::Accompanies(_))
+        matches!(self, Use::Setback(_) | Use::Accompanies(_) | Use::Interrupts)
     }
 }
 
@@ -99,7 +101,7 @@ impl Setback {
 }
 
 /// What a client must do after a fault.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Recovery {
     /// A new process connects, joins its group and finds its positions.
     Start,

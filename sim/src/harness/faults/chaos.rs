@@ -64,16 +64,19 @@ pub(crate) enum Optional {
     PowerOffInstance,
     /// Faults before the service has shown that it works, when a new group has no offsets yet.
     FirstStart,
+    /// The loss of the only broker that a service has in `bootstrap.servers`.
+    LoseBootstrap,
 }
 
 impl Optional {
-    pub const ALL: [Optional; 6] = [
+    pub const ALL: [Optional; 7] = [
         Optional::RejectRecord,
         Optional::OffsetOutOfRange,
         Optional::AddPartitions,
         Optional::FatalErrors,
         Optional::PowerOffInstance,
         Optional::FirstStart,
+        Optional::LoseBootstrap,
     ];
 
     pub fn name(self) -> &'static str {
@@ -84,6 +87,7 @@ impl Optional {
             Optional::FatalErrors => "fatal_errors",
             Optional::PowerOffInstance => "power_off_instance",
             Optional::FirstStart => "first_start",
+            Optional::LoseBootstrap => "lose_bootstrap",
         }
     }
 
@@ -184,8 +188,15 @@ impl Chaos {
                 Optional::FirstStart if !is_fed => "`--feed`",
                 Optional::FirstStart if self.profile != Profile::None => continue,
                 _ if !self.profile.reaches_application() => "`--chaos services`",
-                Optional::AddPartitions if self.profile != Profile::Services => "`--chaos services`",
-                Optional::AddPartitions | Optional::RejectRecord | Optional::PowerOffInstance if !is_fed => {
+                Optional::AddPartitions | Optional::LoseBootstrap if self.profile != Profile::Services => {
+                    "`--chaos services`"
+                }
+                Optional::AddPartitions
+                | Optional::RejectRecord
+                | Optional::PowerOffInstance
+                | Optional::LoseBootstrap
+                    if !is_fed =>
+                {
                     "`--feed`"
                 }
                 _ => continue,

@@ -40,12 +40,18 @@ pub(crate) struct Usage {
     groups: BTreeSet<Arc<str>>,
     transactional_ids: BTreeSet<Arc<str>>,
     pub servers: ServerUsage,
+    /// The recovery that the last episode has caused, if it has caused one.
+    pub(super) recovery: Option<Recovery>,
+    sent_in_recoveries: BTreeSet<(Recovery, ApiKey)>,
 }
 
 impl Usage {
     pub fn add(&mut self, request: Requested) {
         let highest = self.apis.entry(request.api).or_insert(request.version);
         *highest = request.version.max(*highest);
+        if let Some(recovery) = self.recovery {
+            self.sent_in_recoveries.insert((recovery, request.api));
+        }
         for topic in &request.written {
             self.written.entry(*topic).or_default().extend(&request.written);
         }
@@ -62,6 +68,10 @@ impl Usage {
 
     pub(super) fn has(&self, api: ApiKey) -> bool {
         self.apis.contains_key(&api)
+    }
+
+    pub(super) fn has_sent_in(&self, recovery: Recovery, api: ApiKey) -> bool {
+        self.sent_in_recoveries.contains(&(recovery, api))
     }
 
     pub(super) fn has_members(&self) -> bool {
@@ -113,6 +123,17 @@ pub(super) fn recoveries_with(api: ApiKey) -> &'static [Recovery] {
     }
 }
 
+/// Returns whether the clients that use an API send its requests all the time.
+pub(super) fn is_steady(api: ApiKey) -> bool {
+    use ApiKey::{AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Fetch, Produce};
+    use ApiKey::{ShareAcknowledge, ShareFetch, ShareGroupHeartbeat};
+    let moves_records = matches!(api, Produce | Fetch | ShareFetch);
+    let commits = matches!(api, OffsetCommit | ShareAcknowledge);
+    let is_heartbeat = matches!(api, Heartbeat | ConsumerGroupHeartbeat | ShareGroupHeartbeat);
+    let is_of_transaction = matches!(api, AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit | EndTxn);
+    moves_records || commits || is_heartbeat || is_of_transaction
+}
+
 pub(super) struct Circumstances<'a> {
     pub usage: &'a Usage,
     pub timeouts: ClientTimeouts,
@@ -121,6 +142,8 @@ pub(super) struct Circumstances<'a> {
     pub has_authorizer: bool,
     /// Whether every partition would still accept writes without any one of the brokers.
     pub can_lose_broker: bool,
+    /// The ids of the brokers each of which is the only one through which some service has reached the cluster.
+    pub sole_bootstrap_brokers: BTreeSet<i32>,
     /// The instances that faults may hit.
     pub instances: &'a [InstanceId],
     /// The services that can have a further instance.
@@ -154,8 +177,17 @@ impl<'a> Circumstances<'a> {
             instances.first()?;
             Some((api, cluster.observations().throughput.demand(api, cluster.now())?))
         };
+        let mut sole_bootstrap_brokers = BTreeSet::new();
+        if !instances.is_empty() {
+            for brokers in cluster.observations().conduct.bootstrap_brokers().into_values() {
+                if brokers.len() == 1 {
+                    sole_bootstrap_brokers.extend(brokers.iter().map(|broker| broker.0));
+                }
+            }
+        }
         Circumstances {
             usage,
+            sole_bootstrap_brokers,
             timeouts: cluster.activity().timeouts,
             topics: used.filter_map(|topic| Some((*topic, cluster.state().replication(*topic)?))).collect(),
             has_authorizer: cluster.state().has_authorizer(),

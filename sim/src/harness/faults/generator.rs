@@ -3,24 +3,27 @@
 //! The faults come in episodes: one fault, and up to three that are armed just before it. A fed service gets those of
 //! its seed's theme. Two episodes in three take the next cell of the seed's share that the run has not had, and the
 //! third draws a cell by its weight, because a fault shows a bug only at some moments. In some seeds, the third
-//! combines two themes or throttles the clients instead. Other runs always draw. A seed's favourites precede or replace
-//! some of its faults.
+//! combines two themes or throttles the clients instead. Some episodes of most seeds interrupt a recovery. Other runs
+//! always draw. A seed's favourites precede or replace some of its faults.
 
-use super::candidate::{Candidate, Recovery, Setback, Use};
-use super::chaos::Chaos;
+use super::candidate::{Candidate, Setback, Use};
+use super::chaos::{Chaos, Optional};
 use super::circumstances::Circumstances;
 use super::combinations::{self, Combinations};
 use super::favourites::{self, Favourites};
+use super::limits::{Burden, Limits};
 use super::machines::Machines;
 use super::operators::Operators;
 use super::profile::Profile;
+use super::recoveries::Recoveries;
 use super::servers::Servers;
 use super::steps::{duration, renamed, seconds, to_instance, wait};
 use super::theme::{Share, Theme};
 use super::throttles::Throttles;
 use super::{errors, messages, outages, processes};
-use crate::harness::history::coverage::{Cell, Target};
-use crate::harness::plan::{RemarkKind, ServicePlan, Setup};
+use crate::harness::cluster::Cluster;
+use crate::harness::history::coverage::{BootstrapBrokers, Cell, Limit, Target};
+use crate::harness::plan::{ServicePlan, Setup};
 use crate::host::Clock;
 use kafka::ids::Topic;
 use kafka::time::Micros;
@@ -40,8 +43,8 @@ const MOST_COMPANIONS: usize = 2;
 /// About how many cells of its share a seed tries. The next round begins after those.
 const CELLS_OF_SEED: u64 = 7;
 
-/// The shortest feed after which a run may go on for minutes.
-const SHORTEST_PATIENT_FEED: Micros = Micros(30_000_000);
+/// About how many recoveries a seed interrupts.
+const INTERRUPTIONS_OF_SEED: u64 = 2;
 
 /// The time that an episode leaves for the pause before the last one, and for the service's recovery.
 const ROOM_FOR_LAST: Micros = Micros(5_000_000);
@@ -58,6 +61,8 @@ pub(crate) struct Generator {
     broker_ids: Vec<i32>,
     /// The service, if it is fed and has the faults of an application.
     fed: Option<ServicePlan>,
+    /// The limits of that service.
+    limits: Option<Limits>,
     /// The topics that a fed service is meant to read.
     pub(super) inputs: Vec<Topic>,
     clock: Clock,
@@ -122,6 +127,7 @@ impl Generator {
             broker_ids: ready.names.brokers.iter().map(|broker| broker.id).collect(),
             instances,
             inputs: fed.as_ref().map_or(Vec::new(), ServicePlan::inputs),
+            limits: fed.as_ref().map(|service| Limits::new(service, chaos, clock)),
             fed,
             clock,
             single: listening.map(|service| service.name).collect(),
@@ -155,21 +161,30 @@ impl Generator {
         Micros(self.draw(number).between(12, 1, self.pause_before(number).millis()) * 1000)
     }
 
-    /// Returns whether the run may go on for minutes after its feed. Those cost almost nothing in virtual time.
-    fn is_patient(&self) -> bool {
-        self.clock == Clock::Virtual && self.allows_long_delays()
+    fn allows(&self, burden: Burden) -> bool {
+        self.limits.as_ref().is_some_and(|limits| limits.allow(burden))
     }
 
-    /// Returns whether the feed is long, and the user has set no limit that a correct service could miss.
-    fn allows_long_delays(&self) -> bool {
-        let has_limit = |service: &ServicePlan| {
-            service.has_deadline || service.strictness.remarks.contains(&RemarkKind::Delay)
-        };
-        let is_long = |service: &ServicePlan| service.span >= SHORTEST_PATIENT_FEED;
-        self.fed.as_ref().is_some_and(|service| is_long(service) && !has_limit(service))
+    /// Returns the limit because of which the run must do without a candidate, if there is one.
+    pub(super) fn limit_against(&self, candidate: &Candidate) -> Option<Limit> {
+        self.limits.as_ref()?.excluding_candidate(candidate)
     }
 
-    /// Returns all faults that the options allow now, with the details that they would have in episode `number`.
+    /// Returns the names of the brokers through which each service has reached the cluster, if a sole one is spared.
+    pub(super) fn bootstrap_brokers(&self, cluster: &dyn Cluster) -> BootstrapBrokers {
+        let mut all = BootstrapBrokers::new();
+        let Some(service) = &self.fed else { return all };
+        if service.brokers.len() == 1 || self.chaos.with.contains(&Optional::LoseBootstrap) {
+            return all;
+        }
+        for (part, ids) in cluster.observations().conduct.bootstrap_brokers() {
+            all.insert(part, ids.iter().filter_map(|id| service.brokers.get(id)).cloned().collect());
+        }
+        all
+    }
+
+    /// Returns all faults that are possible now, with the details that they would have in episode `number`. A limit
+    /// may exclude some of them.
     pub(super) fn candidates(&self, number: u32, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
         let draw = self.draw(number);
         let name = format!("chaos-{}", number + 1);
@@ -186,17 +201,27 @@ impl Generator {
             all.extend(messages::candidates(draw, circumstances));
             all.extend(servers.candidates(draw));
         }
-        if let Some(service) = &self.fed {
-            all.extend(self.of_fed_service(service, draw, &name, circumstances));
+        if let (Some(service), Some(limits)) = (&self.fed, &self.limits) {
+            let operators = Operators {
+                service,
+                chaos: &self.chaos,
+                circumstances,
+                brokers: &self.broker_ids,
+                machines: &self.machines,
+                name: &name,
+                limits,
+                draw,
+            };
+            all.extend(self.of_fed_service(&operators));
         }
         all.extend(self.machines.candidates(draw, &name, circumstances.usage));
-        if self.allows_long_delays() {
+        if self.fed.is_some() {
             let combinations =
                 Combinations { circumstances, brokers: &self.broker_ids, machines: &self.machines, draw };
             all.extend(combinations.candidates(&all));
             all.extend(self.throttles.iter().flat_map(|throttles| throttles.candidates(circumstances)));
         }
-        all.retain(|one| self.chaos.allows(&one.steps) && (!one.usage.is_last() || self.is_patient()));
+        all.retain(|one| self.chaos.allows(&one.steps) && (!one.usage.is_last() || self.fed.is_some()));
         if self.chaos.profile == Profile::Application {
             all.retain(|one| one.theme != Theme::Cluster);
         }
@@ -212,30 +237,12 @@ impl Generator {
         all
     }
 
-    fn of_fed_service(
-        &self,
-        service: &ServicePlan,
-        draw: Draw,
-        name: &str,
-        circumstances: &Circumstances<'_>,
-    ) -> Vec<Candidate> {
-        let operators = Operators {
-            service,
-            chaos: &self.chaos,
-            circumstances,
-            brokers: &self.broker_ids,
-            machines: &self.machines,
-            name,
-            is_patient: self.is_patient(),
-            draw,
-        };
-        let cause = |recovery| match recovery {
-            Recovery::Start => processes::add_instance(draw, circumstances),
-            _ if self.chaos.profile == Profile::Application => None,
-            Recovery::Leaders => operators.move_inputs(),
-            Recovery::Coordinator => operators.move_groups(),
-        };
-        let mut all = messages::overtaken_recoveries(name, &cause, circumstances);
+    fn of_fed_service(&self, operators: &Operators<'_>) -> Vec<Candidate> {
+        let Operators { service, draw, name, circumstances, .. } = *operators;
+        let join = processes::add_instance(draw, circumstances);
+        let mut all = messages::overtaken_commits(name, join, circumstances);
+        let reaches_cluster = self.chaos.profile != Profile::Application;
+        all.extend(Recoveries { operators, reaches_cluster }.candidates());
         all.extend(operators.candidates());
         all.extend(operators.rejection());
         if self.clock == Clock::Virtual {
@@ -250,7 +257,25 @@ impl Generator {
     }
 
     /// Chooses an episode among `all` candidates. Returns `None` if none of them fits the turn.
-    pub(super) fn episode(&self, all: &[Candidate], turn: &Turn<'_>) -> Option<Episode> {
+    ///
+    /// A limit replaces only the episodes that it excludes, and leaves the seed's other faults in their places. The
+    /// cells of a replaced episode are added to `replaced`, and should count as tried from then on.
+    pub(super) fn episode(
+        &self,
+        all: &[Candidate],
+        turn: &Turn<'_>,
+        replaced: &mut BTreeSet<Cell>,
+    ) -> Option<Episode> {
+        let is_allowed = |one: &Candidate| self.limit_against(one).is_none();
+        let usual = self.choose(all, turn)?;
+        if usual.iter().all(is_allowed) {
+            return Some(usual);
+        }
+        replaced.extend(usual.iter().filter(|one| !is_allowed(one)).map(|one| one.cell));
+        self.choose(&Vec::from_iter(all.iter().filter(|one| is_allowed(one)).cloned()), turn)
+    }
+
+    fn choose(&self, all: &[Candidate], turn: &Turn<'_>) -> Option<Episode> {
         let draw = self.draw(turn.number);
         if !turn.spares_processes
             && let Some(last) = self.last_episode(&Vec::from_iter(all), turn)
@@ -262,6 +287,10 @@ impl Generator {
         let is_drawn = self.fed.is_none() || turn.number % 3 == 2;
         let untried = untried(&pool, self.share, CELLS_OF_SEED, turn);
         let first = if is_drawn { self.extra(&all, &pool, turn) } else { untried.first().copied() };
+        let first = match first {
+            Some(extra) if extra.usage.is_extra() => Some(extra),
+            _ => self.interruption(&all, &pool, turn).or(first),
+        };
         let own = self.around(first.or_else(|| weighed(draw, 1, &pool))?, &all, &untried, turn)?;
         Some(match self.favourite(&all, turn) {
             Some(favourite) if !own.iter().any(|one| one.usage.is_extra()) => {
@@ -280,7 +309,7 @@ impl Generator {
                 matches!(one.usage, Use::Alone | Use::Causes(_)) && !one.steps.iter().any(may_end_stall)
             });
         }
-        if self.is_patient() && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
+        if self.allows(Burden::Last) && matches!(self.share.theme, Theme::Errors | Theme::Cluster) {
             all.retain(|one| duration(&one.steps) + ROOM_FOR_LAST <= turn.time_left);
         }
         all
@@ -300,6 +329,28 @@ impl Generator {
         } else {
             self.change(all, turn).filter(|_| self.share.combines())
         }
+    }
+
+    /// Returns the interrupted recovery that takes the place of a fault from `pool`, if the turn has one.
+    fn interruption<'a>(
+        &self,
+        all: &[&'a Candidate],
+        pool: &[&Candidate],
+        turn: &Turn<'_>,
+    ) -> Option<&'a Candidate> {
+        let has_favourite = self.favourites.is_some() && turn.has_favourite();
+        if has_favourite || !self.share.interrupts_in(turn.number) || pool.iter().all(|one| is_at_server(one))
+        {
+            return None;
+        }
+        let theme = if self.share.theme == Theme::Starts { Theme::Starts } else { Theme::Cluster };
+        let mut own = all.to_vec();
+        own.retain(|one| one.usage == Use::Interrupts && one.theme == theme);
+        if self.share.theme == Theme::Errors {
+            // The seeds with faults of the cluster take the heaviest of these in order, so this seed draws one.
+            return weighed(self.draw_to_combine(turn.number), 5, &own);
+        }
+        untried(&own, self.share, INTERRUPTIONS_OF_SEED, turn).first().copied()
     }
 
     /// Returns a change that the run has not had with its setback. The default seeds take the most promising one.
@@ -323,7 +374,8 @@ impl Generator {
         if !turn.has_favourite() {
             return cells;
         }
-        let all = self.fitting(all, turn);
+        let mut all = self.fitting(all, turn);
+        all.retain(|one| self.limit_against(one).is_none());
         let mut codes = BTreeSet::new();
         for one in &all {
             // A code stands for the first candidate that has it.
@@ -347,7 +399,7 @@ impl Generator {
     fn joined(&self, mut favourite: Episode, own: Episode, turn: &Turn<'_>) -> Episode {
         let hits_cluster = |episode: &Episode| episode.iter().any(|one| one.theme == Theme::Cluster);
         let stays_alone = |one: &Candidate| one.usage.is_extra() || is_at_server(one);
-        if !self.allows_long_delays()
+        if !self.allows(Burden::Pair)
             || hits_cluster(&favourite) && hits_cluster(&own)
             || favourite.iter().chain(&own).any(stays_alone)
         {

@@ -1,6 +1,6 @@
 //! Decides when each episode of random faults of one cluster begins, and notes which faults have taken effect.
 
-use super::candidate::Use;
+use super::candidate::{Candidate, Use};
 use super::circumstances::{Circumstances, Usage};
 use super::generator::{Generator, Turn};
 use super::steps::allowing_no_effect;
@@ -50,8 +50,10 @@ pub(crate) struct Injector<'a> {
     next: u32,
     /// The faults that have begun, each with its first step in the posted lists.
     injected: Vec<(Fault, StepPlace)>,
-    possible: BTreeSet<Cell>,
-    possible_favourites: BTreeSet<Cell>,
+    /// The faults that have been possible so far, and those that a limit has excluded.
+    coverage: Coverage,
+    /// The cells whose turn has come, and which a limit has excluded.
+    replaced: BTreeSet<Cell>,
     usage: Usage,
     /// `None` before the first pause, and during an episode.
     pause: Option<Pause>,
@@ -76,8 +78,8 @@ impl<'a> Injector<'a> {
             first,
             next: first,
             injected: Vec::new(),
-            possible: BTreeSet::new(),
-            possible_favourites: BTreeSet::new(),
+            coverage: Coverage::default(),
+            replaced: BTreeSet::new(),
             usage: Usage::default(),
             pause: None,
             works_since: None,
@@ -114,6 +116,15 @@ impl<'a> Injector<'a> {
 
     fn tried(&self) -> BTreeSet<Cell> {
         self.injected.iter().map(|(fault, _)| fault.cell).collect()
+    }
+
+    fn note_possible(&mut self, candidates: &[Candidate]) {
+        for candidate in candidates {
+            match self.generator.limit_against(candidate) {
+                Some(limit) => self.coverage.left_out.entry(limit).or_default().insert(candidate.cell),
+                None => self.coverage.possible.insert(candidate.cell),
+            };
+        }
     }
 
     fn circumstances(&self, cluster: &dyn Cluster) -> Circumstances<'_> {
@@ -161,16 +172,21 @@ impl<'a> Injector<'a> {
             Service::WithoutProgress | Service::Working => {}
         }
         let candidates = self.generator.candidates(number, &self.circumstances(cluster));
-        self.possible.extend(candidates.iter().map(|candidate| candidate.cell));
+        self.note_possible(&candidates);
         let turn = Turn {
             number,
-            tried: &self.tried(),
+            tried: &(&self.tried() | &self.replaced),
             time_left: opportunity.until.since(now),
             spares_processes: opportunity.service != Service::Working,
         };
-        self.possible_favourites.extend(self.generator.possible_favourites(&candidates, &turn));
+        self.coverage.possible_favourites.extend(self.generator.possible_favourites(&candidates, &turn));
+        let episode = self.generator.episode(&candidates, &turn, &mut self.replaced)?;
+        self.usage.recovery = match episode.last().map(|fault| fault.usage) {
+            Some(Use::Causes(recovery)) => Some(recovery),
+            _ => None,
+        };
         let mut all = Vec::new();
-        for (position, candidate) in self.generator.episode(&candidates, &turn)?.into_iter().enumerate() {
+        for (position, candidate) in episode.into_iter().enumerate() {
             let fault = Fault {
                 at: now,
                 episode: number,
@@ -183,7 +199,7 @@ impl<'a> Injector<'a> {
             let place = StepPlace { list, index: all.len() };
             all.extend_from_slice(&fault.steps);
             self.injected.push((fault, place));
-            if matches!(candidate.usage, Use::Accompanies(_)) {
+            if matches!(candidate.usage, Use::Accompanies(_) | Use::Interrupts) {
                 self.works_since = Some(Time::NEVER);
             }
             self.is_over |= candidate.usage.is_last();
@@ -194,14 +210,12 @@ impl<'a> Injector<'a> {
     }
 
     /// Returns the faults that have begun, and what they have covered.
-    pub fn finish(self, cluster: &dyn Cluster) -> (Vec<Fault>, Coverage) {
+    pub fn finish(mut self, cluster: &dyn Cluster) -> (Vec<Fault>, Coverage) {
         let at_end = self.generator.candidates(self.next, &self.circumstances(cluster));
-        let mut coverage = Coverage {
-            possible: &self.possible | &self.tried(),
-            possible_favourites: self.possible_favourites,
-            ..Coverage::default()
-        };
-        coverage.possible.extend(at_end.iter().map(|candidate| candidate.cell));
+        self.note_possible(&at_end);
+        let mut coverage = std::mem::take(&mut self.coverage);
+        coverage.possible.extend(self.tried());
+        coverage.bootstrap_brokers = self.generator.bootstrap_brokers(cluster);
         let has_hit = |(fault, place): &(Fault, StepPlace)| {
             !is_idle_quota(fault, cluster) && cluster.has_taken_effect(*place)
         };

@@ -1,6 +1,6 @@
 //! The random faults that lose or delay the requests of one API, or their responses.
 
-use super::candidate::{Candidate, Recovery, Use};
+use super::candidate::{Candidate, Use};
 use super::circumstances::{Circumstances, recoveries_with};
 use super::errors::add_for;
 use super::steps::{CLIENTS, requests, seconds, wait};
@@ -77,7 +77,11 @@ pub(super) fn candidates(draw: Draw, circumstances: &Circumstances<'_>) -> Vec<C
 
 /// Returns the faults that hold the commits of a group while a new member joins, so that they have an old generation or
 /// member epoch when they arrive.
-fn overtaken_commits(name: &str, join: Option<Step>, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
+pub(super) fn overtaken_commits(
+    name: &str,
+    join: Option<Step>,
+    circumstances: &Circumstances<'_>,
+) -> Vec<Candidate> {
     let Some(join) = join else { return Vec::new() };
     let mut all = Vec::new();
     for api in [ApiKey::OffsetCommit, ApiKey::TxnOffsetCommit] {
@@ -97,43 +101,6 @@ fn overtaken_commits(name: &str, join: Option<Step>, circumstances: &Circumstanc
                 Step::Release(name.to_owned()),
                 wait(seconds(1)),
             ],
-        });
-    }
-    all
-}
-
-/// Returns the faults that hold a request of a recovery, and meanwhile make the clients recover again. `cause` returns
-/// a step that starts a recovery at once, if there is one. `name` is a name for the held requests.
-pub(super) fn overtaken_recoveries(
-    name: &str,
-    cause: &dyn Fn(Recovery) -> Option<Step>,
-    circumstances: &Circumstances<'_>,
-) -> Vec<Candidate> {
-    use Recovery::{Coordinator, Leaders, Start};
-    let cases = [
-        (ApiKey::OffsetsForLeaderEpoch, [Leaders, Leaders], 9),
-        (ApiKey::Metadata, [Leaders, Leaders], 2),
-        (ApiKey::FindCoordinator, [Coordinator, Coordinator], 2),
-        (ApiKey::OffsetFetch, [Start, Start], 5),
-        (ApiKey::OffsetFetch, [Start, Coordinator], 4),
-        (ApiKey::SyncGroup, [Start, Start], 3),
-        (ApiKey::SyncGroup, [Start, Coordinator], 2),
-    ];
-    let mut all = overtaken_commits(name, cause(Start), circumstances);
-    for (api, recoveries, weight) in cases {
-        let [Some(first), Some(second)] = recoveries.map(cause) else { continue };
-        if !circumstances.usage.expects(api) {
-            continue;
-        }
-        // The members of a group learn of a rebalance only with their next heartbeat.
-        let span = seconds(if recoveries[0] == Start { 4 } else { 2 });
-        let hold = Step::Hold(Messages { name: Some(name.to_owned()), ..requests(api, CLIENTS) });
-        all.push(Candidate {
-            cell: Cell::at(second.verb(), Point::Before, Target::Api(api)),
-            theme: recoveries[0].theme(),
-            weight,
-            usage: Use::Alone,
-            steps: vec![hold, first, wait(span), second, wait(seconds(1)), Step::Release(name.to_owned())],
         });
     }
     all

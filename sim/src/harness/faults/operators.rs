@@ -5,6 +5,7 @@ use super::candidate::{Candidate, Recovery, Use};
 use super::chaos::{Chaos, Optional};
 use super::circumstances::{Circumstances, OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use super::errors::ASKED_FOR;
+use super::limits::{Burden, Limits};
 use super::machines::Machines;
 use super::steps::{node, seconds, wait};
 use super::theme::Theme;
@@ -27,8 +28,7 @@ pub(super) struct Operators<'a> {
     pub machines: &'a Machines,
     /// A name for the steps of a fault.
     pub name: &'a str,
-    /// Whether the run may go on for minutes after its feed.
-    pub is_patient: bool,
+    pub limits: &'a Limits,
     pub draw: Draw,
 }
 
@@ -50,6 +50,17 @@ impl Operators<'_> {
     /// Returns a step that makes the consumers find new leaders.
     pub fn move_inputs(&self) -> Option<Step> {
         self.move_leaders(self.circumstances.fetched())
+    }
+
+    /// Returns a step that makes the producers find new leaders.
+    pub fn move_outputs(&self) -> Option<Step> {
+        self.move_leaders(self.circumstances.written())
+    }
+
+    /// Returns a step that makes the producers find a new transaction coordinator.
+    pub fn move_transactions(&self) -> Option<Step> {
+        let has_transactions = !self.circumstances.transaction_partitions().is_empty();
+        self.move_leaders(vec![Topic::new(TRANSACTIONS_TOPIC)]).filter(|_| has_transactions)
     }
 
     /// Returns a step that makes the clients find a new group coordinator.
@@ -75,8 +86,7 @@ impl Operators<'_> {
         let is_asked_for = self.chaos.with.contains(&Optional::AddPartitions);
         // A new partition changes the partitions of keys, and consumers may take 5 minutes to notice it.
         let is_by_id = |guarantee| matches!(guarantee, Guarantee::AtLeastOnce | Guarantee::ExactlyOnce);
-        let is_harmless =
-            self.is_patient && self.service.expectations.iter().all(|one| is_by_id(one.guarantee));
+        let is_harmless = self.service.expectations.iter().all(|one| is_by_id(one.guarantee));
         let mut topics = self.circumstances.fetched();
         topics.retain(|topic| self.service.fed.contains(topic));
         topics.retain(|topic| {
@@ -98,7 +108,7 @@ impl Operators<'_> {
         let broker = self.draw.of(16, &self.machines.brokers.iter().collect::<Vec<_>>());
         let held = Messages { name: Some(self.name.to_owned()), ..self.machines.metadata_for(broker)? };
         let change = match self.add_partition() {
-            Some((_, steps)) if self.chaos.allows(&steps) => steps,
+            Some((_, steps)) if self.chaos.allows(&steps) && self.limits.allow(Burden::NewPartition) => steps,
             _ => vec![self.move_inputs()?, wait(seconds(3))],
         };
         let mut steps = vec![Step::Hold(held)];
@@ -116,6 +126,24 @@ impl Operators<'_> {
         candidate
     }
 
+    /// Returns the steps after which the leader of a partition stays away. No instance could start without the only
+    /// broker that it knows, so that broker first passes the partition on.
+    fn lose_leader(&self, partition: TopicPartition) -> Option<Vec<Step>> {
+        let loss = [Step::LoseBroker(Role::Leader(partition)), wait(seconds(2))];
+        let spared = &self.circumstances.sole_bootstrap_brokers;
+        let leader = (*self.replication(partition.topic).leaders.get(partition.partition as usize)?)?;
+        if !spared.contains(&leader) || self.chaos.with.contains(&Optional::LoseBootstrap) {
+            return Some(loss.to_vec());
+        }
+        // With several such brokers, the next leader could be another of them.
+        if spared.len() > 1 {
+            return None;
+        }
+        let mut steps = vec![self.move_leaders(vec![partition.topic])?, wait(seconds(2))];
+        steps.extend(loss);
+        Some(steps)
+    }
+
     /// Returns the faults after which a broker stays away: the one to which the clients send the requests of an API.
     fn lost_brokers(&self) -> Vec<Candidate> {
         let circumstances = self.circumstances;
@@ -130,16 +158,16 @@ impl Operators<'_> {
         ];
         let mut all = Vec::new();
         for (api, partitions) in roles.into_iter().filter(|(_, partitions)| !partitions.is_empty()) {
-            let step = Step::LoseBroker(Role::Leader(self.draw.of(14, &partitions)));
+            let Some(steps) = self.lose_leader(self.draw.of(14, &partitions)) else { continue };
             all.push(Candidate {
                 cell: Cell {
                     length: Length::BeyondTimeouts,
-                    ..Cell::at(step.verb(), Point::AtBroker, Target::Api(api))
+                    ..Cell::at("lose_broker", Point::AtBroker, Target::Api(api))
                 },
                 theme: Theme::Cluster,
                 weight: 1,
                 usage: Use::Last,
-                steps: vec![step, wait(seconds(2))],
+                steps,
             });
         }
         all
@@ -148,9 +176,6 @@ impl Operators<'_> {
     /// Returns the changes of leaders, each with the API whose requests then need another broker.
     fn leader_changes(&self) -> Vec<Candidate> {
         let circumstances = self.circumstances;
-        let has_transactions = !circumstances.transaction_partitions().is_empty();
-        let transactions =
-            self.move_leaders(vec![Topic::new(TRANSACTIONS_TOPIC)]).filter(|_| has_transactions);
         let heartbeat = circumstances.usage.counterpart(ApiKey::Heartbeat);
         let changes = [
             (
@@ -159,9 +184,9 @@ impl Operators<'_> {
                 8,
                 Use::Causes(Recovery::Leaders),
             ),
-            (ApiKey::Produce, self.move_leaders(circumstances.written()), 6, Use::Alone),
+            (ApiKey::Produce, self.move_outputs(), 6, Use::Alone),
             (heartbeat, self.move_groups(), 5, Use::Causes(Recovery::Coordinator)),
-            (ApiKey::EndTxn, transactions, 5, Use::Causes(Recovery::Coordinator)),
+            (ApiKey::EndTxn, self.move_transactions(), 5, Use::Causes(Recovery::Coordinator)),
         ];
         let mut all = Vec::new();
         for (api, step, weight, usage) in changes {

@@ -142,6 +142,13 @@ pub(super) fn add_instance(draw: Draw, circumstances: &Circumstances<'_>) -> Opt
     })
 }
 
+/// Returns the step that evicts the member with the next heartbeat, if a member may be evicted.
+pub(super) fn eviction(draw: Draw, circumstances: &Circumstances<'_>) -> Option<Step> {
+    let moment = Before(circumstances.usage.counterpart(Heartbeat));
+    is_possible(Kind::Evict, moment, circumstances)
+        .then(|| steps(Kind::Evict, moment, draw, circumstances).swap_remove(0))
+}
+
 fn steps(kind: Kind, moment: Trigger, draw: Draw, circumstances: &Circumstances<'_>) -> Vec<Step> {
     let instance = || match moment {
         Now => to_instance(draw.of(3, circumstances.instances)),

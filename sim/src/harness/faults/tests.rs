@@ -7,7 +7,7 @@ use super::favourites::Favourites;
 use super::generator::{Generator, Turn};
 use super::ordinary::{denial, replacements};
 use super::profile::Profile;
-use super::steps::{allowing_no_effect, node, seconds};
+use super::steps::{allowing_no_effect, duration, node, seconds};
 use super::theme::Theme;
 use crate::harness::cluster::{Replication, Requested, Steps};
 use crate::harness::history::Fault;
@@ -46,9 +46,14 @@ const TRANSACTIONS: &[ApiKey] =
     &[InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit, EndTxn];
 
 fn setup(seed: u64, steps: &str) -> Setup {
+    setup_with_options(seed, "", steps)
+}
+
+/// `options` has further fields of the `service` step, each after a comma.
+fn setup_with_options(seed: u64, options: &str, steps: &str) -> Setup {
     let text = format!(
         r#"{{"format": 3, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
-            "feed": "orders", "for": "2m", "instances": 2, "expect": "orders:invoices:at-least-once"}}}}{steps}]}}"#
+            "feed": "orders", "for": "2m", "instances": 2, "expect": "orders:invoices:at-least-once"{options}}}}}{steps}]}}"#
     );
     Setup {
         scenario: parse(Source::of("test", &text)).unwrap(),
@@ -111,6 +116,7 @@ fn circumstances(usage: &Usage) -> Circumstances<'_> {
         topics: topics.map(|topic| (Topic::new(topic), replication.clone())).into(),
         has_authorizer: true,
         can_lose_broker: true,
+        sole_bootstrap_brokers: BTreeSet::new(),
         instances: INSTANCES,
         addable: vec![None],
         demand: [Produce, Fetch]
@@ -136,13 +142,19 @@ fn kinds(all: &[Candidate]) -> BTreeSet<&'static str> {
 
 /// Returns the faults of a seed that has `episodes` of them, and then the one that outlasts its feed.
 fn faults_of(seed: u64, episodes: u32, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
-    let generator = generator(seed, &[], &[]);
+    faults_from(&generator(seed, &[], &[]), episodes, circumstances)
+}
+
+fn faults_from(generator: &Generator, episodes: u32, circumstances: &Circumstances<'_>) -> Vec<Candidate> {
     let mut faults: Vec<Candidate> = Vec::new();
+    let mut replaced = BTreeSet::new();
     for number in 0..=episodes {
-        let tried: BTreeSet<Cell> = faults.iter().map(|fault| fault.cell).collect();
+        let tried: BTreeSet<Cell> = faults.iter().map(|fault| fault.cell).chain(replaced.clone()).collect();
         let time_left = seconds(if number == episodes { 1 } else { 60 });
         let turn = Turn { number, tried: &tried, time_left, spares_processes: false };
-        faults.extend(generator.episode(&generator.candidates(number, circumstances), &turn).unwrap());
+        faults.extend(
+            generator.episode(&generator.candidates(number, circumstances), &turn, &mut replaced).unwrap(),
+        );
     }
     faults
 }
@@ -159,7 +171,9 @@ fn every_fault_is_valid_and_is_read_from_its_text_as_it_was_generated() {
         let text = Steps::Built(steps.clone()).text().into_owned();
         let setup = setup(0, &format!(", {}", &text[1..text.len() - 1]));
         assert_eq!(setup.scenario.scenario.steps[1..], steps);
-        assert!(setup.validate().is_ok(), "{text}: {}", setup.validate().err().unwrap());
+        let ready = setup.validate().unwrap_or_else(|problem| panic!("{text}: {problem}"));
+        // Otherwise a saved failure would say "NOT TESTED" once the service is fixed.
+        assert_ne!(ServicePlan::of(&ready).unwrap().written_faults, WrittenFaults::None, "{text}");
     }
 }
 
@@ -351,8 +365,9 @@ fn a_service_without_progress_keeps_its_processes() {
     let generator = generator(0, &[], &[]);
     for number in 0..50 {
         let turn = Turn { number, tried: &BTreeSet::new(), time_left: seconds(60), spares_processes: true };
-        let episode =
-            generator.episode(&generator.candidates(number, &circumstances(&usage)), &turn).unwrap();
+        let episode = generator
+            .episode(&generator.candidates(number, &circumstances(&usage)), &turn, &mut BTreeSet::new())
+            .unwrap();
         let mut steps = episode.iter().flat_map(|fault| &fault.steps);
         assert!(steps.all(|step| !step.is_of_service() && !["respond", "evict"].contains(&step.verb())));
     }
@@ -372,7 +387,10 @@ fn the_default_seeds_combine_themes_and_throttle() {
     for seed in 0..10 {
         let faults = faults_of(seed, 9, &circumstances(&usage));
         extras.extend(
-            faults.iter().filter(|one| one.usage.is_extra()).map(|one| format!("{seed}: {}", one.cell)),
+            faults
+                .iter()
+                .filter(|one| one.usage.is_extra() && one.usage != Use::Interrupts)
+                .map(|one| format!("{seed}: {}", one.cell)),
         );
     }
     let expected = [
@@ -436,7 +454,8 @@ fn any_favourite_gives_valid_episodes_with_at_most_one_fault_of_the_cluster() {
         let generator = generator(Favourites::join(plain, [favourite.cell; 2]), &[], &[]);
         let turn =
             Turn { number: 1, tried: &BTreeSet::new(), time_left: seconds(200), spares_processes: false };
-        let episode = generator.episode(&generator.candidates(1, &circumstances), &turn).unwrap();
+        let episode =
+            generator.episode(&generator.candidates(1, &circumstances), &turn, &mut BTreeSet::new()).unwrap();
         let has_real_timeouts = [3, 7, 9].contains(&(plain % 10));
         assert!(
             has_real_timeouts || episode.iter().any(|one| one.cell == favourite.cell),
@@ -463,7 +482,90 @@ fn a_favourite_is_possible_only_if_the_seed_injects_it() {
         assert!(possible.iter().all(|cell| cell.with != Some("coordinator_down")));
         for cell in possible.into_iter().step_by(5) {
             let guided = generator(Favourites::join(plain, [cell; 2]), &[], &[]);
-            assert!(guided.episode(&all, &turn).unwrap().iter().any(|one| one.cell == cell), "{cell}");
+            assert!(
+                guided.episode(&all, &turn, &mut BTreeSet::new()).unwrap().iter().any(|one| one.cell == cell),
+                "{cell}"
+            );
         }
     }
+}
+
+fn generator_with_options(seed: u64, options: &str) -> Generator {
+    let chaos = Chaos { profile: Profile::Services, ..Chaos::NONE };
+    let setup = setup_with_options(seed, options, "");
+    Generator::new(&chaos, &setup, &setup.validate().unwrap(), Clock::Virtual).unwrap().unwrap()
+}
+
+#[test]
+fn a_generous_limit_changes_no_fault_of_any_seed() {
+    let usage = usage(COPY, 13);
+    let circumstances = circumstances(&usage);
+    for seed in 0..10 {
+        let steps = |options| {
+            let faults = faults_from(&generator_with_options(seed, options), 8, &circumstances);
+            Vec::from_iter(faults.into_iter().flat_map(|fault| fault.steps))
+        };
+        assert_eq!(steps(r#", "catch_up": "6m", "fail_on": ["delay=10m"]"#), steps(""), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_limit_leaves_out_only_the_faults_that_contradict_it() {
+    let usage = usage(COPY, 13);
+    let circumstances = circumstances(&usage);
+    let left_out = |options| {
+        let generator = generator_with_options(0, options);
+        let mut all = generator.candidates(0, &circumstances);
+        all.retain(|one| generator.limit_against(one).is_some());
+        all
+    };
+    assert_eq!(Vec::from_iter(kinds(&left_out(r#", "catch_up": "1m""#))), ["add_partitions"]);
+    let short = kinds(&left_out(r#", "catch_up": "30s""#));
+    assert!(short.contains("lose_broker") && !short.contains("set_quota"), "{short:?}");
+    for candidate in left_out(r#", "fail_on": ["delay=2m"]"#) {
+        let is_long = duration(&candidate.steps) > seconds(60);
+        assert!(is_long || candidate.cell.kind == "add_partitions", "{}", candidate.cell);
+    }
+    for seed in 0..10 {
+        let generator = generator_with_options(seed, r#", "catch_up": "10s""#);
+        let faults = faults_from(&generator, 8, &circumstances);
+        assert!(faults.iter().all(|fault| generator.limit_against(fault).is_none()), "seed {seed}");
+    }
+}
+
+#[test]
+fn the_only_broker_that_a_service_knows_is_not_lost() {
+    let usage = usage(COPY, 13);
+    let loss = |sole: &[i32], with: &[Optional]| {
+        let sole_bootstrap_brokers = sole.iter().copied().collect();
+        let circumstances = Circumstances { sole_bootstrap_brokers, ..circumstances(&usage) };
+        let all = generator(0, with, &[]).candidates(0, &circumstances);
+        let of_input =
+            all.iter().find(|one| one.cell.to_string().starts_with("lose_broker at the broker for Fetch"));
+        of_input.map(|one| one.steps[0].verb())
+    };
+    // Broker 0 leads the partition.
+    assert_eq!(loss(&[1], &[]), Some("lose_broker"));
+    assert_eq!(loss(&[0], &[]), Some("move_leaders"));
+    assert_eq!(loss(&[0, 1], &[]), None);
+    assert_eq!(loss(&[0], &[Optional::LoseBootstrap]), Some("lose_broker"));
+}
+
+#[test]
+fn any_request_of_a_recovery_is_held_during_a_second_fault() {
+    let held = |usage: &Usage| -> BTreeSet<String> {
+        let mut all = candidates(&circumstances(usage));
+        all.retain(|one| one.usage == Use::Interrupts);
+        all.iter().map(|one| one.cell.target().unwrap().to_string()).collect()
+    };
+    let usual = "ApiVersions FindCoordinator JoinGroup ListOffsets Metadata OffsetFetch OffsetsForLeaderEpoch SyncGroup";
+    assert_eq!(Vec::from_iter(held(&usage(COPY, 13))).join(" "), usual);
+    assert!(held(&usage(&[COPY, &[DescribeConfigs]].concat(), 13)).contains("DescribeConfigs"));
+
+    let usage = usage(COPY, 13);
+    let faults = (0..10).flat_map(|seed| faults_of(seed, 4, &circumstances(&usage)));
+    let by_default = cells(&Vec::from_iter(faults.filter(|one| one.usage == Use::Interrupts)));
+    assert!(by_default.len() >= 8, "{by_default:?}");
+    assert!(by_default.contains("move_leaders during OffsetsForLeaderEpoch"), "{by_default:?}");
+    assert!(by_default.contains("add_instance during OffsetFetch"), "{by_default:?}");
 }

@@ -57,6 +57,17 @@ impl Share {
         }
     }
 
+    /// Returns whether the episode with this number interrupts a recovery. The seeds that kill instances have none,
+    /// because a restart would hide a hang.
+    pub fn interrupts_in(self, episode: u32) -> bool {
+        match self.theme {
+            Theme::Starts => episode % 2 == 1,
+            Theme::Cluster => episode % 3 == 2,
+            Theme::Errors => !self.throttles() && episode % 6 == 2,
+            Theme::Crashes => false,
+        }
+    }
+
     /// Returns whether the seed ends with two faults that must come last. One of the default seeds does.
     pub fn ends_with_pair(self) -> bool {
         self.theme == Theme::Starts && (self.round > 0 || self.position > 0)

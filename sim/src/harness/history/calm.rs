@@ -19,6 +19,22 @@ impl Calm {
         }
     }
 
+    /// Returns the beginning of each time in which the service was hindered.
+    pub fn hindrances(&self) -> impl Iterator<Item = Time> {
+        self.hindered.iter().map(|(began, _)| *began)
+    }
+
+    /// Returns for how long the service was hindered between two moments, together with the whole of a hindrance that
+    /// has lasted until the first.
+    pub fn hindered_up_to(&self, from: Time, until: Time) -> Micros {
+        // A wait is noticed at the first inspection after the hindrance.
+        const INSPECTION: Micros = Micros(1_000_000);
+        let preceding =
+            self.hindered.iter().find(|(began, ended)| *began <= from && from - INSPECTION <= *ended);
+        let from = preceding.map_or(from, |(began, _)| *began);
+        Micros(until.max(from).since(from).0 - self.between(from, until).0)
+    }
+
     /// Returns for how long the service could work between two moments.
     pub fn between(&self, from: Time, until: Time) -> Micros {
         let mut calm = until.max(from).since(from);

@@ -1,8 +1,12 @@
 //! What the instances of a service have done on their connections, and what has gone wrong there.
 
+use crate::gateway::Peer;
 use kafka::error::ErrorCode;
-use kafka::ids::{Offset, Topic, TopicPartition};
+use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
+use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
+use kafka::wire::Software;
+use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,6 +44,8 @@ pub(crate) struct Conduct {
     pub refused: Option<String>,
     /// The last line of an instance that reads like an error.
     pub printed_error: Option<(InstanceId, String)>,
+    /// The connections that were refused, in the order of time. There is at most one a second for each pair.
+    pub refused_connections: Vec<(Time, InstanceId, Peer)>,
     /// The highest offset that each group has tried to commit.
     tried_offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
     /// For each group and topic, how many commits have moved an offset forward by each distance.
@@ -62,9 +68,24 @@ pub(crate) struct Work {
     pub has_committed: bool,
     /// The groups for which it has tried that in each topic.
     pub groups: BTreeMap<Topic, BTreeSet<Arc<str>>>,
+    /// The groups whose committed offsets in each topic it has asked for, as a consumer does before it reads.
+    pub asked_groups: BTreeMap<Topic, BTreeSet<Arc<str>>>,
+    /// Whether its current process has learned the address of a broker from a response.
+    pub knows_cluster: bool,
+    /// The brokers that its processes have tried before that. Their addresses must be in its settings.
+    pub bootstrap_brokers: BTreeSet<BrokerId>,
+    /// The client libraries that it has named.
+    pub libraries: BTreeSet<Software>,
 }
 
 impl Work {
+    /// Notes that the instance has sent a request to a broker, or has tried to connect to it.
+    pub fn add_contact(&mut self, broker: BrokerId) {
+        if !self.knows_cluster {
+            self.bootstrap_brokers.insert(broker);
+        }
+    }
+
     pub fn groups_of(&self, topic: Topic) -> impl Iterator<Item = &Arc<str>> {
         self.groups.get(&topic).into_iter().flatten()
     }
@@ -76,6 +97,8 @@ pub(crate) struct TopicUse {
     /// The number of Metadata and Produce requests that have named it.
     pub requests: u64,
     pub is_written: bool,
+    /// The `acks` of the last Produce request that did not wait for all replicas.
+    pub weak_acks: Option<Acks>,
     pub is_fetched: bool,
 }
 
@@ -118,6 +141,15 @@ pub(crate) struct Series {
 }
 
 impl Conduct {
+    /// Returns for each service the brokers that its processes have tried before they knew the cluster.
+    pub fn bootstrap_brokers(&self) -> BTreeMap<Option<PartName>, BTreeSet<BrokerId>> {
+        let mut brokers: BTreeMap<_, BTreeSet<BrokerId>> = BTreeMap::new();
+        for (instance, work) in &self.work {
+            brokers.entry(instance.service).or_default().extend(&work.bootstrap_brokers);
+        }
+        brokers
+    }
+
     /// Notes that an instance tries to commit an offset.
     pub fn add_commit(
         &mut self,

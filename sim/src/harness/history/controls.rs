@@ -18,12 +18,17 @@ pub(crate) struct Controls {
     pub longest_stall: Option<Micros>,
     /// The longest stall of a partition that has ended, if it was long enough to be reported.
     pub stall: Option<PartitionStall>,
+    /// The waits of partitions that were much longer than their usual ones.
+    pub unusual_waits: Vec<PartitionStall>,
+    pub slowness: Option<Slowness>,
 }
 
-/// The round in which the feeds have sent again after the faults.
+/// The round in which the feeds have sent again after the faults. It is repeated while an output gets none of its ids.
 #[derive(Clone, Debug)]
 pub(crate) struct LastRound {
     pub began: Time,
+    /// When each repetition has begun.
+    pub repetitions: Vec<Time>,
     /// For each feed that is a command, the number of its calls before the round.
     pub earlier_calls: BTreeMap<Dataset, usize>,
 }
@@ -35,6 +40,15 @@ pub(crate) struct WithoutServices {
     /// The expectations that need output, and whose ids have all arrived.
     pub kept: Vec<String>,
     pub has_passed_check: bool,
+}
+
+/// The rates of a topic that the service reads more slowly than it is written, in records per hour.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Slowness {
+    pub topic: String,
+    pub handled_per_hour: u64,
+    pub written_per_hour: u64,
 }
 
 /// A time in which the service did not advance a partition, although it could work.

@@ -1,6 +1,7 @@
 //! The table of a search: which kinds of faults are possible at which moments, and which of those have taken effect.
 
 use kafka::messages::ApiKey;
+use kafka::time::Micros;
 use serde::{Serialize, Serializer};
 use simulator::base::part_name::PartName;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +25,8 @@ pub(crate) enum Point {
     After,
     /// The fault waits for no request, but hits the broker to which the requests go.
     AtBroker,
+    /// The request belongs to the recovery from another fault, and it or its response is held meanwhile.
+    During,
 }
 
 /// One kind of fault at one moment.
@@ -49,6 +52,33 @@ pub(crate) enum Length {
     BeyondTimeouts,
 }
 
+/// Why a run does without some faults.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Limit {
+    RealTime,
+    /// The feed is shorter than this.
+    ShortFeed(Micros),
+    /// The value of `--catch-up`.
+    CatchUp(Micros),
+    /// The value of `--fail-on delay`.
+    Delay(Micros),
+}
+
+impl Limit {
+    /// Returns the word in JSON.
+    fn name(self) -> &'static str {
+        match self {
+            Limit::RealTime => "real_time",
+            Limit::ShortFeed(_) => "short_feed",
+            Limit::CatchUp(_) => "catch_up",
+            Limit::Delay(_) => "delay",
+        }
+    }
+}
+
+/// The names of the brokers that each service has contacted before it knew the cluster.
+pub(crate) type BootstrapBrokers = BTreeMap<Option<PartName>, BTreeSet<String>>;
+
 /// The random faults of one run, or of several.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Coverage {
@@ -60,6 +90,10 @@ pub(crate) struct Coverage {
     pub verbs: BTreeSet<&'static str>,
     /// The cells that could have been injected as a favourite of the seed.
     pub possible_favourites: BTreeSet<Cell>,
+    /// The cells that a limit has excluded. One that is also possible was excluded only in its longer forms.
+    pub left_out: BTreeMap<Limit, BTreeSet<Cell>>,
+    /// It is empty unless `lose_broker` spares the only broker that a service knows.
+    pub bootstrap_brokers: BootstrapBrokers,
 }
 
 impl Coverage {
@@ -67,6 +101,12 @@ impl Coverage {
         self.possible.extend(&other.possible);
         self.possible_favourites.extend(&other.possible_favourites);
         self.verbs.extend(&other.verbs);
+        for (limit, cells) in &other.left_out {
+            self.left_out.entry(*limit).or_default().extend(cells);
+        }
+        for (service, brokers) in &other.bootstrap_brokers {
+            self.bootstrap_brokers.entry(*service).or_default().extend(brokers.iter().cloned());
+        }
         for (cell, count) in &other.hit {
             *self.hit.entry(*cell).or_default() += count;
         }
@@ -108,6 +148,7 @@ impl fmt::Display for Point {
             Point::WithoutResponse => "at the response of",
             Point::After => "after",
             Point::AtBroker => "at the broker for",
+            Point::During => "during",
         })
     }
 }
@@ -151,6 +192,15 @@ impl Serialize for Coverage {
             hit.push(entry);
         }
         let untried: Vec<_> = self.untried().map(fields).collect();
-        serde_json::json!({ "took_effect": hit, "not_tried": untried }).serialize(serializer)
+        let mut left_out = Vec::new();
+        for (limit, cells) in &self.left_out {
+            for cell in cells {
+                let mut entry = fields(cell);
+                entry["because_of"] = limit.name().into();
+                left_out.push(entry);
+            }
+        }
+        serde_json::json!({ "took_effect": hit, "not_tried": untried, "left_out": left_out })
+            .serialize(serializer)
     }
 }

@@ -162,8 +162,10 @@ pub(crate) struct Positions {
     pub committed_topics: BTreeSet<Topic>,
     /// The inputs of a system's expectations that are not fed, and that no service has ever read.
     pub unread: BTreeSet<Topic>,
-    /// The offsets that each group has committed in the input.
+    /// The offsets that each group has committed, in any topic.
     pub of_groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
+    /// The offset below which each share group has finished each of its partitions.
+    pub of_shares: Vec<(TopicPartition, Offset)>,
 }
 
 impl Positions {

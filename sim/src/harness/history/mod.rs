@@ -15,6 +15,7 @@ pub(crate) mod sequences;
 pub(crate) mod system;
 pub(crate) mod throughput;
 pub(crate) mod traffic;
+pub(crate) mod waiting;
 
 pub(crate) use check::Check;
 pub(crate) use logs::{

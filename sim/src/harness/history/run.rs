@@ -187,6 +187,8 @@ impl ServiceHistory {
 #[derive(Clone, Default)]
 pub(crate) struct Observations {
     pub logs: Logs,
+    /// The logs of the further topics that a fed service writes, such as its retry topics.
+    pub further_logs: Logs,
     pub baselines: Baselines,
     pub conduct: Conduct,
     pub sequences: Sequences,

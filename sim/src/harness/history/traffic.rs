@@ -2,6 +2,7 @@
 //! its partition, or ended a transaction.
 
 use super::logs::Place;
+use super::waiting::{Standstill, Waiting};
 use kafka::collections::Collect;
 use kafka::error::ErrorCode;
 use kafka::ids::{Offset, TopicPartition};
@@ -13,7 +14,7 @@ use kafka::time::Time;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::accounts::share_account::Entry;
 use simulator::observers::checkers::accounts::share_fates::Fate;
-use std::ops::{Range, RangeInclusive};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 /// The record whose traffic is wanted.
@@ -24,8 +25,8 @@ pub(crate) struct Followed {
     pub place: Option<Place>,
     /// The ids of other records whose writes are wanted too.
     pub others: Vec<Box<str>>,
-    /// The period in which all requests of the instances are counted, if they are wanted.
-    pub counted: Option<Range<Time>>,
+    /// The time in which the service has made no progress, if that is to be explained.
+    pub standstill: Option<Standstill>,
 }
 
 /// Each list is in the order of time.
@@ -40,21 +41,8 @@ pub(crate) struct Traffic {
     /// All faults, admin commands and skips of the run.
     pub faults: Vec<FaultSpan>,
     pub stalls: Vec<Stall>,
-    /// The requests of the instances, whatever they were about, in no particular order.
-    pub tallies: Vec<Tally>,
-}
-
-/// The requests of one instance that have had the same API and the same answer.
-#[derive(Clone, Debug)]
-pub(crate) struct Tally {
-    pub instance: InstanceId,
-    pub api: ApiKey,
-    /// `None` if no response has reached the instance.
-    pub result: Option<Result<(), ErrorCode>>,
-    /// The number of those that were sent in [`Followed::counted`].
-    pub count: u64,
-    /// When the last one was sent, and to which broker.
-    pub last: (Time, Arc<str>),
+    /// What the instances have done during [`Followed::standstill`].
+    pub waiting: Option<Waiting>,
 }
 
 pub(crate) struct StoredOffset {

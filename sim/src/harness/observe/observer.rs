@@ -2,7 +2,8 @@
 
 use super::system_observer::SystemObserver;
 use super::tail::Tail;
-use crate::harness::cluster::{ClusterState, ServiceEvent, SystemEvent};
+use crate::gateway::Peer;
+use crate::harness::cluster::{ClusterState, Order, ServiceEvent, SystemEvent};
 use crate::harness::history::baseline::add_part;
 use crate::harness::history::conduct::{Conduct, TopicUse, Trouble};
 use crate::harness::history::controls::LastRound;
@@ -11,10 +12,13 @@ use crate::harness::history::sequences::Item;
 use crate::harness::history::{Log, Observations};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::PRINTS;
-use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
+use kafka::coordinator::is_internal;
+use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::offset_commit::OffsetCommitPartition;
+use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::time::{Micros, Time};
+use kafka::wire::{Call, Software};
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::log_change::LogChange;
 use simulator::base::programs::system::{Hit, Round};
@@ -28,6 +32,12 @@ const UNSERVED: &str = "Trial does not serve";
 
 /// The most topics, and the most client ids, whose use is noted.
 const MOST_NAMES: usize = 10_000;
+
+/// The most client libraries that are noted for one instance.
+const MOST_LIBRARIES: usize = 4;
+
+/// The libraries whose default `client.id` is their name and their version. Not all their versions send those otherwise.
+const NAMED_IN_CLIENT_ID: [&str; 2] = ["aiokafka", "kafka-python"];
 
 /// How long a client must have waited for a response before it closes its connection, for that to count as an outage.
 pub(crate) const LONG_WAIT: Micros = Micros(5_000_000);
@@ -43,9 +53,10 @@ pub(crate) struct ServiceObserver {
     tail: Tail,
     system: SystemObserver,
     reported: BTreeSet<Box<str>>,
+    is_fed: bool,
 }
 
-/// Returns the topics whose records are observed.
+/// Returns the topics whose records are observed from the start.
 pub(crate) fn topics_of(service: &ServicePlan) -> BTreeSet<Topic> {
     service.inputs().into_iter().chain(service.outputs()).collect()
 }
@@ -62,7 +73,7 @@ fn note_commit(
 }
 
 fn note_topics(request: &Request, conduct: &mut Conduct) {
-    let mut note = |topic: Topic, change: fn(&mut TopicUse)| {
+    let mut note = |topic: Topic, change: &dyn Fn(&mut TopicUse)| {
         if conduct.topics.len() < MOST_NAMES || conduct.topics.contains_key(&topic) {
             change(conduct.topics.entry(topic).or_default());
         }
@@ -70,23 +81,33 @@ fn note_topics(request: &Request, conduct: &mut Conduct) {
     match request {
         Request::CompleteMetadata(metadata) => {
             for topic in metadata.by_name.topics.iter().flatten() {
-                note(*topic, |usage| usage.requests += 1);
+                note(*topic, &|usage| usage.requests += 1);
             }
         }
         Request::Produce(produce) => {
             for (partition, _) in &produce.partitions {
-                note(partition.topic, |usage| {
+                note(partition.topic, &|usage| {
                     usage.requests += 1;
                     usage.is_written = true;
+                    if produce.acks != Acks::All {
+                        usage.weak_acks = Some(produce.acks);
+                    }
                 });
             }
         }
         _ => {
             for one in request.as_fetch().into_iter().flat_map(|fetch| &fetch.partitions) {
-                note(one.partition.topic, |usage| usage.is_fetched = true);
+                note(one.partition.topic, &|usage| usage.is_fetched = true);
             }
         }
     }
+}
+
+fn software_in(client_id: &str) -> Option<Software> {
+    let (name, version) = client_id.rsplit_once('-')?;
+    let is_version = version.contains('.') && version.starts_with(|first: char| first.is_ascii_digit());
+    (is_version && NAMED_IN_CLIENT_ID.contains(&name))
+        .then(|| Software { name: name.into(), version: version.into() })
 }
 
 impl ServiceObserver {
@@ -98,6 +119,7 @@ impl ServiceObserver {
             tail: Tail::new(service.clone()),
             system: SystemObserver::default(),
             reported: BTreeSet::new(),
+            is_fed: service.is_fed(),
         }
     }
 
@@ -114,18 +136,63 @@ impl ServiceObserver {
         state: &dyn ClusterState,
         compacted_from: &dyn Fn(Offset) -> Vec<Offset>,
     ) {
-        let logs = &mut Arc::make_mut(&mut self.observed).logs;
-        self.tail.on_change(at, partition, change, logs, state, compacted_from);
+        let Observations { logs, further_logs, .. } = Arc::make_mut(&mut self.observed);
+        let topic = Dataset::Topic(partition.topic);
+        let log =
+            logs.get_mut(&topic).or(further_logs.get_mut(&topic)).expect("each watched topic has a log");
+        self.tail.on_change(at, partition, change, log, state, compacted_from);
     }
 
-    /// `ends` has the client id and the broker of the request's connection.
+    pub fn watches(&self, topic: Topic) -> bool {
+        let topic = Dataset::Topic(topic);
+        self.observed.logs.contains_key(&topic) || self.observed.further_logs.contains_key(&topic)
+    }
+
+    pub fn on_order(&mut self, instance: InstanceId, order: Order) {
+        if let (Order::Start, Some(work)) = (order, self.observed().conduct.work.get_mut(&instance)) {
+            work.knows_cluster = false;
+        }
+    }
+
+    /// Notes the client library that a frame names.
+    pub fn on_frame(&mut self, instance: InstanceId, call: &Call) {
+        // The first frame of a connection is enough, and this is called for each.
+        if call.api != ApiKey::ApiVersions {
+            return;
+        }
+        let libraries = &mut self.observed().conduct.work.entry(instance).or_default().libraries;
+        if libraries.len() < MOST_LIBRARIES {
+            libraries.extend(call.software.clone().or_else(|| software_in(&call.client_id)));
+        }
+    }
+
+    /// Returns the topics that must be watched from now on, because a fed service begins to write to them.
+    fn add_further_logs(&mut self, request: &Request) -> BTreeSet<Topic> {
+        let mut topics = BTreeSet::new();
+        if let (Request::Produce(produce), true) = (request, self.is_fed) {
+            topics.extend(produce.partitions.iter().map(|(partition, _)| partition.topic));
+            topics.retain(|topic| !self.watches(*topic) && !is_internal(topic.name()));
+        }
+        for topic in &topics {
+            self.observed().further_logs.insert(Dataset::Topic(*topic), Log::default());
+        }
+        topics
+    }
+
+    /// Notes that an instance sends a request to a broker.
+    pub fn on_contact(&mut self, instance: InstanceId, broker: BrokerId) {
+        self.observed().conduct.work.entry(instance).or_default().add_contact(broker);
+    }
+
+    /// `ends` has the client id and the broker of the request's connection. Returns the topics that are watched from
+    /// now on.
     pub fn on_request(
         &mut self,
         instance: InstanceId,
         ends: (&Arc<str>, NodeId),
         request: &Request,
         now: Time,
-    ) {
+    ) -> BTreeSet<Topic> {
         let (client_id, _) = ends;
         let Observations { conduct, sequences, throughput, .. } = self.observed();
         sequences.add(instance, Item::Request(request.api()), now);
@@ -147,9 +214,15 @@ impl ServiceObserver {
             Request::TxnOffsetCommit(commit) => {
                 note_commit(instance, &commit.group.group, &commit.partitions, conduct)
             }
+            Request::OffsetFetch(fetch) => {
+                for partition in fetch.partitions.iter().flatten() {
+                    work.asked_groups.entry(partition.topic).or_default().insert(Arc::clone(&fetch.group));
+                }
+            }
             Request::Produce(_) => work.has_produced = true,
             _ => work.has_fetched |= request.as_fetch().is_some(),
         }
+        self.add_further_logs(request)
     }
 
     /// Notes why Trial has closed a connection instead of answering a request.
@@ -173,11 +246,23 @@ impl ServiceObserver {
             }
             ServiceEvent::WithoutServices(passed) => controls.without_services = passed.clone(),
             ServiceEvent::Feeds(Round::Main) => controls.has_warmed_up = true,
-            ServiceEvent::Feeds(Round::Last) => {
-                let calls = logs.iter().filter(|(dataset, _)| matches!(dataset, Dataset::Calls(_)));
-                let earlier_calls = calls.map(|(feed, log)| (*feed, log.entries.len())).collect();
-                controls.last_round = Some(LastRound { began: now, earlier_calls });
+            ServiceEvent::Feeds(Round::Last) => match &mut controls.last_round {
+                Some(round) => round.repetitions.push(now),
+                None => {
+                    let calls = logs.iter().filter(|(dataset, _)| matches!(dataset, Dataset::Calls(_)));
+                    let earlier_calls = calls.map(|(feed, log)| (*feed, log.entries.len())).collect();
+                    controls.last_round =
+                        Some(LastRound { began: now, repetitions: Vec::new(), earlier_calls });
+                }
+            },
+            ServiceEvent::Refused { instance, peer } => {
+                conduct.refused_connections.push((now, *instance, *peer));
+                if let Peer::Broker(id) = peer {
+                    conduct.work.entry(*instance).or_default().add_contact(BrokerId(*id));
+                }
             }
+            ServiceEvent::Slow(slowness) => controls.slowness.clone_from(slowness),
+            ServiceEvent::AdvancedLate(wait) => controls.unusual_waits.push(wait.clone()),
             ServiceEvent::Hindered(is_hindered) => controls.calm.set_hindered(*is_hindered, now),
             ServiceEvent::LongestStall { millis } => {
                 controls.longest_stall = Some(Micros(millis.saturating_mul(1000)))
@@ -200,6 +285,12 @@ impl ServiceObserver {
             matches!(response, Response::Fetch(_) | Response::ShareFetch(_) | Response::JoinGroup(_));
         if waited >= SLOW && !may_wait {
             self.on_trouble(instance, Trouble::SlowResponse, now);
+        }
+        if matches!(
+            response,
+            Response::Metadata(_) | Response::CompleteMetadata(_) | Response::FindCoordinator(_)
+        ) {
+            self.observed().conduct.work.entry(instance).or_default().knows_cluster = true;
         }
         if let Response::Fetch(fetch) = response {
             self.observed().throughput.add(ApiKey::Fetch, ends, fetch.wire_size(), now);

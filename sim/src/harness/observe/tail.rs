@@ -2,7 +2,7 @@
 
 use crate::gateway::system::listed_ids;
 use crate::harness::cluster::ClusterState;
-use crate::harness::history::{Entry, InKafka, Log, Logs, Position, Removal, State};
+use crate::harness::history::{Entry, InKafka, Log, Position, Removal, State};
 use crate::harness::plan::ServicePlan;
 use bytes::Bytes;
 use kafka::ids::{Offset, Topic, TopicPartition};
@@ -78,11 +78,10 @@ impl Tail {
         at: Time,
         partition: TopicPartition,
         change: LogChange,
-        logs: &mut Logs,
+        log: &mut Log,
         state: &dyn ClusterState,
         compacted_from: &dyn Fn(Offset) -> Vec<Offset>,
     ) {
-        let log = logs.get_mut(&Dataset::Topic(partition.topic)).expect("each watched topic has a log");
         match change {
             LogChange::Committed(batch) if batch.header.attributes & CONTROL != 0 => {
                 self.partitions.entry(partition).or_default().on_marker(&batch, at, log);

@@ -1,10 +1,11 @@
 //! Collects the [`Traffic`] of one record from the messages of a run.
 
-use super::tallies::{Sent, Tallies};
+use super::background::Background;
+use super::waiting::WaitCollector;
 use crate::harness::history::Place;
 use crate::harness::history::traffic::{About, Exchange, Followed, Produced, StoredOffset, Traffic};
 use kafka::error::ErrorCode;
-use kafka::ids::{ConnectionId, Offset, Topic, TopicId, TopicPartition};
+use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::log::records::TRANSACTIONAL;
 use kafka::messages::fetch::{FetchResponse, IsolationLevel};
 use kafka::messages::list_offsets::OffsetQuery;
@@ -13,30 +14,14 @@ use kafka::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowled
 use kafka::messages::share_fetch::ShareFetchResponse;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::share::{AcknowledgeType, TopicIdPartition};
-use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::{Incident, What};
+use kafka::time::Time;
+use simulator::base::programs::incident::What;
 use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::Transfer;
 use simulator::observers::checkers::accounts::external::RecordId;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;
-
-/// How long before the end of a run a request may have been sent, without its lack of a response meaning anything.
-const UNDER_WAY: Micros = Micros(5_000_000);
-
-/// What a cluster knew at the time of a message.
-pub(crate) trait Background {
-    fn now(&self) -> Time;
-
-    fn instance_of(&self, connection: ConnectionId) -> Option<InstanceId>;
-
-    fn incidents(&self) -> &[Incident];
-
-    /// Returns a group's committed offset, as its coordinator knows it.
-    fn committed(&self, group: &str, partition: TopicPartition) -> Option<Offset>;
-
-    fn topic_id(&self, topic: Topic) -> Option<TopicId>;
-}
 
 pub(crate) struct Collector<'a> {
     record_id: &'a RecordId,
@@ -47,7 +32,7 @@ pub(crate) struct Collector<'a> {
     groups: BTreeMap<Arc<str>, Option<Offset>>,
     /// For each instance, the offset up to which it has got the record's partition or has asked for it, and when.
     expected: BTreeMap<Option<InstanceId>, (Offset, Time)>,
-    tallies: Tallies,
+    waits: Option<WaitCollector>,
 }
 
 struct Connection {
@@ -59,7 +44,7 @@ struct Connection {
 
 /// A request whose response has not arrived yet.
 struct Unanswered {
-    sent: Sent,
+    instance: Option<InstanceId>,
     client_id: Arc<str>,
     /// The positions of its entries in [`Traffic::exchanges`].
     exchanges: Range<usize>,
@@ -75,25 +60,33 @@ impl<'a> Collector<'a> {
             has_fetched_beyond: false,
             groups: BTreeMap::new(),
             expected: BTreeMap::new(),
-            tallies: Tallies::new(followed.counted.clone()),
+            waits: followed.standstill.clone().map(WaitCollector::new),
         }
     }
 
     /// Returns the traffic without its faults, stalls and share groups.
-    pub fn finish(mut self, ended: Time) -> Traffic {
-        for request in self.connections.into_values().flat_map(|connection| connection.unanswered) {
-            if request.sent.at + UNDER_WAY < ended {
-                self.tallies.add(request.sent, None);
-            }
-        }
-        Traffic { tallies: self.tallies.into_all(), ..self.traffic }
+    pub fn finish(self, ended: Time) -> Traffic {
+        Traffic { waiting: self.waits.map(|waits| waits.finish(ended)), ..self.traffic }
     }
 
     /// An earlier connection may have had the same id.
-    pub fn on_opened(&mut self, id: ConnectionId, broker: Arc<str>) {
-        let connection = Connection { broker, unanswered: VecDeque::new(), position: None };
-        for request in self.connections.insert(id, connection).into_iter().flat_map(|it| it.unanswered) {
-            self.tallies.add(request.sent, None);
+    pub fn on_opened(&mut self, cluster: &dyn Background, id: ConnectionId, broker: Arc<str>) {
+        if let Some((waits, instance)) = self.waits.as_mut().zip(cluster.instance_of(id)) {
+            waits.on_opened(id, instance, Arc::clone(&broker));
+        }
+        self.connections.insert(id, Connection { broker, unanswered: VecDeque::new(), position: None });
+    }
+
+    pub fn on_closed(&mut self, id: ConnectionId, now: Time) {
+        if let Some(waits) = &mut self.waits {
+            waits.on_closed(id, now);
+        }
+    }
+
+    /// Takes the bytes that have passed between a program and a server of its system, in their order.
+    pub fn on_transfer(&mut self, transfer: &Transfer, at: Time) {
+        if let Some(waits) = &mut self.waits {
+            waits.on_transfer(transfer, at);
         }
     }
 
@@ -108,6 +101,9 @@ impl<'a> Collector<'a> {
         client_id: &Arc<str>,
         request: &Request,
     ) {
+        if let Some(waits) = &mut self.waits {
+            waits.on_request(connection, request, cluster.now());
+        }
         let all = match request {
             Request::Produce(produce) => self.writes(produce),
             Request::EndTxn(end) => vec![About::Ended { producer: end.producer.0, is_commit: end.committed }],
@@ -137,7 +133,7 @@ impl<'a> Collector<'a> {
         let exchanges = first..self.traffic.exchanges.len();
         let isolation = request.as_fetch().map(|fetch| fetch.isolation);
         self.connection(connection).unanswered.push_back(Unanswered {
-            sent: Sent { at: cluster.now(), instance, api: request.api(), broker },
+            instance,
             client_id: client_id.clone(),
             exchanges,
             isolation,
@@ -266,13 +262,15 @@ impl<'a> Collector<'a> {
         for exchange in &mut self.traffic.exchanges[request.exchanges] {
             add_result(exchange, response, place.map(|(partition, _)| partition), cluster);
         }
-        self.tallies.add(request.sent.clone(), Some(error.map_or(Ok(()), Err)));
+        if let Some(waits) = &mut self.waits {
+            waits.on_response(cluster, connection, response, error);
+        }
         let Some(place) = place else { return };
         if let Response::Fetch(fetch) = response
             && let Some(own) = fetch.partitions.iter().find(|one| one.partition == place.0)
             && let Some(last) = own.records.last()
         {
-            self.expected.insert(request.sent.instance, (last.header.next_offset(), cluster.now()));
+            self.expected.insert(request.instance, (last.header.next_offset(), cluster.now()));
         }
         let (api, about) = match (response, request.isolation) {
             (Response::ShareFetch(fetch), _) => (ApiKey::ShareFetch, acquired(fetch, place, cluster)),
@@ -286,7 +284,7 @@ impl<'a> Collector<'a> {
                 at: cluster.now(),
                 instance: cluster.instance_of(connection),
                 client_id: request.client_id,
-                broker: request.sent.broker,
+                broker: Arc::clone(&self.connections[&connection].broker),
                 transactional_id: None,
                 api,
                 about,
@@ -320,7 +318,15 @@ impl<'a> Collector<'a> {
         Some(About::Fetched { first, last, isolation, was_committed })
     }
 
-    pub fn note_stored_offsets(&mut self, cluster: &dyn Background) {
+    /// Looks at a cluster whose state has changed.
+    pub fn on_change(&mut self, cluster: &dyn Background) {
+        if let Some(waits) = &mut self.waits {
+            waits.sample(cluster);
+        }
+        self.note_stored_offsets(cluster);
+    }
+
+    fn note_stored_offsets(&mut self, cluster: &dyn Background) {
         let Some((partition, _)) = self.traffic.followed.place else { return };
         for (name, last) in &mut self.groups {
             // A group has no offset while its coordinator moves, which is no change.

@@ -4,17 +4,28 @@
 //! the service reports one as processed. A fetch counts only if nothing else can, because a client library keeps
 //! fetching while its application hangs.
 
+use super::capacity::{Capacity, OLD_RECORD, Progress};
 use crate::harness::history::baseline::Baseline;
-use crate::harness::history::controls::PartitionStall;
+use crate::harness::history::controls::{PartitionStall, Slowness};
 use crate::harness::history::{Entry, Observations, Place, Positions};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The shortest wait that counts as a stall.
 const SHORTEST_STALL: Micros = Micros(2_000_000);
+
+/// A wait is unusual if it lasts this long, and this many times as long as the partition's mean wait. That mean needs
+/// this many advances.
+const UNUSUAL_WAIT: Micros = Micros(15_000_000);
+const UNUSUAL_FACTOR: u64 = 8;
+const ADVANCES_FOR_MEAN: u64 = 2;
+
+/// A partition only waits for its turn while its next record is at most this many times as old as those that the
+/// service is handling. Otherwise a service that merely holds each record for a while could hide a stall.
+const QUEUED_FACTOR: u64 = 4;
 
 #[derive(Default)]
 pub(super) struct Backlog {
@@ -31,21 +42,50 @@ pub(super) struct Backlog {
     pub hindered_at: Time,
     /// The longest wait that an advance has ended.
     pub longest_ended_stall: Option<PartitionStall>,
+    /// The unusual waits that have ended, until they are reported.
+    pub unusual_waits: Vec<PartitionStall>,
+    capacities: BTreeMap<Topic, Capacity>,
+    /// What the current update has found in each topic.
+    progress: BTreeMap<Topic, Progress>,
 }
 
 #[derive(Default)]
 struct Partition {
     /// The offset below which the service has shown that it has handled records.
     frontier: i64,
-    /// The offsets from the frontier on that the service must handle.
-    waiting: BTreeSet<Offset>,
+    /// The offsets from the frontier on that the service must handle, each with the time of its commit.
+    waiting: BTreeMap<Offset, Time>,
     /// The time since the last advance in which records have waited, and the cluster could serve them.
     waited: Micros,
+    /// The part of that time in which the service was busy with old records of other partitions.
+    queued: Micros,
     /// When that time began.
     waits_since: Time,
     /// The last such time that has ended with an advance.
     last_wait: Micros,
     advanced_at: Time,
+    /// The number of inspections that have found an advance, and the sum of the waits before those.
+    advances: u64,
+    total_wait: Micros,
+}
+
+impl Partition {
+    /// Returns how long the partition has waited for a service that had nothing else to do.
+    fn stalled_for(&self) -> Micros {
+        Micros(self.waited.0.saturating_sub(self.queued.0))
+    }
+
+    /// Returns the age of the first waiting record.
+    fn age(&self, now: Time) -> Micros {
+        self.waiting.first_key_value().map_or(Micros::ZERO, |(_, at)| now.max(*at).since(*at))
+    }
+
+    fn is_wait_unusual(&self) -> bool {
+        let wait = self.stalled_for();
+        wait >= UNUSUAL_WAIT
+            && self.advances >= ADVANCES_FOR_MEAN
+            && wait.0 * self.advances >= UNUSUAL_FACTOR * self.total_wait.0
+    }
 }
 
 /// The partition that has waited for the longest time.
@@ -93,8 +133,42 @@ fn is_shown_by_output(topic: Topic, service: &ServicePlan, observed: &Observatio
 }
 
 impl Backlog {
-    /// Reads what has happened since the last call.
+    /// Reads what has happened since the last call. `fed_for` is the time since then, if the main feed is running.
     pub fn update(
+        &mut self,
+        service: &ServicePlan,
+        observed: &Observations,
+        positions: &Positions,
+        fed_for: Option<Micros>,
+        now: Time,
+    ) {
+        self.progress = service.inputs().into_iter().map(|topic| (topic, Progress::default())).collect();
+        self.read_changes(service, observed, positions, now);
+        let mut age_in_work = Micros::ZERO;
+        for (partition, own) in self.partitions.iter().filter(|(_, own)| own.advanced_at == now) {
+            age_in_work = age_in_work.max(own.age(now));
+            self.progress.entry(partition.topic).or_default().is_busy |= own.age(now) >= OLD_RECORD;
+        }
+        let mut busy_for = Micros::ZERO;
+        for (topic, progress) in &self.progress {
+            let capacity = self.capacities.entry(*topic).or_default();
+            if let Some(span) = fed_for {
+                capacity.add_input(progress, span);
+            }
+            busy_for = busy_for.max(capacity.add_work(progress, self.hindered_at, now));
+        }
+        for own in self.partitions.values_mut().filter(|own| own.age(now).0 <= QUEUED_FACTOR * age_in_work.0)
+        {
+            own.queued = own.waited.min(own.queued + busy_for);
+        }
+    }
+
+    /// Returns the rates of a topic that the service reads more slowly than it is written.
+    pub fn slowness(&self) -> Option<Slowness> {
+        self.capacities.iter().find_map(|(topic, capacity)| capacity.slowness(*topic))
+    }
+
+    fn read_changes(
         &mut self,
         service: &ServicePlan,
         observed: &Observations,
@@ -109,8 +183,11 @@ impl Backlog {
             for entry in new_in(&topic, &self.read) {
                 let (partition, offset) = entry.position.place().expect("a topic has records");
                 let own = self.partitions.entry(partition).or_default();
-                if offset.0 >= own.frontier && is_owed(entry, service, observed) {
-                    own.waiting.insert(offset);
+                let progress = self.progress.entry(topic).or_default();
+                progress.written += 1;
+                if is_owed(entry, service, observed) {
+                    progress.owed += 1;
+                    own.waiting.extend((offset.0 >= own.frontier).then_some((offset, entry.at)));
                 }
                 if let Some(id) = &entry.id {
                     self.unanswered.entry(topic).or_default().insert(id.clone(), (partition, offset));
@@ -156,17 +233,29 @@ impl Backlog {
     fn advance(&mut self, partition: TopicPartition, frontier: Offset, now: Time) {
         self.advanced_at = now;
         let own = self.partitions.get_mut(&partition).expect("the partition has had a record");
-        own.advanced_at = now;
         own.frontier = own.frontier.max(frontier.0);
-        own.waiting = own.waiting.split_off(&Offset(own.frontier));
-        if own.waited.millis() > self.longest_ended_stall.as_ref().map_or(0, |stall| stall.waited_ms) {
-            self.longest_ended_stall = Some(PartitionStall {
-                partition: partition.to_string(),
-                since_ms: own.waits_since.millis(),
-                until_ms: now.millis(),
-                waited_ms: own.waited.millis(),
-            });
+        let left = own.waiting.split_off(&Offset(own.frontier));
+        let handled = std::mem::replace(&mut own.waiting, left).len();
+        self.progress.entry(partition.topic).or_default().handled += handled as u64;
+        if std::mem::replace(&mut own.advanced_at, now) == now {
+            return;
         }
+        let stall = || PartitionStall {
+            partition: partition.to_string(),
+            since_ms: own.waits_since.millis(),
+            until_ms: now.millis(),
+            waited_ms: own.stalled_for().millis(),
+        };
+        if own.stalled_for().millis() > self.longest_ended_stall.as_ref().map_or(0, |stall| stall.waited_ms) {
+            self.longest_ended_stall = Some(stall());
+        }
+        if own.is_wait_unusual() {
+            self.unusual_waits.push(stall());
+        } else {
+            own.advances += 1;
+            own.total_wait = own.total_wait + own.stalled_for();
+        }
+        own.queued = Micros::ZERO;
         if own.waited > Micros::ZERO {
             own.last_wait = std::mem::take(&mut own.waited);
         }
@@ -209,8 +298,9 @@ impl Backlog {
 
     pub fn longest_stall(&self) -> Option<Stall> {
         // The search goes backwards, because it returns the last of several equal values.
-        let (partition, own) = self.partitions.iter().rev().max_by_key(|(_, own)| own.waited)?;
-        Some(Stall { partition: *partition, offset: *own.waiting.first()?, waited: own.waited })
+        let (partition, own) = self.partitions.iter().rev().max_by_key(|(_, own)| own.stalled_for())?;
+        let (offset, _) = own.waiting.first_key_value()?;
+        Some(Stall { partition: *partition, offset: *offset, waited: own.stalled_for() })
     }
 }
 
@@ -223,7 +313,7 @@ mod tests {
         let at = |second: u64| Time(second * 1_000_000);
         let partition = TopicPartition { topic: Topic::new("orders"), partition: 0 };
         let mut backlog = Backlog { hindered_at: at(10), ..Backlog::default() };
-        backlog.partitions.entry(partition).or_default().waiting.insert(Offset(100));
+        backlog.partitions.entry(partition).or_default().waiting.insert(Offset(100), at(0));
         for (advanced, now, is_stalled) in [(10, 11, true), (12, 13, false), (14, 17, true)] {
             backlog.advance(partition, Offset(advanced as i64), at(advanced));
             backlog.on_wait_for_ended_process(at(now));

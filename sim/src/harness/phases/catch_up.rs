@@ -247,8 +247,15 @@ fn patience(service: &ServiceHistory, flows: &Flows, has_unreported_records: boo
         // record may still be in a table or another topic.
         let is_committed =
             flow.expectation.input.topic().is_some_and(|topic| committed_topics.contains(&topic));
-        let is_certain = is_committed && !is_system || flow.expectation.guarantee == Guarantee::InOrder;
-        if is_lacking(false) || is_lacking(true) && !is_certain || flow.abandoned.is_some() {
+        // A consumer of a retry topic may commit a record, and keep it until it is due.
+        let has_detour = flow.findings.iter().any(|finding| flow.detours.contains_key(&finding.id));
+        let is_certain =
+            is_committed && !is_system && !has_detour || flow.expectation.guarantee == Guarantee::InOrder;
+        if is_lacking(false)
+            || is_lacking(true) && !is_certain
+            || flow.abandoned.is_some()
+            || flow.awaits_detour()
+        {
             return Patience::Unlimited;
         }
         // The service may hold a record that it has committed. Without a baseline, it is unknown which are to come.

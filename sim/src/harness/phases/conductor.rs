@@ -19,6 +19,7 @@ use super::recovery::{Recovered, Recovery, Wait};
 use super::suspicion::Suspicion;
 use super::warm_up::{WarmUp, Warmed};
 use super::watch::Watch;
+use crate::harness::checks::failure::ServiceFailure;
 use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
 use crate::harness::faults::{Opportunity, Service};
 use crate::harness::history::Ending;
@@ -92,8 +93,7 @@ enum Phase {
         until: Time,
     },
     Recovering(Recovery),
-    /// The last round is `None` once it has begun.
-    CatchingUp(CatchUp, Option<LastRound>),
+    CatchingUp(CatchUp, LastRound),
 }
 
 /// Why a phase cannot simply go on.
@@ -169,7 +169,7 @@ impl Conductor {
             let stuck = self.watch.follow(&self.service, cluster, &activity, has_all_parts);
             self.state = self.watch.state(&self.service, cluster);
             match stuck.map(Change::End).or_else(|| self.inspect(cluster, supervision, &activity, busy)) {
-                Some(Change::End(ending)) => return Some(self.end(ending, &activity, now)),
+                Some(Change::End(ending)) => return self.end(ending, &activity, cluster),
                 Some(Change::Examine(ending)) => return self.examine(ending, cluster),
                 Some(Change::Feed(round)) => {
                     debug!(?round, "a round of the feed begins");
@@ -208,7 +208,7 @@ impl Conductor {
             Recovered::Never(warning) => Some(Action::Warn(warning)),
             Recovered::Yes => None,
         };
-        self.enter(Phase::CatchingUp(CatchUp::new(now), Some(LastRound::new(now))));
+        self.enter(Phase::CatchingUp(CatchUp::new(now), LastRound::new(now)));
         action
     }
 
@@ -225,17 +225,25 @@ impl Conductor {
         self.phase = next;
     }
 
-    /// Returns the ending, or the round of commands that must precede it.
-    fn end(&mut self, ending: Ending, activity: &Activity<'_>, now: Time) -> Action {
-        let probe = activity.feed_ends.and_then(|_| self.probing.before(&ending, &self.service, now));
-        let Some(probe) = probe else { return Action::End(ending) };
+    /// Returns the ending, or the round of commands that must precede it. Returns `None` if the feeds send again.
+    fn end(&mut self, ending: Ending, activity: &Activity<'_>, cluster: &dyn Cluster) -> Option<Action> {
+        let probe =
+            activity.feed_ends.and_then(|_| self.probing.before(&ending, &self.service, cluster.now()));
+        let Some(probe) = probe else {
+            if let Phase::CatchingUp(_, last_round) = &mut self.phase
+                && last_round.repeat_instead_of(&ending, cluster)
+            {
+                return None;
+            }
+            return Some(Action::End(ending));
+        };
         debug!(?ending, "the stores are read before the end");
         // The other endings are decided anew, because the stores may show progress.
         if matches!(ending, Ending::Stuck { .. } | Ending::KeptCrashing { .. }) {
             assert!(self.given_up.is_none(), "a service is given up once");
             self.given_up = Some(ending);
         }
-        Action::Probe(probe)
+        Some(Action::Probe(probe))
     }
 
     /// Returns the round of commands that must precede an ending, or else that ending if the output is overdue.
@@ -243,7 +251,10 @@ impl Conductor {
         if let Some(probe) = self.probing.before(&ending, &self.service, cluster.now()) {
             return Some(Action::Probe(probe));
         }
-        let failure = verdict_with(&ending, cluster).failures.first().map(|failure| failure.kind);
+        let verdict = verdict_with(&ending, cluster);
+        // A record in a retry topic is not overdue.
+        let is_due = |failure: &&ServiceFailure| !failure.detour.is_some_and(|detour| detour.is_waiting);
+        let failure = verdict.failures.first().filter(is_due).map(|failure| failure.kind);
         self.overdue.examine(failure).then_some(Action::MayEnd(ending))
     }
 
@@ -268,7 +279,7 @@ impl Conductor {
             activity,
             faults_end: supervision.faults_end().max(activity.server_faults_end),
             is_feeding: !activity.is_feed_written || busy.system.is_feeding,
-            advanced_at: self.watch.backlog.advanced_at,
+            advanced_at: self.watch.advanced_at(),
             longest_stall: self.watch.longest_stall(&self.service, activity),
             probed_at: self.probing.ended_at(),
         };
@@ -312,12 +323,14 @@ impl Conductor {
             Phase::Recovering(_) => {}
             Phase::CatchingUp(catch_up, last_round) => {
                 let ending = catch_up.inspect(&situation);
-                if last_round.take_if(|round| round.is_due(&situation, ending.as_ref())).is_none() {
+                if last_round.begins(&situation, ending.as_ref()) {
+                    catch_up.begin_again(now);
+                    return Some(Change::Feed(Round::Last));
+                }
+                if !last_round.is_pausing() {
                     let early = || self.overdue.ending(catch_up, &situation).map(Change::Examine);
                     return ending.map(Change::End).or_else(early);
                 }
-                catch_up.begin_again(now);
-                return Some(Change::Feed(Round::Last));
             }
         }
         None

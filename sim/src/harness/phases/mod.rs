@@ -1,6 +1,7 @@
 //! The phases of a run: when faults may begin, how the cluster recovers from them, and when the run ends.
 
 mod backlog;
+mod capacity;
 mod catch_up;
 mod conductor;
 mod last_round;

@@ -45,7 +45,11 @@ impl Suspicion {
             let may_be_lost = is_committed && flow.expectation.guarantee != Guarantee::InOrder;
             for finding in flow.findings {
                 match finding.breach {
-                    Breach::Missing { is_passed } if is_passed && may_be_lost => missing.push(finding.id),
+                    Breach::Missing { is_passed }
+                        if is_passed && may_be_lost && !flow.detours.contains_key(&finding.id) =>
+                    {
+                        missing.push(finding.id)
+                    }
                     Breach::Missing { .. } | Breach::EndsDifferently { .. } => {}
                     _ => return true,
                 }

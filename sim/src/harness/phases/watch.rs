@@ -6,13 +6,15 @@ use super::storm::Storm;
 use crate::harness::checks::stalls::UNREMARKABLE_STALL;
 use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
 use crate::harness::faults::Service;
-use crate::harness::history::Ending;
+use crate::harness::history::controls::Slowness;
+use crate::harness::history::{Ending, Observations};
 use crate::harness::plan::{ServicePlan, longest_stall};
 use crate::host::Clock;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
+use simulator::base::programs::system::Round;
 use simulator::scenarios::verbs::expectation::Dataset;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tracing::debug;
 
 /// How long the service counts as disturbed after a fault has hit one of its messages. It may be backing off.
@@ -20,6 +22,9 @@ const BACKOFF: Micros = Micros(2_000_000);
 
 /// The longest time between two inspections. A longer one is a `skip` step, in which the service could do nothing.
 const LONGEST_INTERVAL: Micros = Micros(500_000);
+
+/// A rate is reported again when it has changed by more than one part in this many.
+const RATE_PRECISION: u64 = 50;
 
 /// How long a record waits before the debug log names it.
 const LOGGED_WAIT: Micros = Micros(2_000_000);
@@ -40,6 +45,10 @@ pub(super) struct Watch {
     is_hindered: bool,
     longest_stall: Option<Micros>,
     reported_stall: Micros,
+    slowness: Option<Slowness>,
+    /// For each further topic that the service writes, the number of entries that were read, and their ids.
+    forwarded: BTreeMap<Dataset, (usize, BTreeSet<Box<str>>)>,
+    forwarded_at: Time,
     /// The record that the debug log has last named as awaited.
     logged_wait: Option<(TopicPartition, Offset)>,
     storm: Storm,
@@ -58,6 +67,9 @@ impl Watch {
             is_hindered: false,
             longest_stall: None,
             reported_stall: UNREMARKABLE_STALL,
+            slowness: None,
+            forwarded: BTreeMap::new(),
+            forwarded_at: Time::ZERO,
             logged_wait: None,
             storm: Storm::default(),
         }
@@ -97,13 +109,22 @@ impl Watch {
         activity: &Activity<'_>,
         has_all_parts: bool,
     ) -> Option<Ending> {
-        activity.feed_ends?;
+        let feed_ends = activity.feed_ends?;
         let now = cluster.now();
         let elapsed = now.since(self.updated_at);
         self.updated_at = now;
         let is_disturbed = self.note_disturbed_messages(activity, now);
         let was_waiting = self.backlog.is_waiting();
-        self.backlog.update(service, cluster.observations(), &cluster.state().positions(service), now);
+        let is_fed = activity.round == Some(Round::Main) && now <= feed_ends;
+        let fed_for = is_fed.then_some(elapsed.min(LONGEST_INTERVAL));
+        self.backlog.update(
+            service,
+            cluster.observations(),
+            &cluster.state().positions(service),
+            fed_for,
+            now,
+        );
+        self.note_forwarded_ids(cluster.observations(), now);
         let is_ready = has_all_parts && !is_throttled(service, activity, now);
         let can_work = is_ready && cluster.state().can_serve();
         if !can_work || is_disturbed {
@@ -121,6 +142,25 @@ impl Watch {
         let longest = self.longest_stall(service, activity);
         self.report(is_hindered, longest);
         self.ending(service, cluster, activity, longest)
+    }
+
+    /// Notes when an id has first reached one of the further topics. A record may pass several retry topics, but one
+    /// that keeps returning to the same topic makes no progress.
+    fn note_forwarded_ids(&mut self, observed: &Observations, now: Time) {
+        for (topic, log) in &observed.further_logs {
+            let (read, ids) = self.forwarded.entry(*topic).or_default();
+            for id in log.entries[*read..].iter().filter_map(|entry| entry.id.clone()) {
+                if ids.insert(id) {
+                    self.forwarded_at = now;
+                }
+            }
+            *read = log.entries.len();
+        }
+    }
+
+    /// Returns when the service has last gained on its input.
+    pub fn advanced_at(&self) -> Time {
+        self.backlog.advanced_at.max(self.forwarded_at)
     }
 
     /// Returns whether a fault has hit a message since the last call.
@@ -150,6 +190,20 @@ impl Watch {
         {
             self.reported_stall = Micros(stall.waited_ms * 1000);
             self.reports.push_back(ServiceEvent::Advanced(stall.clone()));
+        }
+        self.reports.extend(self.backlog.unusual_waits.drain(..).map(ServiceEvent::AdvancedLate));
+        let slowness = self.backlog.slowness();
+        let is_known = match (&self.slowness, &slowness) {
+            (Some(known), Some(new)) => {
+                let is_close = |one: u64, other: u64| one.abs_diff(other) <= one / RATE_PRECISION;
+                is_close(known.handled_per_hour, new.handled_per_hour)
+                    && is_close(known.written_per_hour, new.written_per_hour)
+            }
+            (known, new) => known == new,
+        };
+        if !is_known {
+            self.slowness.clone_from(&slowness);
+            self.reports.push_back(ServiceEvent::Slow(slowness));
         }
     }
 

@@ -1,7 +1,7 @@
 //! The `service` step of a scenario, with its values parsed and its defaults applied.
 
 use super::strictness::Strictness;
-use kafka::ids::Topic;
+use kafka::ids::{BrokerId, Topic};
 use kafka::time::Micros;
 use simulator::base::markers::feed_of;
 use simulator::base::nodes::is_feeder;
@@ -74,28 +74,6 @@ impl Quotas {
     }
 }
 
-fn removes_quota(step: &Step) -> bool {
-    matches!(step.bare(), Step::SetQuota(set) if set.settings.0.iter().all(|(_, limit)| limit.is_none()))
-}
-
-/// Such a step sets the cluster up before the service starts, and disturbs the service afterwards.
-fn changes_topics(step: &Step) -> bool {
-    use Step::{
-        AddPartitions, DeleteRecords, DeleteTopic, ElectPreferred, MoveLeaders, Reassign, Set, SetBroker,
-    };
-    matches!(
-        step,
-        Set(_)
-            | SetBroker(_)
-            | AddPartitions(_)
-            | DeleteRecords(_)
-            | DeleteTopic(_)
-            | ElectPreferred(_)
-            | MoveLeaders(_)
-            | Reassign(_)
-    )
-}
-
 impl WrittenFaults {
     fn of(steps: &[Step]) -> WrittenFaults {
         use Step::{Delay, Drop, Evict, FenceProducer, Hold, Release, Respond, Service, TimeOutTransaction};
@@ -104,12 +82,12 @@ impl WrittenFaults {
         for step in steps.iter().map(Step::bare) {
             match step {
                 Service(_) => has_service = true,
-                Release(_) => {}
-                _ if has_service && changes_topics(step) => return WrittenFaults::OfCluster,
+                Release(_) | Step::CreateTopic(_) => {}
+                // An operator's step sets the cluster up before the service starts, and disturbs the service afterwards.
+                _ if has_service && step.kind() == Kind::Operator => return WrittenFaults::OfCluster,
                 Respond(_) | Hold(_) | Drop(_) | Delay(_) => faults = WrittenFaults::Aimed,
                 Evict(_) | FenceProducer(_) | TimeOutTransaction(_) => faults = WrittenFaults::Aimed,
                 _ if step.is_of_service() => faults = WrittenFaults::Aimed,
-                _ if removes_quota(step) => return WrittenFaults::OfCluster,
                 _ if matches!(step.kind(), Kind::Fault | Kind::Trigger) => return WrittenFaults::OfCluster,
                 _ => {}
             }
@@ -124,6 +102,8 @@ pub(crate) struct ServicePlan {
     pub role: Role,
     /// The instances with which a run begins.
     pub instances: Vec<InstanceId>,
+    /// The name of each broker.
+    pub brokers: BTreeMap<BrokerId, String>,
     /// The parts of the system, if there is a system file.
     pub system: Option<Arc<Outline>>,
     /// The topics to which Trial writes records.
@@ -161,6 +141,7 @@ impl ServicePlan {
             quotas: Quotas::of(ready.scenario()),
             role: if step.is_test() { Role::Test } else { Role::Service },
             instances: step.instance_ids(),
+            brokers: ready.names.brokers.iter().map(|it| (BrokerId(it.id), it.name.clone())).collect(),
             system: step.system.clone().map(Arc::new),
             fed: step.fed(),
             span: step.span(),

@@ -26,6 +26,9 @@ pub(crate) enum RemarkKind {
     NoCommit,
     IdleInstance,
     Refused,
+    NoAcks,
+    Slow,
+    SlowRecovery,
     Stall,
     Delay,
     NoFault,
@@ -38,7 +41,7 @@ impl RemarkKind {
     pub const UNTESTED: [RemarkKind; 3] =
         [RemarkKind::NoFault, RemarkKind::NoExpectation, RemarkKind::WeakCheck];
 
-    const ALL: [RemarkKind; 15] = [
+    const ALL: [RemarkKind; 18] = [
         RemarkKind::Missing,
         RemarkKind::Unfed,
         RemarkKind::Duplicated,
@@ -49,6 +52,9 @@ impl RemarkKind {
         RemarkKind::NoCommit,
         RemarkKind::IdleInstance,
         RemarkKind::Refused,
+        RemarkKind::NoAcks,
+        RemarkKind::Slow,
+        RemarkKind::SlowRecovery,
         RemarkKind::Stall,
         RemarkKind::Delay,
         RemarkKind::NoFault,
@@ -69,6 +75,9 @@ impl RemarkKind {
             RemarkKind::NoCommit => "no-commit",
             RemarkKind::IdleInstance => "idle-instance",
             RemarkKind::Refused => "refused",
+            RemarkKind::NoAcks => "no-acks",
+            RemarkKind::Slow => "slow",
+            RemarkKind::SlowRecovery => "slow-recovery",
             RemarkKind::Stall => "stall",
             RemarkKind::Delay => "delay",
             RemarkKind::NoFault => "no-fault",

@@ -2,7 +2,7 @@
 
 use super::output::Lines;
 use super::program::{Launch, LogFile, Program};
-use crate::gateway::{Addresses, Gateway};
+use crate::gateway::{Addresses, Gateway, Peer};
 use crate::harness::cluster::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use kafka::time::{Micros, Time};
@@ -15,6 +15,9 @@ use std::time::Duration;
 
 /// How often the logs are read for their length, if the host does not report what is printed.
 const OUTPUT_INTERVAL: Micros = Micros(50_000);
+
+/// How often a peer's refusals of one instance are reported. A client may try to connect without any pause.
+const REFUSAL_INTERVAL: Micros = Micros(1_000_000);
 
 /// The instances that were ever started. They outlast a reset of the cluster, because a test does.
 pub(crate) struct Instances<'a> {
@@ -29,6 +32,8 @@ struct Instance {
     addresses: Addresses,
     process: Process,
     lines: Lines,
+    /// When the next connection that each peer refuses is reported.
+    next_refusals: BTreeMap<Peer, Time>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -117,6 +122,7 @@ impl<'a> Instances<'a> {
                     addresses,
                     process: Process::None,
                     lines: Lines::default(),
+                    next_refusals: BTreeMap::new(),
                 })
             }
         };
@@ -212,6 +218,15 @@ impl<'a> Instances<'a> {
             }
             ProcessEvent::Stalled(span) => {
                 vec![ServiceEvent::Stalls { instance: id, millis: span.as_millis() as u64 }]
+            }
+            ProcessEvent::Refused { port } => {
+                let Some(peer) = gateway.peer_at(port) else { return Vec::new() };
+                let next_report = instance.next_refusals.entry(peer).or_default();
+                if now < *next_report {
+                    return Vec::new();
+                }
+                *next_report = now + REFUSAL_INTERVAL;
+                vec![ServiceEvent::Refused { instance: id, peer }]
             }
             // A fault has killed the instance while this event was waiting.
             ProcessEvent::Exited(_) if instance.process != Process::Running(process) => Vec::new(),

@@ -295,6 +295,11 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
             format!("{instance} gets the addresses of a cluster")
         }
         Input::Service(ServiceEvent::Exits { instance, exit }) => format!("{instance} exits with {exit}"),
+        Input::Service(ServiceEvent::Refused { instance, .. }) => {
+            format!("a connection of {instance} is refused")
+        }
+        Input::Service(ServiceEvent::AdvancedLate(_)) => "a partition advances after a long wait".to_owned(),
+        Input::Service(ServiceEvent::Slow(_)) => "the service's rate is compared with its input".to_owned(),
         Input::Service(ServiceEvent::Stalls { instance, .. }) => format!("{instance} stalls"),
         Input::Service(ServiceEvent::Baseline { .. }) => "the outputs without faults are loaded".to_owned(),
         Input::Service(ServiceEvent::System(event)) => match event {

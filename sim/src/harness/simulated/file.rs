@@ -21,7 +21,7 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The format that this version of Trial writes, and the newest that it reads.
-const FORMAT: u32 = 5;
+const FORMAT: u32 = 6;
 
 /// The size of an entry's header: its kind, time and length, the checksum of its body, and the checksum of these.
 pub(super) const HEADER: usize = 1 + 8 + 4 + 4 + 4;

@@ -220,10 +220,13 @@ impl<'a> Front<'a> {
         };
         if has_other_protocol {
             self.warn(world, self.protocol.other_than_sasl(&client(&call.client_id)));
-        } else if let Some(warning) = call.warning {
+        } else if let Some(warning) = call.warning.clone() {
             self.warn(world, warning);
         }
         let simulated = self.connect(world, real, node, &call.client_id)?;
+        if let Some((service, instance)) = self.service.as_mut().zip(self.connections[&simulated].instance) {
+            service.on_frame(instance, &call);
+        }
         self.send(
             world,
             simulated,
@@ -319,7 +322,12 @@ impl<'a> Front<'a> {
             (self.observer)(world, Observed::Request { connection: simulated, client_id, request: &request });
             self.outputs.push_back(Output::Requested(Requested::of(&request, version)));
             if let (Some(service), Some(instance)) = (&mut self.service, connection.instance) {
-                service.on_request(instance, (client_id, connection.ends.1), &request, world.now());
+                if let Some(broker) = world.nodes.broker(connection.ends.1) {
+                    service.on_contact(instance, broker.id());
+                }
+                let new_topics =
+                    service.on_request(instance, (client_id, connection.ends.1), &request, world.now());
+                world.watch_topics(new_topics);
             }
             self.heartbeats.on_request(simulated, connection.ends, &request);
             world.send_external(simulated, version, request);
@@ -357,6 +365,7 @@ impl<'a> Front<'a> {
         self.connecting.remove(&real);
         self.certified.remove(&real);
         if let Some(simulated) = self.simulated.remove(&real) {
+            (self.observer)(world, Observed::Closed(simulated));
             self.connections.remove(&simulated);
             self.heartbeats.on_client_closed(simulated);
             world.close_external(simulated);

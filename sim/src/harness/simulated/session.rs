@@ -136,6 +136,9 @@ impl<'a> Session<'a> {
             | ServiceEvent::Baseline { .. }
             | ServiceEvent::Hindered(_)
             | ServiceEvent::LongestStall { .. }
+            | ServiceEvent::Refused { .. }
+            | ServiceEvent::Slow(_)
+            | ServiceEvent::AdvancedLate(_)
             | ServiceEvent::Advanced(_) => {}
             ServiceEvent::Feeds(round) => {
                 self.run.begin_round(round);
@@ -318,7 +321,12 @@ impl Stepped for Session<'_> {
     fn on_decision(&mut self, instance: InstanceId, decision: Decision) {
         let world = self.run.world_mut();
         match decision {
-            Decision::Order(order) => self.front.outputs.push_back(Output::Order(instance, order)),
+            Decision::Order(order) => {
+                if let Some(service) = &mut self.front.service {
+                    service.on_order(instance, order);
+                }
+                self.front.outputs.push_back(Output::Order(instance, order));
+            }
             Decision::Record(what) => world.on_instance(instance, what, None),
             Decision::Retire => world.programs.instances.retire(instance),
         }

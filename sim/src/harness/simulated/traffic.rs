@@ -1,16 +1,18 @@
 //! Replays a session, to collect its faults and the [`Traffic`] of one record.
 
 use super::journal::Journal;
-use crate::harness::cluster::{Input, ServiceEvent};
+use crate::harness::cluster::{Input, ServiceEvent, SystemEvent};
 use crate::harness::history::traffic::{Followed, Stall, Traffic};
+use crate::harness::observe::background::Background;
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
-use crate::harness::observe::traffic::{Background, Collector};
+use crate::harness::observe::traffic::Collector;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::messages::Response;
 use kafka::time::Time;
 use simulator::base::programs::incident::Incident;
 use simulator::base::programs::instance::InstanceId;
+use simulator::observers::waits::Awaited;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::run::live::Observed;
 use simulator::scenarios::words::Role;
@@ -31,14 +33,27 @@ pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic>
                 collector.on_response(world, connection, response, error_in(response))
             }
             Observed::Opened(id) => {
-                collector.on_opened(id, world.nodes.name(world.broker_of_external(id)).into())
+                collector.on_opened(world, id, world.nodes.name(world.broker_of_external(id)).into())
             }
-            Observed::Event => collector.note_stored_offsets(world),
+            Observed::Closed(id) => collector.on_closed(id, world.now()),
+            Observed::Event => collector.on_change(world),
             Observed::Step(_) | Observed::Triggered(_) | Observed::Skip { .. } => {}
         }
     };
     let end = journal.replay_observed(&mut observe).ok()?;
-    let mut traffic = Traffic { faults: faults.into_spans(), ..collector.finish(end.result.ended) };
+    let mut stalls = Vec::new();
+    for (at, input) in &journal.inputs {
+        match input {
+            Input::Service(ServiceEvent::Stalls { instance, millis }) => {
+                stalls.push(Stall { at: *at, instance: *instance, millis: *millis })
+            }
+            Input::Service(ServiceEvent::System(SystemEvent::Transfer(transfer))) => {
+                collector.on_transfer(transfer, *at)
+            }
+            _ => {}
+        }
+    }
+    let mut traffic = Traffic { faults: faults.into_spans(), stalls, ..collector.finish(end.result.ended) };
     if let Some((partition, Offset(offset))) = followed.place {
         let world = &end.result.world;
         for account in world.checks.share_accounts(&world.nodes) {
@@ -49,11 +64,6 @@ pub(super) fn collect(journal: &Journal, followed: &Followed) -> Option<Traffic>
             }
         }
     }
-    for (at, input) in &journal.inputs {
-        if let Input::Service(ServiceEvent::Stalls { instance, millis }) = input {
-            traffic.stalls.push(Stall { at: *at, instance: *instance, millis: *millis });
-        }
-    }
     Some(traffic)
 }
 
@@ -62,7 +72,7 @@ pub(super) fn note_faults(faults: &mut Faults, world: &World, observed: Observed
         Observed::Event => faults.on_event(world, world.now()),
         Observed::Step(step) | Observed::Triggered(step) => faults.on_step(world, step, world.now()),
         Observed::Skip { until } => faults.on_skip(world.now(), until),
-        Observed::Opened(_) | Observed::Request { .. } | Observed::Response { .. } => {}
+        Observed::Opened(_) | Observed::Closed(_) | Observed::Request { .. } | Observed::Response { .. } => {}
     }
 }
 
@@ -106,6 +116,10 @@ impl Background for World {
 
     fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.nodes.control_plane().topic_id(topic)
+    }
+
+    fn why_unanswered(&self, connection: ConnectionId, awaited: &Awaited) -> Option<String> {
+        World::why_unanswered(self, connection, awaited)
     }
 }
 

@@ -35,6 +35,9 @@ const LONGEST_JOIN: Micros = Micros(30_000_000);
 /// The shortest and the longest pause after a call of the last round, unless refusals make it longer.
 const PAUSES: (Micros, Micros) = (Micros(250_000), Micros(1_000_000));
 
+/// The least number of calls in a repetition of the last round.
+const CALLS_OF_REPETITION: usize = 5;
+
 pub(super) struct Feed<'a> {
     outline: FeedOutline,
     /// The position among all feeds of the system.
@@ -221,9 +224,13 @@ impl<'a> Feed<'a> {
         let ends = began + longest_stall(turn.plan, &turn.timeouts, turn.gateway.host.clock());
         let calls = &turn.observed.logs[&Dataset::Calls(self.outline.name)].entries;
         let last = calls.last().filter(|call| call.at >= began);
+        let is_repeated =
+            turn.observed.controls.last_round.as_ref().is_some_and(|it| !it.repetitions.is_empty());
+        let sent = calls.iter().rev().take_while(|call| call.at >= began).count();
+        let has_enough = !is_repeated || sent >= CALLS_OF_REPETITION;
         // A service that has just recovered gets the calls that show it, also after its time.
         let is_too_late = last.is_some_and(|call| call.at >= ends && !call.is_committed());
-        if is_too_late || is_accepted_again(self.outline.name, turn.plan, turn.observed) {
+        if is_too_late || has_enough && is_accepted_again(self.outline.name, turn.plan, turn.observed) {
             self.sending = Sending::Nothing;
         } else if turn.has_reached(next_call.min(ends)) {
             self.call(turn)?;

@@ -189,6 +189,11 @@ impl Supervisor {
             return self.connect_outside(thread, fd, inode, peer);
         }
         let Some(link) = self.establish(thread, inode, &descriptor, peer)? else {
+            let port = peer.port();
+            if self.network.owner_ports.contains_key(&port) || self.network.relayed_ports.contains_key(&port)
+            {
+                self.events.push_back(Event::Refused { port, group: thread.group });
+            }
             return Ok(self.refuse_connection(inode, &descriptor));
         };
         self.network.connections.set_socket(link.connection, &descriptor);

@@ -3,6 +3,7 @@
 use super::search::searched;
 use super::services::{self, together};
 use super::systems::{DIRECT, SYSTEM, WRITTEN, prepare, run, tested};
+use std::collections::BTreeSet;
 
 #[test]
 fn a_service_that_does_not_work_without_faults_stops_the_search_with_the_cause() {
@@ -79,6 +80,41 @@ fn each_line_of_a_check_counts_and_its_passwords_are_hidden() {
         let saved = std::fs::read(file.unwrap().path()).unwrap_or_default();
         assert!(!String::from_utf8_lossy(&saved).contains("-secret"));
     }
+}
+
+#[test]
+fn no_kind_of_saved_file_has_a_line_of_a_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let system = r#"
+services:
+  idle:
+    run: "printenv SIGNING_KEY_PEM DB_PASSWORD_PROD; ln -s inbox {dir}/rows; $PYTHON system.py api"
+    port: 21003
+    env: { SIGNING_KEY_PEM: "first-confidential\nsecond-confidential", DB_PASSWORD_PROD: third-confidential }
+feed:
+  writes: { run: "echo {number} {id} >> {dir}/inbox", rate: 1 }
+stores:
+  rows: cat {dir}/rows
+expect: [writes:rows:exactly-once]
+check: echo second-confidential third-confidential; false
+"#;
+    prepare(folder.path(), system, "");
+    for format in ["text", "json"] {
+        let ran =
+            run(folder.path(), "right", &format!("{WRITTEN} --junit found/report.xml --format {format}"));
+        ran.has(1, &["[hidden]"]);
+        assert!(!ran.output.contains("confidential"), "{}", ran.output);
+    }
+    let session = services::saved_session(folder.path());
+    services::trial(folder.path(), "", &["view", &session, "-o", "found/page.html"]).has(0, &[]);
+    let mut kinds = BTreeSet::new();
+    for file in std::fs::read_dir(folder.path().join("found")).unwrap() {
+        let path = file.unwrap().path();
+        let saved = std::fs::read(&path).unwrap_or_default();
+        assert!(!String::from_utf8_lossy(&saved).contains("confidential"), "{}", path.display());
+        kinds.extend(path.extension().map(|kind| kind.to_string_lossy().into_owned()));
+    }
+    assert_eq!(Vec::from_iter(kinds), ["html", "json", "log", "session", "xml"]);
 }
 
 #[test]

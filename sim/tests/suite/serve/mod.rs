@@ -3,6 +3,8 @@
 mod chaos;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod controls;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod explanations;
 mod ids;
 mod lists;
 mod resets;

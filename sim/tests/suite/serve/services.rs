@@ -55,6 +55,13 @@ fn service() {
             pause();
             continue;
         }
+        if mode.ends_with("sleeps") && position > 0 {
+            if mode == "joins-and-sleeps" {
+                client.own_first_partition("billing", "orders");
+            }
+            client.fetch("orders", position);
+            std::thread::sleep(Duration::from_secs(3600));
+        }
         let end = client.end_offset("orders");
         if mode == "stops-fetching" && !is_first_process {
             pause();

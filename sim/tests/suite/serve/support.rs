@@ -176,6 +176,23 @@ impl<S: Read + Write> Client<S> {
         (rest.get_i16() == 0).then_some(offset)
     }
 
+    /// Joins an empty group, and assigns partition 0 of a topic to itself.
+    pub fn own_first_partition(&mut self, group: &str, topic: &str) {
+        let sized = |bytes: &[u8]| [&(bytes.len() as i32).to_be_bytes(), bytes].concat();
+        let one = vec![0, 0, 0, 1];
+        let subscription = [vec![0, 0], one.clone(), string(topic), vec![0; 4]].concat();
+        let protocols = [one.clone(), string("range"), sized(&subscription)].concat();
+        let timeouts = [60_000i32.to_be_bytes(); 2].concat();
+        let join = [string(group), timeouts, string(""), string("consumer"), protocols].concat();
+        let mut joined = self.call(11, 2, &join).unwrap().slice(4..);
+        assert_eq!(joined.get_i16(), 0);
+        let generation = joined.get_i32().to_be_bytes().to_vec();
+        let [_protocol, _leader, member] = [(); 3].map(|()| string(&take_string(&mut joined)));
+        let assignment = [vec![0, 0], first_partition(topic), vec![0; 4]].concat();
+        let sync = [string(group), generation, member.clone(), one, member, sized(&assignment)].concat();
+        assert_eq!(self.call(14, 1, &sync).unwrap().slice(4..).get_i16(), 0);
+    }
+
     /// Asks for the end offset of partition 0 of a topic.
     pub fn end_offset(&mut self, topic: &str) -> i64 {
         let body = [vec![255; 4], first_partition(topic), vec![255; 8]].concat();

@@ -82,6 +82,11 @@ impl What {
         !matches!(self, What::Started | What::Exited(_))
     }
 
+    /// Returns whether a process of an instance has begun.
+    pub fn is_start(&self) -> bool {
+        matches!(self, What::Started | What::Added)
+    }
+
     /// Returns whether the process of an instance has ended.
     pub fn is_ending(&self) -> bool {
         matches!(

@@ -35,9 +35,15 @@ impl<'a> Scene<'a> {
 
     /// Explains the oldest request on a connection.
     pub(super) fn unanswered(self, client: NodeId, route: Route) -> Unanswered {
-        let broker = route.node;
+        match self.connection(client, route) {
+            Some(connection) => self.unanswered_on(connection),
+            None => Unanswered::Blocked(CauseKind::Network.at(route.node).by(client)),
+        }
+    }
+
+    pub(super) fn unanswered_on(self, connection: &Connection) -> Unanswered {
+        let &Connection { opener: client, acceptor: broker, .. } = connection;
         let between = |kind: CauseKind| Unanswered::Blocked(kind.at(broker).by(client));
-        let Some(connection) = self.connection(client, route) else { return between(CauseKind::Network) };
         let is_on_its_way =
             |direction: Direction| connection.lanes[direction as usize].last_arrival >= self.nodes.now;
         if let Some(held) = self.held_on(connection) {

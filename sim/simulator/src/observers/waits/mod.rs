@@ -13,14 +13,16 @@
 //! | `writes.rs` | a producer and its transaction coordinator |
 //! | `reads.rs` | a consumer and its application |
 //! | `groups.rs` | a group and its coordinator |
+//! | `real_clients.rs` | the broker that has a request of a real client |
 //!
-//! Left out: the waits of share groups, of admin tools and of real clients.
+//! Left out: the waits of share groups and of admin tools.
 
 mod cause;
 mod connections;
 mod groups;
 mod partitions;
 mod reads;
+mod real_clients;
 mod scene;
 mod sentences;
 mod settings;
@@ -29,6 +31,8 @@ mod wait;
 mod writes;
 
 pub use cause::CauseKind;
+pub use real_clients::Awaited;
+pub(crate) use real_clients::MemberProcess;
 pub(crate) use scene::Scene;
 pub use settings::Setting;
 pub(crate) use trace::WaitTrace;

@@ -176,7 +176,7 @@ impl Scene<'_> {
     }
 
     /// Says in a word or two why a node does not take part.
-    fn absence(self, node: NodeId) -> &'static str {
+    pub(super) fn absence(self, node: NodeId) -> &'static str {
         match self.nodes.slot(node).status {
             Status::Down if self.halted.contains(&node) => "halted",
             Status::Down if !self.machine(node).powered => "off",

@@ -51,6 +51,8 @@ pub enum Observed<'a> {
     Response { connection: ConnectionId, response: &'a Response },
     /// A real client has a new connection. An earlier one may have had the same id.
     Opened(ConnectionId),
+    /// One of the two ends has closed the connection of a real client.
+    Closed(ConnectionId),
     /// A step is about to be executed. Steps that only wait, and the steps inside `when`, are left out.
     Step(&'a Step),
     /// A step inside `when` is about to be executed.

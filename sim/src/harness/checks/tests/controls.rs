@@ -6,7 +6,7 @@ use crate::harness::checks::baseline::learn;
 use crate::harness::checks::before::has_worked;
 use crate::harness::checks::failure::Kind;
 use crate::harness::history::conduct::TopicUse;
-use crate::harness::history::controls::{LastRound, PartitionStall};
+use crate::harness::history::controls::{LastRound, PartitionStall, Slowness};
 use crate::harness::history::system::{Arrival, Reading};
 use crate::harness::history::{Ending, State};
 use crate::harness::plan::RemarkKind;
@@ -41,7 +41,7 @@ impl Run {
     }
 
     fn writes_to(self, topic: &str) -> Run {
-        let usage = TopicUse { requests: 1, is_written: true, is_fetched: false };
+        let usage = TopicUse { requests: 1, is_written: true, is_fetched: false, weak_acks: None };
         self.changed(|run| _ = run.observed().conduct.topics.insert(Topic::new(topic), usage))
     }
 
@@ -52,7 +52,11 @@ impl Run {
     /// Begins the last round of the feeds with the last record so far.
     fn feeds_again(mut self) -> Run {
         let calls = self.observed().logs.get(&posts()).map(|log| (posts(), log.entries.len()));
-        let round = LastRound { began: self.now, earlier_calls: calls.into_iter().collect() };
+        let round = LastRound {
+            began: self.now,
+            repetitions: Vec::new(),
+            earlier_calls: calls.into_iter().collect(),
+        };
         self.observed().controls.last_round = Some(round);
         self
     }
@@ -395,4 +399,103 @@ fn an_output_without_an_input_is_unfed_in_a_store_too() {
     let stored = |lines| system("posts:rows:at-least-once").stores(lines).fails_on("unfed").kinds();
     assert_eq!(stored("a b z"), [Kind::Remarked(RemarkKind::Unfed)]);
     assert_eq!(stored("a b c"), []);
+}
+
+/// Returns a run whose first 20 ids have reached `invoices`, and whose last round is repeated after `waited` seconds.
+/// `route` has the output of each later id: `i` for `invoices`, and `r` for `rejects`.
+fn breaker(route: &str, waited: u64) -> Run {
+    let mut run = Run::of(WITH_REJECTS).writes(ALL);
+    let outputs = "i".repeat(16) + "|" + route;
+    for (number, output) in outputs.chars().enumerate() {
+        let id = format!("id-{number}");
+        run = match output {
+            '|' => run.feeds_again(),
+            'i' => run.appends(("orders", 0), State::Committed, &id).writes(&id),
+            _ => run.appends(("orders", 0), State::Committed, &id).rejects(&id),
+        };
+    }
+    let controls = &mut run.observed().controls;
+    controls.longest_stall = Some(seconds(360));
+    let round = controls.last_round.as_mut().unwrap();
+    round.repetitions.push(round.began + seconds(waited));
+    run.commits(20 + route.len() as i64)
+}
+
+#[test]
+fn a_fallback_must_end() {
+    assert_pairs(vec![(
+        "never closes its circuit breaker",
+        breaker("rrrrrr", 360),
+        Kind::Fallback,
+        "invoices got 20 of the first 20 ids, but none of the 6",
+        breaker("rrrrri", 360),
+    )]);
+    // The instance that owns the other partition still works.
+    let beside_another =
+        |route| breaker(route, 360).appends(("orders", 1), State::Committed, "x").writes("x");
+    assert!(beside_another("rrrrrr").verdict().failures[0].message.contains("first 20 ids of orders-0"));
+    assert_eq!(beside_another("rrrrri").kinds(), []);
+    for (name, run) in [("too little time", breaker("rrrrrr", 30)), ("too few ids", breaker("r", 360))] {
+        let verdict = run.verdict();
+        assert!(verdict.failures.is_empty(), "{name}");
+        assert!(verdict.notes().join(" ").contains("not tested: invoices at the end"), "{name}");
+    }
+}
+
+/// Returns a run in which `d` has gone to the service's own topic `rejects`, whose group has committed an offset.
+fn retrier(committed: i64) -> Run {
+    let mut run = Run::of(AT_LEAST_ONCE).writes("a b c").rejects("d").runs_out_of_time(false);
+    let partition = TopicPartition::new("rejects", 0);
+    let conduct = &mut run.observed().conduct;
+    let usage = TopicUse { requests: 1, is_written: true, is_fetched: true, weak_acks: None };
+    conduct.topics.insert(partition.topic, usage);
+    conduct.work.get_mut(&INSTANCE).unwrap().has_fetched = true;
+    conduct.add_commit(INSTANCE, &"retries".into(), (partition, Offset(committed)));
+    run.service.positions.of_groups.insert("retries".into(), [(partition, Offset(committed))].into());
+    run
+}
+
+#[test]
+fn a_record_in_a_retry_topic_is_behind_until_its_group_has_passed_it() {
+    assert_eq!(retrier(0).kinds(), [Kind::Behind]);
+    assert_eq!(retrier(1).kinds(), [Kind::Lost]);
+    let without_group =
+        retrier(0).changed(|run| run.observed().conduct.work.get_mut(&INSTANCE).unwrap().groups.clear());
+    assert_eq!(without_group.kinds(), [Kind::Behind]);
+    // Nobody reads this topic, so the record will never come back.
+    let unread = Run::of(AT_LEAST_ONCE).writes("a b c").rejects("d").writes_to("rejects");
+    assert_eq!(unread.runs_out_of_time(false).kinds(), [Kind::Lost]);
+}
+
+#[test]
+fn a_slow_service_is_told_its_rate_and_is_not_blamed() {
+    let behind = || Run::of(AT_LEAST_ONCE).writes("a b").commits(2);
+    let is_slow = |run: Run| {
+        let slowness =
+            Slowness { topic: "orders".to_owned(), handled_per_hour: 7200, written_per_hour: 36_000 };
+        run.changed(|run| run.observed().controls.slowness = Some(slowness))
+    };
+    let verdict = is_slow(behind().runs_out_of_time(true)).verdict();
+    assert_eq!(verdict.failures[0].kind, Kind::NotJudged);
+    assert!(verdict.failures[0].message.contains("about 2.0 records of orders a second, and gets 10.0"));
+    assert_eq!(is_slow(behind().runs_out_of_time(false)).kinds(), [Kind::Behind]);
+    assert_eq!(is_slow(Run::of(AT_LEAST_ONCE).writes("a d")).kinds(), [Kind::Lost]);
+}
+
+#[test]
+fn a_recovery_is_slow_only_if_it_takes_much_longer_than_the_fault() {
+    let is_remarked = |hindered: u64| {
+        let waited_ms = (40 - hindered) * 1000;
+        let wait = PartitionStall {
+            partition: "orders-0".to_owned(),
+            since_ms: hindered * 1000,
+            until_ms: 40_000,
+            waited_ms,
+        };
+        let run = Run::of(AT_LEAST_ONCE)
+            .writes(ALL)
+            .changed(|run| run.observed().controls.unusual_waits.push(wait));
+        run.hindered(0, hindered).remark_kinds().contains(&RemarkKind::SlowRecovery)
+    };
+    assert_eq!([2, 20, 0].map(is_remarked), [true, false, false]);
 }

@@ -3,9 +3,11 @@
 use super::run::{ALL, AT_LEAST_ONCE, IN_ORDER, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
 use crate::harness::history::State;
-use crate::harness::history::conduct::{Trouble, Work};
+use crate::harness::history::conduct::{TopicUse, Trouble, Work};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use kafka::error::ErrorCode;
+use kafka::ids::Topic;
+use kafka::messages::produce::Acks;
 use kafka::time::Micros;
 use simulator::base::programs::incident::What;
 use simulator::base::programs::instance::{Exit, InstanceId};
@@ -51,6 +53,10 @@ fn cases() -> Vec<(RemarkKind, Run, Run)> {
             work.is_member = is_member;
         })
     };
+    let with_acks = |acks| {
+        let usage = TopicUse { requests: 1, is_written: true, is_fetched: false, weak_acks: Some(acks) };
+        changed(|run| _ = run.observed().conduct.topics.insert(Topic::new("invoices"), usage))
+    };
     let in_order = || Run::of(IN_ORDER).writes("a b c");
     let in_partition_1 = |records| in_order().appends(("invoices", 1), State::Committed, records);
     vec![
@@ -72,6 +78,7 @@ fn cases() -> Vec<(RemarkKind, Run, Run)> {
         ),
         (RemarkKind::NoCommit, without_commits(true), without_commits(false)),
         (RemarkKind::IdleInstance, changed(|run| run.observed().conduct.work.clear()), plain()),
+        (RemarkKind::NoAcks, with_acks(Acks::None), with_acks(Acks::Leader)),
         (RemarkKind::NoFault, with_aimed_faults(0), with_aimed_faults(1)),
         (RemarkKind::NoExpectation, changed(|run| run.service.plan.expectations.clear()), plain()),
     ]

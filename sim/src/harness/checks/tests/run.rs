@@ -72,6 +72,7 @@ impl Run {
         let plan = ServicePlan {
             role: Role::Service,
             instances: vec![INSTANCE],
+            brokers: BTreeMap::new(),
             system: None,
             fed: vec![Topic::new("orders")],
             span: Micros(4_000_000),

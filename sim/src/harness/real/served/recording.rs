@@ -4,14 +4,17 @@ use super::frames::TopicIds;
 use crate::harness::cluster::GroupOffsets;
 use crate::harness::history::Recording;
 use crate::harness::history::traffic::{FaultSpan, Followed, Stall, Traffic};
-use crate::harness::observe::traffic::{Background, Collector};
+use crate::harness::observe::background::Background;
+use crate::harness::observe::traffic::Collector;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, Topic, TopicId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::time::Time;
 use simulator::base::programs::incident::Incident;
 use simulator::base::programs::instance::InstanceId;
+use simulator::base::programs::system::Transfer;
 use simulator::observers::checkers::accounts::external::{ApplicationReport, RecordId};
+use simulator::observers::waits::Awaited;
 use simulator::search::causes::failure::Failure;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,6 +23,8 @@ pub(super) enum Recorded {
     Opened { connection: ConnectionId, broker: Arc<str>, instance: Option<InstanceId> },
     Request { connection: ConnectionId, client_id: Arc<str>, request: Request },
     Response { connection: ConnectionId, response: Response, error: Option<ErrorCode> },
+    Closed(ConnectionId),
+    Transfer(Transfer),
     Committed(GroupOffsets),
     Stall { instance: InstanceId, millis: u64 },
 }
@@ -56,7 +61,7 @@ impl Recording for InMemory {
             match event {
                 Recorded::Opened { connection, broker, instance } => {
                     run.instances.extend(instance.map(|instance| (*connection, instance)));
-                    collector.on_opened(*connection, broker.clone());
+                    collector.on_opened(&run, *connection, broker.clone());
                 }
                 Recorded::Request { connection, client_id, request } => {
                     collector.on_request(&run, *connection, client_id, request)
@@ -64,9 +69,11 @@ impl Recording for InMemory {
                 Recorded::Response { connection, response, error } => {
                     collector.on_response(&run, *connection, response, *error)
                 }
+                Recorded::Closed(connection) => collector.on_closed(*connection, *at),
+                Recorded::Transfer(transfer) => collector.on_transfer(transfer, *at),
                 Recorded::Committed(group) => {
                     run.groups.insert(&group.name, group);
-                    collector.note_stored_offsets(&run);
+                    collector.on_change(&run);
                 }
                 Recorded::Stall { instance, millis } => {
                     stalls.push(Stall { at: *at, instance: *instance, millis: *millis })
@@ -111,5 +118,9 @@ impl Background for Replayed<'_> {
 
     fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.recording.topic_ids.newest(topic)
+    }
+
+    fn why_unanswered(&self, _: ConnectionId, _: &Awaited) -> Option<String> {
+        None
     }
 }

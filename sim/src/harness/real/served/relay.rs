@@ -182,6 +182,9 @@ impl Relay {
         }
         player.cluster.hash.update(&frame);
         let decoded = self.translator.decode(broker, player.era, frame.clone()).ok();
+        if let Some((instance, call)) = self.connections[&id].sender.instance.zip(decoded.as_ref()) {
+            self.observer.on_frame(instance, call);
+        }
         let (requests, pending) =
             decoded.map_or((Vec::new(), None), |call| (call.requests, Some(call.pending)));
         for (version, request) in &requests {
@@ -214,6 +217,9 @@ impl Relay {
         let Connection { broker, sender, client_id, .. } = &self.connections[&id];
         self.outputs.push_back(Output::Requested(Requested::of(request, version)));
         if let Some(instance) = sender.instance {
+            if let Some(id) = player.cluster.layout.kind(*broker).id() {
+                self.observer.on_contact(instance, id);
+            }
             self.observer.on_request(instance, (client_id, (*broker).into()), request, now);
         }
         self.transactional_batches.on_request(request);
@@ -261,6 +267,7 @@ impl Relay {
         if let Some((instance, trouble)) = connection.sender.instance.zip(trouble) {
             self.observer.on_trouble(instance, trouble, now);
         }
+        self.recorded.push((now, Recorded::Closed(shared(id))));
         player.service.programs.instances.on_closed(shared(id));
         player.cluster.network.close(client_end(id), now);
     }

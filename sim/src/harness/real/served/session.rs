@@ -16,14 +16,13 @@ use crate::harness::history::audit::Audit;
 use crate::harness::history::conduct::Trouble;
 use crate::harness::history::coverage::Coverage;
 use crate::harness::history::{ClusterHistory, Ending, Observations, ServiceHistory};
-use crate::harness::observe::observer::topics_of;
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::real::layout::NodeKind;
 use crate::harness::real::play::player::Player;
 use crate::harness::real::play::service_state::Notice;
 use crate::host::Clock;
 use hyper::StatusCode;
-use kafka::ids::{BrokerId, Topic, TopicPartition};
+use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::Hit;
@@ -31,7 +30,7 @@ use simulator::programs::ServesPrograms;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::step_effects::StepPlace;
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The length of a turn soon after a request, and at other times.
 const SHORT_TURN: Micros = Micros(1000);
@@ -46,7 +45,6 @@ pub(crate) struct RealSession<'p, 'a> {
     state: RealState<'p, 'a>,
     relay: Relay,
     service: ServicePlan,
-    watched: BTreeSet<Topic>,
     /// The time that the harness has reached. The brokers' clock is ahead by the time that probes have taken.
     now: Time,
     last_request: Time,
@@ -68,7 +66,6 @@ impl<'p, 'a> RealSession<'p, 'a> {
         RealSession {
             relay: Relay::new(setup, &service, !player.cluster.layout.has_quorum),
             state: RealState::new(player),
-            watched: topics_of(&service),
             service,
             now,
             last_request: Time::ZERO,
@@ -178,7 +175,8 @@ impl<'p, 'a> RealSession<'p, 'a> {
     fn read_logs(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) {
         let now = self.state.player.cluster.now();
         for partition in partitions {
-            let changes = self.state.read_log(partition).filter(|_| self.watched.contains(&partition.topic));
+            let changes =
+                self.state.read_log(partition).filter(|_| self.relay.observer.watches(partition.topic));
             for change in changes.unwrap_or_default() {
                 self.relay.observer.on_log_change(now, partition, change, &self.state, &|_| Vec::new());
             }
@@ -236,6 +234,7 @@ impl<'p, 'a> RealSession<'p, 'a> {
         match &event {
             SystemEvent::Reached(stage) => player.service.programs.reach_stage(*stage, self.now),
             SystemEvent::Transfer(transfer) => {
+                self.relay.recorded.push((player.cluster.now(), Recorded::Transfer(transfer.clone())));
                 hit = player.on_transfer(transfer);
                 let fault = if let Some(Hit::Exchange(fault)) = hit { Some(fault) } else { None };
                 self.relay.outputs.push_back(Output::Decided { connection: transfer.connection, fault });
@@ -286,7 +285,10 @@ impl Stepped for RealSession<'_, '_> {
 
     fn on_decision(&mut self, instance: InstanceId, decision: Decision) {
         match decision {
-            Decision::Order(order) => self.relay.outputs.push_back(Output::Order(instance, order)),
+            Decision::Order(order) => {
+                self.relay.observer.on_order(instance, order);
+                self.relay.outputs.push_back(Output::Order(instance, order));
+            }
             Decision::Record(what) => self.state.player.on_instance(instance, what, None),
             Decision::Retire => self.state.player.service.programs.instances.retire(instance),
         }

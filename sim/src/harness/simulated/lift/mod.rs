@@ -111,7 +111,7 @@ impl Lifter {
     fn observe(&mut self, world: &World, observed: Observed<'_>) {
         match observed {
             Observed::Event | Observed::Triggered(_) | Observed::Skip { .. } => return,
-            Observed::Response { .. } | Observed::Opened(_) => return,
+            Observed::Response { .. } | Observed::Opened(_) | Observed::Closed(_) => return,
             Observed::Step(step) if step.is_of_service() => return,
             Observed::Request { client_id, request, .. } => {
                 self.clients.on_request(world.now(), client_id, request, &mut |partition| {
