@@ -51,9 +51,9 @@ pub(super) fn slow_recovery(service: &ServiceHistory, cluster: &ClusterHistory) 
 
 /// Returns the sentence for a result of [`slow_recovery`].
 pub(super) fn recovery_in_words(stall: &Stall, service: &ServiceHistory) -> String {
-    format!(
-        "slow recovery: {}; a fault kept the cluster or an instance from working for only {}",
-        stall.sentence(),
-        in_seconds(hindered(stall, service))
-    )
+    let cluster = match hindered(stall, service) {
+        Micros::ZERO => "the cluster could serve it all that time".to_owned(),
+        span => format!("a fault kept the cluster or an instance from working for only {}", in_seconds(span)),
+    };
+    format!("slow recovery: {}; {cluster}", stall.sentence())
 }

@@ -19,6 +19,9 @@ const BUGS: &str = include_str!("client_bugs.tsv");
 /// The most known bugs that are named.
 const MOST_BUGS: usize = 2;
 
+/// The number of validations in one stall from which they count as a loop.
+const ENDLESS: u64 = 100;
+
 /// Before this version, sarama sent the version of the application in place of its own.
 const SARAMA_SENDS_ITS_VERSION: [u32; 3] = [1, 47, 0];
 
@@ -35,6 +38,8 @@ enum Symptom {
     LostBroker,
     /// The owner of the partition sends neither heartbeats nor JoinGroup.
     NoRejoin,
+    /// The consumer keeps sending OffsetsForLeaderEpoch.
+    EndlessValidation,
 }
 
 struct Bug {
@@ -65,6 +70,7 @@ fn bugs() -> impl Iterator<Item = Bug> {
             "no-produce" => Symptom::NoProduce,
             "lost-broker" => Symptom::LostBroker,
             "no-rejoin" => Symptom::NoRejoin,
+            "endless-validation" => Symptom::EndlessValidation,
             _ => panic!("a known bug has one of the symptoms: {line}"),
         };
         let since = version(since).expect("a known bug has its first version");
@@ -117,6 +123,10 @@ fn symptoms(
     };
     if has_given_up(ApiKey::OffsetFetch) {
         return vec![Symptom::NoOffsetFetch];
+    }
+    let validations = activity.tallies.iter().filter(|((api, _), _)| *api == ApiKey::OffsetsForLeaderEpoch);
+    if validations.map(|(_, tally)| tally.count).sum::<u64>() >= ENDLESS {
+        return vec![Symptom::EndlessValidation];
     }
     let mut symptoms = Vec::new();
     let was_throttled = observed.throughput.throttled.contains(&ApiKey::Produce)

@@ -27,6 +27,9 @@ const REPEATED: u64 = 3;
 /// How long a client must have left something undone for that to be said.
 pub(super) const LONG_PAUSE: Micros = Micros(10_000_000);
 
+/// The time after a request in which the lack of a further one says nothing.
+const SHORT_PAUSE: Micros = Micros(1_000_000);
+
 /// Returns whether a client library sends the requests of an API even while its application does nothing.
 fn is_routine(api: ApiKey) -> bool {
     use ApiKey::{
@@ -260,7 +263,9 @@ impl Report<'_> {
             let Some((api, (sent, outcome))) = own.max_by_key(|(_, (sent, _))| sent.at) else { return };
             repeated =
                 activity.tallies.get_key_value(&(*api, *outcome)).filter(|(_, it)| it.count >= REPEATED);
-            if repeated.is_none() && !has_wait(*api) {
+            // A request at the very end of the period is the one with which the service has gone on.
+            let is_early = sent.at + SHORT_PAUSE <= self.waiting.standstill.period.end;
+            if repeated.is_none() && !has_wait(*api) && is_early {
                 let api = self.name_of(*api);
                 let text = format!(
                     "sends {api} to {}, and gets {}; until {}, it sends Kafka nothing else but fetches, heartbeats and lookups",

@@ -68,7 +68,7 @@ fn weight_of(api: ApiKey) -> u32 {
         // The responses decide where a consumer continues.
         ApiKey::OffsetsForLeaderEpoch => 9,
         ApiKey::OffsetFetch => 6,
-        ApiKey::SyncGroup | ApiKey::Metadata | ApiKey::FindCoordinator => 4,
+        ApiKey::SyncGroup | ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::Fetch => 4,
         ApiKey::InitProducerId => 3,
         // A group with offsets rarely sends ListOffsets, and a repeated JoinGroup makes it wait for a whole session.
         ApiKey::ListOffsets | ApiKey::JoinGroup | ApiKey::LeaveGroup => 1,
@@ -110,8 +110,15 @@ impl Recoveries<'_> {
     fn is_sent_after(&self, api: ApiKey, cause: Cause) -> bool {
         use ApiKey::{ApiVersions, FindCoordinator, JoinGroup, Metadata, OffsetFetch, SyncGroup};
         let usage = self.circumstances().usage;
-        if !usage.expects(api) || is_steady(api) {
+        if !usage.expects(api) {
             return false;
+        }
+        // These are sent all the time, but only a recovery makes one of them out of date while it is in flight.
+        match api {
+            ApiKey::Fetch => return cause.changes_group() || cause == Cause::InputLeaders,
+            _ if api == usage.counterpart(ApiKey::Heartbeat) => return cause == Cause::GroupCoordinator,
+            _ if is_steady(api) => return false,
+            _ => {}
         }
         let belongs_to =
             |recovery| recoveries_with(api).contains(&recovery) || usage.has_sent_in(recovery, api);
@@ -147,7 +154,7 @@ impl Recoveries<'_> {
         let cell = Cell::at(second_steps[0].verb(), Point::During, Target::Api(api));
         let name = self.operators.name.to_owned();
         // A held request meets the second change and gets an error. A held response is out of date when it arrives.
-        let response = second != cause && self.operators.draw.one_in(18, 2);
+        let response = api == ApiKey::Fetch || second != cause && self.operators.draw.one_in(18, 2);
         let held = Messages { name: Some(name.clone()), response, ..requests(api, CLIENTS) };
         let mut steps = vec![Step::Hold(held)];
         steps.extend(first_steps);

@@ -558,7 +558,8 @@ fn any_request_of_a_recovery_is_held_during_a_second_fault() {
         all.retain(|one| one.usage == Use::Interrupts);
         all.iter().map(|one| one.cell.target().unwrap().to_string()).collect()
     };
-    let usual = "ApiVersions FindCoordinator JoinGroup ListOffsets Metadata OffsetFetch OffsetsForLeaderEpoch SyncGroup";
+    let usual = "ApiVersions Fetch FindCoordinator Heartbeat JoinGroup ListOffsets Metadata OffsetFetch \
+        OffsetsForLeaderEpoch SyncGroup";
     assert_eq!(Vec::from_iter(held(&usage(COPY, 13))).join(" "), usual);
     assert!(held(&usage(&[COPY, &[DescribeConfigs]].concat(), 13)).contains("DescribeConfigs"));
 

@@ -128,9 +128,21 @@ impl Scene<'_> {
             return (!group.pending.is_empty()).then(|| text.to_owned());
         };
         let session = format!("session.timeout.ms={}", member.session_timeout.millis());
+        let has_other_member = |instance| {
+            let mut joining =
+                group.members.iter().filter(|other| other.id != member.id && other.joins.is_some());
+            joining.any(
+                |other| matches!(process_of(name, &other.id), MemberProcess::Running(own) if own == instance),
+            )
+        };
         Some(match process_of(name, &member.id) {
+            // A client that has lost its member id joins with a new one, and then waits for its own earlier member.
+            MemberProcess::Running(instance) if has_other_member(instance) => format!(
+                "the rebalance waits for another member of {instance}, which may be one that the instance has given \
+                 up ({session})"
+            ),
             MemberProcess::Running(instance) => format!(
-                "the rebalance waits until {instance} {action}, for at most max.poll.interval.ms={}",
+                "the rebalance waits until {instance} {action}, for at most its rebalance timeout of {} ms",
                 member.rebalance_timeout.millis()
             ),
             MemberProcess::Ended => {
