@@ -46,9 +46,12 @@ impl RecordCost {
     }
 }
 
+/// The place of a record, and its id.
+type CopyKey = (TopicPartition, Offset, u32);
+
 /// The copies of each batch in the logs, each with its broker, oldest first. A batch is identified by its partition,
 /// its first offset and its CRC.
-struct Copies<'a>(BTreeMap<(TopicPartition, Offset, u32), Vec<(NodeId, &'a Cell)>>);
+struct Copies<'a>(BTreeMap<CopyKey, Vec<(NodeId, &'a Cell)>>);
 
 impl<'a> Copies<'a> {
     fn new(timeline: &'a Timeline) -> Copies<'a> {
