@@ -46,12 +46,11 @@ impl RecordCost {
     }
 }
 
-/// The place of a record, and its id.
-type CopyKey = (TopicPartition, Offset, u32);
+/// A batch is identified by its partition, its first offset and its CRC.
+type BatchKey = (TopicPartition, Offset, u32);
 
-/// The copies of each batch in the logs, each with its broker, oldest first. A batch is identified by its partition,
-/// its first offset and its CRC.
-struct Copies<'a>(BTreeMap<CopyKey, Vec<(NodeId, &'a Cell)>>);
+/// The copies of each batch in the logs, each with its broker, oldest first.
+struct Copies<'a>(BTreeMap<BatchKey, Vec<(NodeId, &'a Cell)>>);
 
 impl<'a> Copies<'a> {
     fn new(timeline: &'a Timeline) -> Copies<'a> {
