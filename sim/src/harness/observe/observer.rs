@@ -36,7 +36,7 @@ const MOST_NAMES: usize = 10_000;
 /// The most client libraries that are noted for one instance.
 const MOST_LIBRARIES: usize = 4;
 
-/// The libraries whose default `client.id` is their name and their version. Not all their versions send those otherwise.
+/// The libraries whose default `client.id` is their name and their version. Some send those nowhere else.
 const NAMED_IN_CLIENT_ID: [&str; 2] = ["aiokafka", "kafka-python"];
 
 /// How long a client must have waited for a response before it closes its connection, for that to count as an outage.

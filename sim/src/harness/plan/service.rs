@@ -83,7 +83,7 @@ impl WrittenFaults {
             match step {
                 Service(_) => has_service = true,
                 Release(_) | Step::CreateTopic(_) => {}
-                // An operator's step sets the cluster up before the service starts, and disturbs the service afterwards.
+                // An operator's step sets the cluster up before the service starts, and is a fault afterwards.
                 _ if has_service && step.kind() == Kind::Operator => return WrittenFaults::OfCluster,
                 Respond(_) | Hold(_) | Drop(_) | Delay(_) => faults = WrittenFaults::Aimed,
                 Evict(_) | FenceProducer(_) | TimeOutTransaction(_) => faults = WrittenFaults::Aimed,
