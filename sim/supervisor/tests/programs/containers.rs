@@ -46,6 +46,7 @@ fn a_relayed_port_leads_through_the_owner_and_never_to_the_machine() {
     );
     let group = run.add(2, &python(&server));
     assert!(!run.supervisor.is_listening(group, port));
+    assert!(matches!(run.next(LIMIT), Some(Event::Refused { port: refused, .. }) if refused == port));
     let Some(Event::Relayed { client: (client, _), server: (server, callee), .. }) = run.next(LIMIT) else {
         panic!("{}", run.output)
     };
@@ -59,6 +60,7 @@ fn a_relayed_port_leads_through_the_owner_and_never_to_the_machine() {
     run.supervisor.send(client, [&b"d"[..]]);
     run.supervisor.close_when_sent(client);
     run.supervisor.relay(port, false);
+    assert!(matches!(run.next(LIMIT), Some(Event::Refused { port: refused, .. }) if refused == port));
     assert_eq!(run.finish(), Exit::Code(0));
     assert_eq!(run.lines(), "0.0 ECONNREFUSED; 2.0 b'b' b''; 2.0 b'd' b''; 4.0 ECONNREFUSED");
 }

@@ -70,6 +70,7 @@ fn the_owner_listens_sends_and_closes() {
         say(len(client.recv(1000000, socket.MSG_WAITALL))); client.shutdown(socket.SHUT_WR); say(client.recv(1))";
     let mut run = Run::start(CONFIG, &python(code));
     run.supervisor.listen(9092, false);
+    assert!(matches!(run.next(SECOND), Some(Event::Refused { port: 9092, .. })));
     assert_eq!(run.next(SECOND), None);
     run.supervisor.listen(9092, true);
     let Some(Event::Connected { connection, port: 9092, .. }) = run.next(LIMIT) else {
