@@ -57,9 +57,9 @@ async function open(place) {
   return page;
 }
 
-/** Opens the editor by the address that earlier versions had, and waits until it is ready. @param {string} hash */
-async function play(hash) {
-  const page = await open(`play/${hash}`);
+/** Opens the editor, by its own address or by a link of an earlier version, and waits until it is ready. @param {string} place */
+async function play(place) {
+  const page = await open(`play/${place}`);
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
   return page;
 }
@@ -105,7 +105,7 @@ test("the cooperative livelock in two releases, as on the command line", async (
 });
 
 test("an edited scenario runs, and a mistake is marked where it is", async () => {
-  const page = await play("");
+  const page = await play("edit.html");
   const text = readFileSync(join(root, "scenarios/truncation/high-watermark.json"), "utf8");
   const evil = "<img src=x onerror=alert(1)></script><b>";
   await write(page, JSON.stringify({ ...JSON.parse(text), title: evil }));
@@ -140,7 +140,7 @@ test("a link contains a scenario, and opening it runs nothing", async () => {
 });
 
 test("an endless run can be stopped, and the page still works", async () => {
-  const page = await play("");
+  const page = await play("edit.html");
   const endless = { title: "Endless", cluster: { brokers: 9, topics: { orders: { partitions: 30, "replication-factor": 3 } } }, steps: [{ run_for: "24h" }], verdicts: { 2.8: "holds" } };
   await write(page, JSON.stringify(endless));
   await page.getByRole("button", { name: "Run", exact: true }).click();
