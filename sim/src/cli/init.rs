@@ -3,7 +3,7 @@
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use crate::formats::shell::quoted;
-use crate::new::init::{TO_FILL_IN, draft};
+use crate::new::init::{Request, TO_FILL_IN, draft};
 use crate::search::explore::found::{is_stream, write_whole};
 use clap::Args;
 use simulator::observers::trace::layout::{counted, harmless};
@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
   trial init
   trial init services/billing --compose deploy/compose.yaml --out billing.yaml
 
-It reads Compose files with their Dockerfiles, .env, and the application.yml or application.properties of Spring Boot, \
-and runs nothing. Trial's own cluster and registry replace Kafka, ZooKeeper and the Schema Registry. PostgreSQL, MySQL, \
-MariaDB, Redis and MongoDB are run from this machine. The addresses in the services' variables are rewritten.
-Each text that you must still replace begins with `<fill in`. The file has the passwords of your Compose files, and \
-refers to your env files.")]
+Run `docker compose build` first. If Docker or Podman answers, or the project has saved images, each container runs \
+from its image. Otherwise the services and the databases run on this machine, and a note names what they lack there. \
+Trial's own cluster and registry replace Kafka, ZooKeeper and the Schema Registry.
+It asks `docker compose config` if that is installed, and starts no container. Each text that you must still replace \
+begins with `<fill in`. The file has the passwords that your Compose files have, and only refers to those in env files.")]
 pub struct InitArguments {
     /// The directory of the project.
     #[arg(default_value = ".")]
@@ -28,6 +28,16 @@ pub struct InitArguments {
     /// A Compose file. Each further one overrides the earlier ones. Default: the first in the project that has Kafka.
     #[arg(long, value_name = "FILE")]
     pub compose: Vec<PathBuf>,
+    /// A profile of Compose whose services are started too.
+    #[arg(long, value_name = "NAME")]
+    pub profile: Vec<String>,
+    /// A saved image, an OCI layout, or a directory with some. Those in the project that are not compressed are found
+    /// anyway.
+    #[arg(long, value_name = "PATH")]
+    pub images: Vec<PathBuf>,
+    /// Run the services on this machine, even if their images are there.
+    #[arg(long, conflicts_with = "images")]
+    pub host: bool,
     /// The file to create.
     #[arg(long, value_name = "FILE", default_value = "system.yaml")]
     pub out: PathBuf,
@@ -43,7 +53,14 @@ pub fn init(arguments: &InitArguments, out: &mut Out) -> Result<CommandOutcome, 
         );
     }
     let home = path.parent().filter(|_| !is_stream(path)).unwrap_or(Path::new(""));
-    let draft = draft(&arguments.directory, &arguments.compose, home)?;
+    let draft = draft(&Request {
+        root: &arguments.directory,
+        home,
+        compose: &arguments.compose,
+        profiles: &arguments.profile,
+        images: &arguments.images,
+        is_for_host: arguments.host,
+    })?;
     write_whole(path, &draft.text)?;
     for note in &draft.notes {
         out.error(&format!("note: {}\n", harmless(note)));
@@ -56,6 +73,9 @@ pub fn init(arguments: &InitArguments, out: &mut Out) -> Result<CommandOutcome, 
     out.line(&format!("Created {file}. Fill in {}:", counted(gaps.len() as u64, "line", "lines")));
     for (number, line) in gaps {
         out.line(&harmless(&format!("  {number:3}  {}", line.trim())));
+    }
+    for command in &draft.for_images {
+        out.line(&harmless(&format!("Get the missing images with: {command}")));
     }
     out.line(&format!("Then run: trial test --isolated --system {}", quoted(&file.to_string())));
     Ok(CommandOutcome::AsExpected)

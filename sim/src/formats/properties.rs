@@ -24,6 +24,10 @@ pub struct Place {
 }
 
 impl Place {
+    pub fn start_of(source: &Source) -> Place {
+        Place { file: Arc::from(source.name.as_str()), line: 1 }
+    }
+
     /// Returns an error at this line. Unlike [`Problem::at`], it does not show the line.
     pub fn problem(&self, what: impl fmt::Display) -> Problem {
         Problem::new(format!("{self}: {what}"))

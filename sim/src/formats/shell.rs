@@ -1,4 +1,4 @@
-//! Writes words so that they can be pasted into a shell.
+//! Writes words so that they can be pasted into a shell, and splits a command into its words.
 
 /// Quotes a name for a shell, if it needs quoting.
 pub fn quoted(name: &str) -> String {
@@ -8,6 +8,33 @@ pub fn quoted(name: &str) -> String {
         true => name.to_owned(),
         false => format!("'{}'", name.replace('\'', r"'\''")),
     }
+}
+
+/// Returns a command for a shell that has these words.
+pub fn command_of(words: &[String]) -> String {
+    Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
+}
+
+/// Splits a command at the spaces that have neither quotes nor a backslash, as Compose does. No shell reads it.
+pub fn words_of(command: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
+    let mut letters = command.chars();
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (None, _) if letter.is_whitespace() => words.extend(word.take()),
+            (None, '"' | '\'') => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
+            (Some(open), _) if letter == open => quote = None,
+            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
+            _ => word.get_or_insert_default().push(letter),
+        }
+    }
+    words.extend(word);
+    words
 }
 
 #[cfg(test)]

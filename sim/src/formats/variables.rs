@@ -1,5 +1,5 @@
-//! Reads environment variables from an env file, a shell script or a pasted list, and substitutes `${NAME}` as a shell
-//! and Docker Compose do. The environment of this process is never read.
+//! Reads environment variables from a shell script or a pasted list, and substitutes `${NAME}` as a shell does. Unlike
+//! `env_file`, it skips what it does not understand. The environment of this process is never read.
 
 use super::properties::{Place, Property, last_of_each_name, plain_text};
 use simulator::scenarios::source::Source;
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What can precede an assignment: in a shell script, a Dockerfile, a YAML list, `docker run` and a systemd unit.
-const PREFIXES: [&str; 8] =
+pub(super) const PREFIXES: [&str; 8] =
     ["export ", "declare -x ", "ENV ", "- ", "-e ", "--env ", "--env=", "Environment="];
 /// The longest value that is substituted, in bytes. Each line of a file could otherwise double a value.
 const LONGEST: usize = 10_000;
@@ -111,9 +111,9 @@ fn value<'a>(assignment: &Assignment<'a>) -> (&'a str, Option<char>, &'a str) {
     (value, None, rest)
 }
 
-/// Parses the variables of a file. `${NAME}` refers to an earlier line, or else to `outer`.
-pub fn parse(source: &Source, outer: &Values, remarks: &mut Remarks) -> Vec<Property> {
-    let (text, mut known, mut all) = (plain_text(source), outer.clone(), Vec::new());
+/// Parses the variables of a file. `${NAME}` refers to an earlier line.
+pub fn parse(source: &Source, remarks: &mut Remarks) -> Vec<Property> {
+    let (text, mut known, mut all) = (plain_text(source), Values::new(), Vec::new());
     let (mut rest, mut place) = (text.as_str(), Place { file: Arc::from(source.name.as_str()), line: 1 });
     while !rest.is_empty() {
         let after = if let Some(assignment) = Assignment::at_start_of(rest) {
@@ -148,7 +148,7 @@ pub fn parse(source: &Source, outer: &Values, remarks: &mut Remarks) -> Vec<Prop
 }
 
 /// Substitutes the variables in a value. A variable that has neither a known value nor a default stays as it is.
-pub fn substituted(variable: Property, known: &Values, remarks: &mut Remarks) -> Property {
+fn substituted(variable: Property, known: &Values, remarks: &mut Remarks) -> Property {
     let value = expand(&variable.value.replace("\\$", "$$"), known, 0).trim().to_owned();
     if value != variable.value && !value.contains('$') {
         remarks.substituted.push((variable.place.clone(), variable.name.clone()));
@@ -206,7 +206,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Vec<String> {
-        let all = parse(&Source::of("e", text), &Values::new(), &mut Remarks::default());
+        let all = parse(&Source::of("e", text), &mut Remarks::default());
         all.iter().map(|it| format!("{} {}={}", it.place.line, it.name, it.value)).collect()
     }
 

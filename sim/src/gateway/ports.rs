@@ -143,6 +143,10 @@ impl Ports {
         self.brokers.get(&address).copied()
     }
 
+    pub fn sockets(&self) -> Vec<SocketAddr> {
+        self.brokers.keys().copied().collect()
+    }
+
     pub fn accepts(&self, broker: BrokerId) -> bool {
         !self.refusing.contains(&broker)
     }

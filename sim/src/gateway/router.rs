@@ -12,7 +12,7 @@ use kafka::ids::BrokerId;
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 use tracing::debug;
 
@@ -59,10 +59,15 @@ impl<'a> Gateway<'a> {
         &self.ports.public
     }
 
-    /// Returns the broker or the part of a system that has a port on loopback.
-    pub fn peer_at(&self, port: u16) -> Option<Peer> {
-        let broker = self.ports.broker_at(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port));
-        broker.map(|broker| Peer::Broker(broker.0)).or_else(|| self.relay.name_at(port).map(Peer::Server))
+    /// Returns the broker or the part of a system that has an address.
+    pub fn peer_at(&self, address: SocketAddr) -> Option<Peer> {
+        let broker = self.ports.broker_at(address);
+        broker.map(|broker| Peer::Broker(broker.0)).or_else(|| self.relay.name_at(address).map(Peer::Server))
+    }
+
+    /// Returns the addresses on which the brokers listen.
+    pub fn sockets_of_brokers(&self) -> Vec<SocketAddr> {
+        self.ports.sockets()
     }
 
     /// Serves a stub or a registry on an address. The programs learn the URL of the first registry.
@@ -83,9 +88,9 @@ impl<'a> Gateway<'a> {
     ///
     /// # Errors
     /// If a server of the machine has the port.
-    pub fn declare(&mut self, name: PartName, port: u16) -> std::io::Result<()> {
-        self.host.declare(port)?;
-        self.relay.add(name, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), None);
+    pub fn declare(&mut self, name: PartName, address: SocketAddr) -> std::io::Result<()> {
+        self.host.declare(address)?;
+        self.relay.add(name, address, None);
         Ok(())
     }
 
@@ -164,7 +169,7 @@ impl<'a> Gateway<'a> {
             Event::Connected { connection, address, process } => {
                 self.on_connected(connection, address, process)
             }
-            Event::Relayed { port, client, server } => self.relay.join(port, client, server, self.host),
+            Event::Relayed { address, client, server } => self.relay.join(address, client, server, self.host),
             Event::Received(id, bytes) if self.relay.has(id) => self.relay.receive(id, bytes, self.host),
             Event::InputEnded(id) if self.relay.has(id) => self.relay.end_input(id, self.host),
             Event::Received(id, bytes) if self.brokers.has(id) => {
@@ -183,8 +188,8 @@ impl<'a> Gateway<'a> {
     }
 
     fn on_connected(&mut self, connection: ConnectionId, address: SocketAddr, process: Option<ProcessId>) {
-        if self.relay.serves(address.port()) {
-            return self.relay.accept(address.port(), connection, process, self.host);
+        if self.relay.serves(address) {
+            return self.relay.accept(address, connection, process, self.host);
         }
         let Some(broker) = self.ports.broker_at(address) else {
             return self.control.open(connection, self.host);

@@ -1,10 +1,12 @@
 //! What every host can do, and what it reports.
 
 use super::date::Date;
+use super::images::Contained;
 use bytes::Bytes;
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus};
 use std::sync::Arc;
@@ -96,6 +98,46 @@ pub(crate) struct Container {
     pub number: u32,
     /// Whether its connections to declared ports are reported as [`Event::Relayed`].
     pub is_relayed: bool,
+    /// The one of [`Names::hosts`] to which it belongs.
+    pub address: Option<IpAddr>,
+}
+
+/// The names that the programs can look up in virtual time.
+#[derive(Default)]
+pub(crate) struct Names {
+    /// The names of each address. Each address has its own ports.
+    pub hosts: BTreeMap<IpAddr, Vec<String>>,
+    /// The ports of 127.0.0.1 that lead to a port of one of those.
+    pub published: BTreeMap<u16, SocketAddr>,
+    /// One of the `hosts`, whose ports lead to those of these addresses that accept connections, in turn.
+    pub pool: Option<(IpAddr, Vec<SocketAddr>)>,
+}
+
+/// One start of a command in an image.
+pub(crate) struct InImage<'a> {
+    pub contained: &'a Contained,
+    /// The number of the instance whose writable layer the command has.
+    pub instance: u16,
+    /// A command with the same layer, whose processes this one sees while that is running.
+    pub beside: Option<ProcessId>,
+    pub capture: Option<&'a Capture>,
+    /// The files of the machine that the command can read, at their own paths.
+    pub shown_files: Vec<PathBuf>,
+}
+
+/// An entry of the run's directory that gets one stream of a command.
+pub(crate) struct Capture {
+    pub stream: Stream,
+    pub entry: String,
+    /// The size of a file at which the command is ended.
+    pub most_bytes: Option<u64>,
+}
+
+/// The number of each variant is that of its descriptor.
+#[derive(Copy, Clone)]
+pub(crate) enum Stream {
+    Output = 1,
+    Errors = 2,
 }
 
 /// A signal for a process and all its descendants.
@@ -140,7 +182,7 @@ pub(crate) enum Event {
     /// A program has connected to another at a port of [`Host::declare`]. The host has a connection with each of the
     /// two, and nothing passes between them by itself.
     Relayed {
-        port: u16,
+        address: SocketAddr,
         client: (ConnectionId, ProcessId),
         server: (ConnectionId, ProcessId),
     },
@@ -160,9 +202,9 @@ pub(crate) enum ProcessEvent {
     Exited(Exit),
     Printed(Vec<u8>),
     /// A connection to a port of [`Host::listen`] or [`Host::declare`] was refused.
-    Refused {
-        port: u16,
-    },
+    Refused(SocketAddr),
+    /// The process has connected to the address of [`Names::pool`] for the first time.
+    UsesPool,
     /// No thread of the process runs for this time, from now on.
     Stalled(Duration),
     /// One thread has woken up late.
@@ -227,13 +269,18 @@ pub(crate) trait Host {
     ///
     /// # Errors
     /// In real time, if the port is in use.
-    fn declare(&mut self, port: u16) -> io::Result<()>;
+    fn declare(&mut self, address: SocketAddr) -> io::Result<()>;
+
+    /// Sets the names before any program starts. It has an effect only in virtual time.
+    fn set_names(&mut self, _: Names) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Returns whether a process listens on a declared port. In real time, that of any process counts.
     fn is_listening(&self, process: ProcessId, port: u16) -> bool;
 
     /// Sets whether a declared port accepts the connections of relayed containers. Only virtual time has those.
-    fn set_relaying(&mut self, _port: u16, _accepts: bool) {}
+    fn set_relaying(&mut self, _: SocketAddr, _accepts: bool) {}
 
     /// Also relays the connections of a container to its own declared ports.
     fn relay_own_connections(&mut self) {}
@@ -278,6 +325,17 @@ pub(crate) trait Host {
         output: Option<File>,
         container: Container,
     ) -> io::Result<ProcessId>;
+
+    /// Like [`Host::spawn`], with the files of an image. The command gets none of this process's variables.
+    fn spawn_in_image(
+        &mut self,
+        _: Command,
+        _output: File,
+        _: Container,
+        _: InImage<'_>,
+    ) -> io::Result<ProcessId> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "an image needs virtual time"))
+    }
 
     /// Returns the path at which the programs see the temporary directory of their run, unless that is its real one.
     fn alias_of_directory(&self) -> Option<&Path> {

@@ -1,13 +1,15 @@
 //! The machine on which the user's programs run: its clock, its processes, and the bytes of their connections.
 //!
-//! `interface` has the trait [`Host`]. `real` implements it in real time, and `supervised` in virtual time. This part
-//! knows nothing about Kafka or the simulator.
+//! `interface` has the trait [`Host`]. `real` implements it in real time, and `supervised` in virtual time, where a
+//! program can have the files of one of the `images`. This part knows nothing about Kafka or the simulator.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
 
+mod cache;
 mod copy;
 mod date;
 pub(crate) mod foreground;
+pub(crate) mod images;
 #[cfg_attr(
     not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),
     allow(dead_code, reason = "only virtual time has some of the events")
@@ -23,9 +25,10 @@ pub(crate) mod signals;
 )]
 pub(crate) mod supervised;
 
+pub(crate) use cache::cache_directory;
 pub(crate) use copy::copy_into;
 pub(crate) use date::Date;
 pub(crate) use interface::{
-    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
-    ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
+    CallDifference, Capture, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, InImage,
+    Names, ProcessEvent, ProcessId, Signal, Stop, Stream, Survivors, VirtualTime, Warn,
 };

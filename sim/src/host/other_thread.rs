@@ -139,16 +139,16 @@ impl Host for OnOtherThread<'_> {
         self.call(move |host| host.close_when_sent(connection));
     }
 
-    fn declare(&mut self, port: u16) -> io::Result<()> {
-        self.call(move |host| host.declare(port))
+    fn declare(&mut self, address: SocketAddr) -> io::Result<()> {
+        self.call(move |host| host.declare(address))
     }
 
     fn is_listening(&self, process: ProcessId, port: u16) -> bool {
         self.call(move |host| host.is_listening(process, port))
     }
 
-    fn set_relaying(&mut self, port: u16, accepts: bool) {
-        self.call(move |host| host.set_relaying(port, accepts));
+    fn set_relaying(&mut self, address: SocketAddr, accepts: bool) {
+        self.call(move |host| host.set_relaying(address, accepts));
     }
 
     fn relay_own_connections(&mut self) {

@@ -2,21 +2,23 @@
 //!
 //! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
 
+use super::images::mounts::image_of;
 use super::interface::{
-    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, ProcessEvent,
-    ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, InImage, Names,
+    ProcessEvent, ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
 };
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
+use std::ffi::OsString;
 use std::fs::File;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
-use std::path::Path;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use supervisor::{Config, ContainerId, GroupId, Supervisor};
+use supervisor::{Config, ContainerId, GroupId, Redirect, Supervisor};
 
-pub(crate) use supervisor::{check, spawn_unsupervised};
+pub(crate) use supervisor::{check, check_images, spawn_unsupervised};
 
 /// The variables in which a shell keeps its own history. They would make a run depend on what the user did before.
 const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];
@@ -26,6 +28,8 @@ const EXIT_DELAY: supervisor::Time = 5_000;
 
 struct SupervisedHost<'a> {
     supervisor: Supervisor,
+    /// The canonical path of the run's directory.
+    directory: PathBuf,
     /// The date at which the run has begun, in seconds since 1970.
     date: u64,
     running: BTreeMap<GroupId, ProcessId>,
@@ -58,11 +62,17 @@ pub(crate) fn start(options: VirtualTime<'_>) -> io::Result<Box<dyn Host + '_>> 
         is_cancelled,
     } = options;
     let date = u64::try_from(date.0).expect("a run begins after 1970");
-    let files =
-        supervisor::Files { directory, alias: alias.into(), hidden_prefix: hidden_prefix.into(), trace };
+    let directory = directory.canonicalize()?;
+    let files = supervisor::Files {
+        directory: directory.clone(),
+        alias: alias.into(),
+        hidden_prefix: hidden_prefix.into(),
+        trace,
+    };
     let supervisor = Supervisor::new(Config { seed, date, has_stalls, is_isolated }, files)?;
     Ok(Box::new(SupervisedHost {
         supervisor,
+        directory,
         date,
         running: BTreeMap::new(),
         started: 0,
@@ -96,31 +106,67 @@ fn concern_of(caveat: &supervisor::Caveat) -> Concern {
     }
 }
 
+/// `environment` has the variables that the command inherits.
+fn command_of(
+    command: &Command,
+    mut environment: BTreeMap<OsString, OsString>,
+    output: File,
+    container: Container,
+) -> supervisor::Command {
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => environment.insert(name.to_owned(), value.to_owned()),
+            None => environment.remove(name),
+        };
+    }
+    supervisor::Command {
+        words: [command.get_program()].into_iter().chain(command.get_args()).map(Into::into).collect(),
+        environment,
+        output,
+        container: ContainerId(container.number),
+        directory: command.get_current_dir().map(Path::to_owned),
+        is_relayed: container.is_relayed,
+        host: container.address,
+        image: None,
+        redirect: None,
+    }
+}
+
 impl SupervisedHost<'_> {
+    fn start(&mut self, command: supervisor::Command) -> io::Result<ProcessId> {
+        let group = self.supervisor.spawn(command)?;
+        self.started += 1;
+        let process = ProcessId(self.started);
+        self.running.insert(group, process);
+        Ok(process)
+    }
+
     /// Returns `None` for an exit, which is reported later, for a warning, and for an event of a process that was
     /// killed since.
     fn translate(&mut self, event: supervisor::Event) -> Option<Event> {
         match event {
-            supervisor::Event::Connected { connection, port, group } => {
+            supervisor::Event::Connected { connection, address, group } => {
                 let Some(process) = self.running.get(&group) else {
                     self.supervisor.close(connection);
                     return None;
                 };
-                let address = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port);
                 Some(Event::Connected { connection: connection.0, address, process: Some(*process) })
             }
-            supervisor::Event::Relayed { port, client, server } => {
+            supervisor::Event::Relayed { address, client, server } => {
                 let ends = [client, server]
                     .map(|(connection, group)| Some((connection.0, *self.running.get(&group)?)));
                 if let [Some(client), Some(server)] = ends {
-                    return Some(Event::Relayed { port, client, server });
+                    return Some(Event::Relayed { address, client, server });
                 }
                 self.supervisor.close(client.0);
                 self.supervisor.close(server.0);
                 None
             }
-            supervisor::Event::Refused { port, group } => {
-                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Refused { port }))
+            supervisor::Event::Refused { address, group } => {
+                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Refused(address)))
+            }
+            supervisor::Event::UsesPool(group) => {
+                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::UsesPool))
             }
             supervisor::Event::Received(connection, bytes) => {
                 Some(Event::Received(connection.0, bytes.into()))
@@ -193,14 +239,14 @@ impl Host for SupervisedHost<'_> {
     }
 
     fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
-        assert_eq!(address.ip(), Ipv4Addr::LOCALHOST, "the network of a run has only loopback");
+        assert!(address.ip().is_loopback(), "the network of a run has only loopback");
         assert_ne!(address.port(), 0, "all ports of a run are free, so the caller chooses one");
-        self.supervisor.listen(address.port(), true);
+        self.supervisor.listen(address, true);
         Ok(address)
     }
 
     fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        self.supervisor.listen(address.port(), accepts);
+        self.supervisor.listen(address, accepts);
     }
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {
@@ -219,17 +265,21 @@ impl Host for SupervisedHost<'_> {
         self.supervisor.close_when_sent(supervisor::ConnectionId(connection));
     }
 
-    fn declare(&mut self, port: u16) -> io::Result<()> {
-        self.supervisor.relay(port, true);
+    fn declare(&mut self, address: SocketAddr) -> io::Result<()> {
+        self.supervisor.relay(address, true);
         Ok(())
+    }
+
+    fn set_names(&mut self, Names { hosts, published, pool }: Names) -> io::Result<()> {
+        self.supervisor.set_names(supervisor::Names { hosts, published, pool })
     }
 
     fn is_listening(&self, process: ProcessId, port: u16) -> bool {
         self.running.iter().any(|(group, own)| *own == process && self.supervisor.is_listening(*group, port))
     }
 
-    fn set_relaying(&mut self, port: u16, accepts: bool) {
-        self.supervisor.relay(port, accepts);
+    fn set_relaying(&mut self, address: SocketAddr, accepts: bool) {
+        self.supervisor.relay(address, accepts);
     }
 
     fn relay_own_connections(&mut self) {
@@ -281,27 +331,30 @@ impl Host for SupervisedHost<'_> {
         output: Option<File>,
         container: Container,
     ) -> io::Result<ProcessId> {
-        let mut environment = BTreeMap::new();
-        environment
-            .extend(std::env::vars_os().filter(|(name, _)| OF_THE_SHELL.iter().all(|own| name != own)));
-        for (name, value) in command.get_envs() {
-            match value {
-                Some(value) => environment.insert(name.to_owned(), value.to_owned()),
-                None => environment.remove(name),
-            };
+        let inherited = std::env::vars_os().filter(|(name, _)| OF_THE_SHELL.iter().all(|own| name != own));
+        let output = output.expect("in virtual time, the output goes to a file");
+        self.start(command_of(&command, inherited.collect(), output, container))
+    }
+
+    fn spawn_in_image(
+        &mut self,
+        command: Command,
+        output: File,
+        container: Container,
+        start: InImage<'_>,
+    ) -> io::Result<ProcessId> {
+        let mut command = command_of(&command, BTreeMap::new(), output, container);
+        let beside =
+            self.running.iter().find(|(_, own)| Some(**own) == start.beside).map(|(group, _)| *group);
+        let image = image_of(&start, beside, &self.directory)?;
+        command.environment.entry("HOSTNAME".into()).or_insert_with(|| image.host_name.clone().into());
+        command.image = Some(image);
+        if let Some(capture) = start.capture {
+            let file = File::create(self.directory.join(&capture.entry))?;
+            command.redirect =
+                Some(Redirect { descriptor: capture.stream as i32, file, most_bytes: capture.most_bytes });
         }
-        let group = self.supervisor.spawn(supervisor::Command {
-            words: [command.get_program()].into_iter().chain(command.get_args()).map(Into::into).collect(),
-            environment,
-            output: output.expect("in virtual time, the output goes to a file"),
-            container: ContainerId(container.number),
-            directory: command.get_current_dir().map(Path::to_owned),
-            is_relayed: container.is_relayed,
-        })?;
-        self.started += 1;
-        let process = ProcessId(self.started);
-        self.running.insert(group, process);
-        Ok(process)
+        self.start(command)
     }
 
     fn alias_of_directory(&self) -> Option<&Path> {

@@ -10,6 +10,10 @@ pub(crate) fn check() -> io::Result<()> {
     Err(unsupported())
 }
 
+pub(crate) fn check_images() -> io::Result<()> {
+    Err(unsupported())
+}
+
 pub(crate) fn start(_: VirtualTime<'_>) -> io::Result<Box<dyn Host + '_>> {
     Err(unsupported())
 }

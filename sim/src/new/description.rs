@@ -8,6 +8,7 @@ use super::notes::Notes;
 use super::options::{ControlPlane, Options, Template};
 use super::servers::Servers;
 use super::{controllers, input, release, topics};
+use crate::formats::budget::Budget;
 use crate::formats::properties::Place;
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
@@ -54,7 +55,8 @@ pub struct Description {
 impl Description {
     pub fn of(options: &Options, incident: Template) -> Result<Description, Problem> {
         let mut notes = Notes::default();
-        let input = Input::read(&options.server_properties, options.topics.as_deref(), &mut notes)?;
+        let budget = Budget::default();
+        let input = Input::read(&options.server_properties, options.topics.as_deref(), &budget, &mut notes)?;
         let servers = Servers::of(&input.nodes, &mut notes)?;
         let (eras, control_plane) = release::choose(options, &servers, &mut notes)?;
         let uses_kraft = control_plane != Some(ControlPlane::Zookeeper);
@@ -95,7 +97,7 @@ impl Description {
             risks: importer.notes.risks(),
             origins: BTreeMap::new(),
         };
-        description.add_clients(options, incident, &mut importer)?;
+        description.add_clients(options, incident, &budget, &mut importer)?;
         Ok(Description { notes: importer.notes.into_sentences(), origins: importer.origins, ..description })
     }
 
@@ -103,12 +105,13 @@ impl Description {
         &mut self,
         options: &Options,
         incident: Template,
+        budget: &Budget,
         importer: &mut Importer,
     ) -> Result<(), Problem> {
         let has_files = !options.server_properties.is_empty() || options.topics.is_some();
         self.cluster["clients"]["producer-1"] = match &options.producer_properties {
             Some(path) => {
-                let properties = input::read_client(path, ConfigKind::Producer, &mut importer.notes)?;
+                let properties = input::read_client(path, ConfigKind::Producer, budget, &mut importer.notes)?;
                 json!(importer.simulated(&properties, ConfigKind::Producer)?)
             }
             None => {
@@ -130,7 +133,7 @@ impl Description {
             };
         }
         let mut all = match &options.consumer_properties {
-            Some(path) => json!(consumer_settings(path, importer)?),
+            Some(path) => json!(consumer_settings(path, budget, importer)?),
             None => {
                 if has_files {
                     importer.notes.add(
@@ -195,8 +198,8 @@ impl Description {
     }
 }
 
-fn consumer_settings(path: &Path, importer: &mut Importer) -> Result<Settings, Problem> {
-    let mut properties = input::read_client(path, ConfigKind::Consumer, &mut importer.notes)?;
+fn consumer_settings(path: &Path, budget: &Budget, importer: &mut Importer) -> Result<Settings, Problem> {
+    let mut properties = input::read_client(path, ConfigKind::Consumer, budget, &mut importer.notes)?;
     properties.retain(|it| !(it.value.is_empty() && matches!(it.name.as_str(), "group.id" | INSTANCE_ID)));
     // Each consumer gets its own instance id anyway, so a placeholder such as the host name also makes it static.
     for property in properties.iter_mut().filter(|it| it.name == INSTANCE_ID && is_placeholder(&it.value)) {

@@ -4,10 +4,11 @@
 //! 2. `description` combines both, with the modules for the release, the brokers, the controllers and the topics.
 //! 3. `template` adds the steps of a template, and runs the scenario once for its verdict.
 //!
-//! `init/` makes the system file of `trial init` with the same readers.
+//! `init/` makes the system file of `trial init` with the same readers. `compose/` reads Compose files for both.
 
 mod brokers;
 pub mod cluster_size;
+mod compose;
 mod controllers;
 pub mod description;
 mod import;

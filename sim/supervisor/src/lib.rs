@@ -6,8 +6,8 @@
 //! thread runs at a time. When all wait, the clock jumps to the earliest deadline.
 //!
 //! The programs have a loopback network of their own, in which the supervisor's owner can listen too. Each container
-//! has its own ports and temporary files. Other files are real. This is not a sandbox: a program can do whatever its
-//! user can.
+//! has its own ports and temporary files. Other files are real, unless a command has an [`Image`]. This is not a
+//! sandbox: a program can do whatever its user can.
 //!
 //! This package is a part of the `trial` command, and is not covered by its compatibility promise.
 
@@ -26,9 +26,10 @@ mod state;
 mod trace;
 
 pub use files::disks::Survivors;
-pub use network::ConnectionId;
+pub use network::{ConnectionId, Names};
 pub use start::unsupervised::spawn_unsupervised;
 pub use state::caveat::{Caveat, OutsideServer};
+pub use state::identity::User;
 pub use state::{ContainerId, GroupId};
 pub use trace::{Difference, first_difference};
 
@@ -38,6 +39,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::marker::PhantomData;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 /// Virtual microseconds since the supervisor was created.
@@ -89,6 +91,69 @@ pub struct Command {
     pub directory: Option<PathBuf>,
     /// Whether its connections to the ports of [`Supervisor::relay`] lead through the supervisor's owner.
     pub is_relayed: bool,
+    /// The address of the named host to which it belongs.
+    pub host: Option<IpAddr>,
+    /// The files that it has in place of the machine's. `words` and `directory` then name some of those.
+    pub image: Option<Image>,
+    /// One of its standard descriptors that does not lead to `output`.
+    pub redirect: Option<Redirect>,
+}
+
+/// A file for one standard descriptor.
+#[derive(Debug)]
+pub struct Redirect {
+    /// The number of the descriptor.
+    pub descriptor: i32,
+    /// The file.
+    pub file: File,
+    /// The size beyond which a write to any file ends the process.
+    pub most_bytes: Option<u64>,
+}
+
+/// The root file system of a command, and what else a container engine would give it.
+#[derive(Debug)]
+pub struct Image {
+    /// The root directory. No symbolic link in its base may lead out of that.
+    pub root: Layer,
+    /// The volumes.
+    pub mounts: Vec<Mount>,
+    /// The name that `gethostname` returns.
+    pub host_name: String,
+    /// The user that the command believes it has. Each file seems to belong to the process that examines it.
+    pub user: User,
+    /// A group with the same files. If that is running, the command sees its processes, and ends with it.
+    pub beside: Option<GroupId>,
+}
+
+/// A directory that programs can change, although it stays as it is.
+#[derive(Debug)]
+pub struct Layer {
+    /// The absolute path of the directory. Without one, the layer begins empty.
+    pub base: Option<PathBuf>,
+    /// The directory below [`Files::directory`] that gets the changes. Layers with the same one are the same.
+    pub changes: PathBuf,
+}
+
+/// A file or a directory that is added to an [`Image`].
+#[derive(Debug)]
+pub struct Mount {
+    /// What the programs see.
+    pub source: Source,
+    /// The absolute path at which they see it.
+    pub target: PathBuf,
+    /// Whether they cannot write to it.
+    pub is_read_only: bool,
+}
+
+/// The content of a [`Mount`].
+#[derive(Debug)]
+pub enum Source {
+    /// A layer.
+    Layer(Layer),
+    /// A file or a directory of the machine.
+    Real(PathBuf),
+    /// A directory that is empty at each start.
+    Memory,
 }
 
 /// How a process has ended.
@@ -107,16 +172,16 @@ pub enum Event {
     Connected {
         /// The new connection.
         connection: ConnectionId,
-        /// The port.
-        port: u16,
+        /// The address of the port.
+        address: SocketAddr,
         /// The group of the process.
         group: GroupId,
     },
     /// A process has connected to another container's socket at a port of [`Supervisor::relay`]. The owner has a
     /// connection with each of the two, and nothing passes between them unless it does that.
     Relayed {
-        /// The port.
-        port: u16,
+        /// The address of the port.
+        address: SocketAddr,
         /// The connection with the process that has connected, and its group.
         client: (ConnectionId, GroupId),
         /// The connection with the process that listens, and its group.
@@ -124,11 +189,13 @@ pub enum Event {
     },
     /// A connection to a port of [`Supervisor::listen`] or [`Supervisor::relay`] was refused.
     Refused {
-        /// The port.
-        port: u16,
+        /// The address of the port.
+        address: SocketAddr,
         /// The group of the process that has tried to connect.
         group: GroupId,
     },
+    /// A group has connected to the address of [`Names::pool`] for the first time.
+    UsesPool(GroupId),
     /// These bytes have arrived on a connection.
     Received(ConnectionId, Vec<u8>),
     /// The program has closed a connection, at least for sending.
@@ -174,6 +241,8 @@ pub struct Supervisor {
     disks: files::disks::Disks,
     wall_clocks: state::clocks::WallClocks,
     temporary: files::temporary::Temporary,
+    /// It exists from the first command with an image on.
+    layers: Option<files::layers::Layers>,
     leftovers: files::leftovers::Leftovers,
     rescue: files::rescue::Rescue,
     mailbox: emulation::mailbox::Mailbox,
@@ -216,6 +285,7 @@ impl Supervisor {
             rings: calls::Rings::default(),
             file_times: files::file_times::FileTimes::new(),
             leftovers: files::leftovers::Leftovers::new(temporary.shared()),
+            layers: None,
             disks: files::disks::Disks::default(),
             wall_clocks: state::clocks::WallClocks::default(),
             rescue: files::rescue::Rescue::default(),
@@ -246,11 +316,8 @@ impl Supervisor {
     }
 }
 
-/// Checks that programs can run under a supervisor here, by running a shell that does nothing.
-///
-/// # Errors
-/// Why they cannot.
-pub fn check() -> io::Result<()> {
+/// Runs `attempt` with a new supervisor.
+fn try_with_supervisor(attempt: fn(&mut Supervisor) -> io::Result<()>) -> io::Result<()> {
     const PREFIX: &str = "trial-check-";
     let directory = tempfile::Builder::new().prefix(PREFIX).tempdir()?;
     let files = Files {
@@ -259,9 +326,18 @@ pub fn check() -> io::Result<()> {
         hidden_prefix: PREFIX.into(),
         trace: None,
     };
-    let attempt = || {
-        let config = Config { seed: 0, date: 1 << 30, has_stalls: false, is_isolated: true };
-        let mut supervisor = Supervisor::new(config, files)?;
+    let config = Config { seed: 0, date: 1 << 30, has_stalls: false, is_isolated: true };
+    // The calling thread may have child processes.
+    let thread = std::thread::Builder::new().spawn(move || attempt(&mut Supervisor::new(config, files)?))?;
+    thread.join().map_err(|_| io::Error::other("the check has panicked"))?
+}
+
+/// Checks that programs can run under a supervisor here, by running a shell that does nothing.
+///
+/// # Errors
+/// Why they cannot.
+pub fn check() -> io::Result<()> {
+    try_with_supervisor(|supervisor| {
         let group = supervisor.spawn(Command {
             words: ["/bin/sh", "-c", ":"].map(Into::into).into(),
             environment: BTreeMap::new(),
@@ -269,13 +345,24 @@ pub fn check() -> io::Result<()> {
             container: ContainerId(0),
             directory: None,
             is_relayed: false,
+            host: None,
+            image: None,
+            redirect: None,
         })?;
         match supervisor.run(1_000_000) {
             Some(event) if event == Event::Exited(group, Exit::Code(0)) => Ok(()),
             other => Err(io::Error::other(format!("a traced shell did not exit as it should: {other:?}"))),
         }
-    };
-    // The calling thread may have child processes.
-    let thread = std::thread::Builder::new().spawn(attempt)?;
-    thread.join().map_err(|_| io::Error::other("the check has panicked"))?
+    })
+}
+
+/// Checks that a command can have an [`Image`] here, by mounting an empty layer.
+///
+/// # Errors
+/// What the system lacks. If that is namespaces, the kind is [`io::ErrorKind::PermissionDenied`].
+pub fn check_images() -> io::Result<()> {
+    try_with_supervisor(|supervisor| {
+        let layer = Layer { base: None, changes: supervisor.temporary.run().join("changes") };
+        supervisor.mount_layer(&layer).map(drop)
+    })
 }

@@ -2,7 +2,7 @@
 
 use super::arguments::TestArguments;
 use crate::cli::out::Out;
-use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME};
+use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME, without_secret};
 use crate::gateway::Listen;
 use crate::gateway::security::Security;
 use crate::harness::faults::{Chaos, Generator, Optional, Profile, never_injected};
@@ -11,21 +11,23 @@ use crate::harness::plan::{RemarkKind, ServicePlan, TestPlan, date_of, with_serv
 use crate::harness::search::{SeedSearch, Seeds, Status, Suspected};
 use crate::harness::system_file as system;
 use crate::harness::system_file::ReadSystem;
+use crate::host::images::Loading;
 use crate::host::{Clock, Date, Warn, supervised};
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{counted, harmless};
 use simulator::scenarios::eras;
 use simulator::scenarios::file::Scenario;
+use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::step::{Service, Step};
 use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::verbs::expectation::Guarantee;
 use simulator::scenarios::verbs::service::topic_of_service;
-use simulator::scenarios::words::Span;
+use simulator::scenarios::words::{Setting, Span};
 use simulator::search::explore::part::Part;
 use std::collections::BTreeSet;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 const IN_REAL_TIME: &str = "note: in real time, the system has the ports of this machine, so one seed runs at a time. \
@@ -54,7 +56,7 @@ pub(super) fn search<'a>(
         );
     }
     let clock = clock(arguments, out)?;
-    let system = read_system(arguments, clock, out)?;
+    let system = read_system(arguments, clock, interrupted, out)?;
     let era_of_system = system.as_ref().and_then(|system| system.era.clone());
     let cluster = ClusterOptions {
         file: arguments.file.as_deref(),
@@ -62,7 +64,10 @@ pub(super) fn search<'a>(
         brokers: arguments.brokers,
         set: &arguments.settings.set,
     };
-    let file = cluster.read()?;
+    let mut file = cluster.read()?;
+    if let Some(system) = &system {
+        file = with_settings(&file, &system.settings);
+    }
     if system.is_none() && file.scenario.service().is_some_and(|step| step.system.is_some()) {
         let problem = Problem::new("the scenario is about a system, and has none of its commands");
         return Err(problem.help("give the system file with `--system`, in place of the command"));
@@ -70,8 +75,8 @@ pub(super) fn search<'a>(
     let mut step = arguments.service(file.scenario.service().cloned(), system.as_ref())?;
     step.warm_up = step.warm_up.or_else(|| warm_up(&step, &file, arguments));
     let (mut setup, mut ready) = cluster.setup(with_service(&file, step.clone()), out)?;
-    if let Some(system) = system.as_ref().filter(|system| !system.partitions.is_empty()) {
-        setup.scenario = with_topics(&setup.scenario, &system.partitions, ready.names.brokers.len());
+    if let Some(partitions) = system.as_ref().map(ReadSystem::partitions).filter(|all| !all.is_empty()) {
+        setup.scenario = with_topics(&setup.scenario, &partitions, ready.names.brokers.len());
         ready = setup.validate()?;
     }
     if let Some(era) = era_of_system.as_deref().filter(|_| cluster.era.is_none())
@@ -83,9 +88,10 @@ pub(super) fn search<'a>(
     }
     let mut security = arguments.security.apply(&mut setup, &ready, &Listen::default().host(), out)?;
     let service = ServicePlan::of(&ready).expect("the scenario has been given a service");
-    let inherited = Vec::from_iter(
+    let mut inherited = Vec::from_iter(
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok())),
     );
+    inherited.extend(system.iter().flat_map(|read| read.interpolated.clone()));
     let of_command = System::of_command(&arguments.command);
     for secret in system::secrets_of(system.as_ref().map_or(&of_command, |read| &read.system), &inherited) {
         security.users.hide_too(&secret);
@@ -167,6 +173,21 @@ pub(super) fn search<'a>(
     })
 }
 
+/// Adds the settings of the brokers to a scenario, unless it has them.
+fn with_settings(parsed: &Parsed, settings: &[Given]) -> Parsed {
+    let mut missing =
+        settings.iter().filter(|(name, _)| parsed.scenario.cluster.settings.get(name).is_none()).peekable();
+    // An unchanged scenario keeps its text, so that errors show the user's own lines.
+    if missing.peek().is_none() {
+        return parsed.clone();
+    }
+    let mut scenario = Scenario::clone(&parsed.scenario);
+    for (name, value) in missing.map(without_secret) {
+        scenario.cluster.settings.put(&name, Setting(value));
+    }
+    Parsed::of(&parsed.source.name, scenario)
+}
+
 /// Adds topics with their numbers of partitions to a scenario, unless it declares them.
 fn with_topics(parsed: &Parsed, topics: &[(String, u16)], brokers: usize) -> Parsed {
     let mut scenario = Scenario::clone(&parsed.scenario);
@@ -222,9 +243,18 @@ fn check_fail_on(service: &ServicePlan) -> Result<(), Problem> {
 }
 
 /// Reads the file of `--system`, and says what of it the clock does not allow.
-fn read_system(arguments: &TestArguments, clock: Clock, out: &Out) -> Result<Option<ReadSystem>, Problem> {
+fn read_system(
+    arguments: &TestArguments,
+    clock: Clock,
+    interrupted: &AtomicBool,
+    out: &Out,
+) -> Result<Option<ReadSystem>, Problem> {
     let Some(path) = &arguments.system else { return Ok(None) };
-    let mut read = system::read(path, arguments.rate)?;
+    let loading = Loading {
+        say: &|line| out.error(&format!("{}\n", harmless(line))),
+        is_cancelled: &|| interrupted.load(Ordering::Relaxed),
+    };
+    let mut read = system::read(path, arguments.rate, clock, loading)?;
     if !arguments.expect.is_empty() {
         read.replace_expectations(&arguments.expect)?;
     }

@@ -5,8 +5,9 @@
 pub mod tree;
 mod typed;
 
+use super::budget::Budget;
 use super::properties::{Place, plain_text};
-use super::yaml::tree::{Value, Yaml, replaces};
+use super::yaml::tree::{BYTES_PER_MAP, Value, Yaml, replaces};
 use saphyr_parser::{Event, Parser, ScalarStyle};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
@@ -16,8 +17,6 @@ use std::sync::Arc;
 
 /// The deepest nesting of lists and maps, including what aliases add.
 const DEEPEST: usize = 100;
-/// The most bytes that the copies for anchors and aliases may take. A few lines of aliases can stand for gigabytes.
-const MOST_COPIED: usize = 50_000_000;
 /// The most lines of a file that are indented to make it valid. The file is parsed again for each.
 const MOST_LOOSE_LINES: usize = 100;
 
@@ -64,7 +63,7 @@ struct Open {
 
 /// Indents the lines between brackets that stand in or before the column of their key. YAML 1.2 forbids those, but
 /// Compose and Kubernetes accept them, and a closing bracket is often written so.
-fn with_loose_lines_indented(text: &str) -> Cow<'_, str> {
+fn with_loose_lines_indented<'a>(text: &'a str, budget: &Budget) -> Cow<'a, str> {
     let loose_line = |text: &str| {
         let error = Parser::new_from_str(text).find_map(Result::err)?;
         let is_loose =
@@ -74,6 +73,9 @@ fn with_loose_lines_indented(text: &str) -> Cow<'_, str> {
     let mut indented = Cow::Borrowed(text);
     for _ in 0..MOST_LOOSE_LINES {
         let Some(number) = loose_line(&indented) else { return indented };
+        if !budget.allows(text.len()) {
+            break;
+        }
         let earlier = || indented.split_inclusive('\n').take(number - 1);
         let start = earlier().map(str::len).sum();
         let deepest = earlier().map(|line| line.find(|letter| !" -".contains(letter)).unwrap_or(0)).max();
@@ -83,23 +85,24 @@ fn with_loose_lines_indented(text: &str) -> Cow<'_, str> {
 }
 
 /// Parses all documents of a file, except empty ones.
-pub fn parse(source: &Source, repeated: Repeated) -> Result<Vec<Yaml>, Problem> {
+pub fn parse(source: &Source, repeated: Repeated, budget: &Budget) -> Result<Vec<Yaml>, Problem> {
     let (text, file) = (plain_text(source), Arc::from(source.name.as_str()));
     let line = |line| Place { file: Arc::clone(&file), line };
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
-    let (mut anchors, mut copied) = (BTreeMap::<usize, Yaml>::new(), 0);
-    for event in Parser::new_from_str(&with_loose_lines_indented(&text)) {
+    let mut anchors = BTreeMap::<usize, Yaml>::new();
+    for event in Parser::new_from_str(&with_loose_lines_indented(&text, budget)) {
         let (event, span) = event.map_err(|error| {
             line(error.marker().line()).problem(format!("this is not valid YAML: {}", error.info()))
         })?;
         let place = line(span.start.line());
         let too_deep = || place.problem(format!("the YAML is nested more than {DEEPEST} levels deep"));
-        let mut copy = |original: &Yaml, level: usize| {
+        budget.spend(
+            if matches!(event, Event::MappingStart(..)) { BYTES_PER_MAP } else { size_of::<Yaml>() },
+            &place,
+        )?;
+        let copy = |original: &Yaml, level: usize| {
             let (bytes, depth) = original.size();
-            copied += bytes;
-            if copied > MOST_COPIED {
-                return Err(place.problem(format!("the aliases expand to more than {MOST_COPIED} bytes")));
-            }
+            budget.spend(bytes, &place)?;
             if level + depth > DEEPEST { Err(too_deep()) } else { Ok(original.clone()) }
         };
         let (complete, anchor) = match event {
@@ -164,7 +167,8 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Vec<Yaml>, String> {
-        parse(&Source::of("y", text), Repeated::LastCounts).map_err(|problem| problem.what)
+        parse(&Source::of("y", text), Repeated::LastCounts, &Budget::default())
+            .map_err(|problem| problem.what)
     }
 
     #[test]
@@ -195,7 +199,7 @@ mod tests {
                 |n: usize| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); width].join(","));
             format!("a0: &a0 {}\n{}", "x".repeat(1000), (1..count).map(level).collect::<String>())
         };
-        assert!(read(&levels(30, 10)).unwrap_err().contains("the aliases expand"));
+        assert!(read(&levels(30, 10)).unwrap_err().contains("the files expand"));
         assert!(read(&levels(200, 1)).unwrap_err().contains("levels deep"));
         assert!(read("a: &a [*a]").is_err());
         assert_eq!(read("a:\n  b: 1\na:\n  b: 2").unwrap_err(), "y:3: this key is already in line 1");

@@ -5,6 +5,9 @@ use saphyr_parser::Tag;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+/// About the bytes that a map takes even if it has few entries.
+pub(super) const BYTES_PER_MAP: usize = 1000;
+
 /// A value in a YAML document.
 #[derive(Clone, Debug)]
 pub struct Yaml {
@@ -82,7 +85,26 @@ impl Yaml {
         let own = (size_of::<Yaml>() + self.text().map_or(0, str::len), 0);
         match &self.value {
             Value::List(items) => items.iter().map(|item| ("", item)).fold(own, add),
-            _ => self.entries().fold(own, add),
+            Value::Map(_) => self.entries().fold((BYTES_PER_MAP, 0), add),
+            Value::Null | Value::Text(_) => own,
+        }
+    }
+
+    /// Returns a value at the same line.
+    pub fn with_value(&self, value: Value) -> Yaml {
+        Yaml { place: self.place.clone(), rank: self.rank, replaces: self.replaces, value }
+    }
+
+    /// Changes each scalar, but no key. `change` gets its text and its line.
+    pub fn change_texts<E>(
+        &mut self,
+        change: &mut dyn FnMut(&mut String, &Place) -> Result<(), E>,
+    ) -> Result<(), E> {
+        match &mut self.value {
+            Value::Null => Ok(()),
+            Value::Text(text) => change(text, &self.place),
+            Value::List(items) => items.iter_mut().try_for_each(|item| item.change_texts(change)),
+            Value::Map(entries) => entries.values_mut().try_for_each(|value| value.change_texts(change)),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Removes passwords from text that is recorded or shown.
 
+use crate::formats::secrets::url_passwords;
 use kafka::config::is_secret;
 use kafka::wire::secrets::HIDDEN;
 use regex_lite::{Captures, Regex};
@@ -100,30 +101,6 @@ pub(super) fn lines_of(secret: &str) -> Vec<&str> {
         }
     }
     texts
-}
-
-/// Returns the start and the text of each password in a URL, as in `postgres://app:password@host`.
-fn url_passwords(text: &str) -> Vec<(usize, &str)> {
-    static URL: LazyLock<Regex> = LazyLock::new(|| {
-        let of_user = r#"://[^\s:/@"']*:([^\s/"']+)@"#;
-        let in_query = r#"[?&;](?i:password|pwd|secret|token|api_?key)=([^\s&;"']+)"#;
-        Regex::new(&format!("{of_user}|{in_query}")).expect("the pattern is valid")
-    });
-    // Most texts have no URL, and this search is much faster than the pattern.
-    if !text.contains("://") {
-        return Vec::new();
-    }
-    let passwords = URL.captures_iter(text).filter_map(|url| url.get(1).or(url.get(2)));
-    // A command may take its password from a variable.
-    passwords
-        .map(|found| (found.start(), found.as_str()))
-        .filter(|(_, text)| !text.starts_with('$'))
-        .collect()
-}
-
-/// Returns the passwords in the URLs of a text.
-pub(crate) fn passwords_in_urls(text: &str) -> impl Iterator<Item = &str> {
-    url_passwords(text).into_iter().map(|(_, password)| password)
 }
 
 /// Replaces each of `secrets`, and each password in a URL. A short secret stays where it is part of a longer word,

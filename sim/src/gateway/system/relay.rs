@@ -19,7 +19,7 @@ const UNAVAILABLE: &[u8] =
 
 #[derive(Default)]
 pub(crate) struct Relay {
-    ports: BTreeMap<u16, Port>,
+    ports: BTreeMap<SocketAddr, Port>,
     /// The links, by the connections of their callers.
     links: BTreeMap<ConnectionId, Link>,
     /// The caller's connection for each connection with a server.
@@ -31,14 +31,13 @@ pub(crate) struct Relay {
 
 struct Port {
     name: PartName,
-    address: SocketAddr,
     /// `None` if a program listens on the port.
     served: Option<Rc<Shared>>,
     is_refusing: bool,
 }
 
 struct Link {
-    port: u16,
+    port: SocketAddr,
     caller: Option<ProcessId>,
     upstream: Upstream,
     exchanges: Exchanges,
@@ -76,16 +75,16 @@ impl Relay {
             stub.numeric = self.numeric;
         }
         let served = served.map(|served| Rc::new(Shared::new(name, served)));
-        let earlier = self.ports.insert(address.port(), Port { name, address, served, is_refusing: false });
+        let earlier = self.ports.insert(address, Port { name, served, is_refusing: false });
         assert!(earlier.is_none(), "a port is declared once");
     }
 
-    pub(in crate::gateway) fn name_at(&self, port: u16) -> Option<PartName> {
+    pub(in crate::gateway) fn name_at(&self, port: SocketAddr) -> Option<PartName> {
         self.ports.get(&port).map(|port| port.name)
     }
 
     /// Returns whether a stub or a registry has a port.
-    pub(in crate::gateway) fn serves(&self, port: u16) -> bool {
+    pub(in crate::gateway) fn serves(&self, port: SocketAddr) -> bool {
         self.ports.get(&port).is_some_and(|port| port.served.is_some())
     }
 
@@ -96,7 +95,7 @@ impl Relay {
     /// Adds a connection to a stub or a registry.
     pub(in crate::gateway) fn accept(
         &mut self,
-        port: u16,
+        port: SocketAddr,
         id: ConnectionId,
         caller: Option<ProcessId>,
         host: &mut dyn Host,
@@ -109,7 +108,7 @@ impl Relay {
     /// Adds a connection between two programs.
     pub(in crate::gateway) fn join(
         &mut self,
-        port: u16,
+        port: SocketAddr,
         (id, caller): (ConnectionId, ProcessId),
         (server, callee): (ConnectionId, ProcessId),
         host: &mut dyn Host,
@@ -122,7 +121,7 @@ impl Relay {
     fn open(
         &mut self,
         id: ConnectionId,
-        port: u16,
+        port: SocketAddr,
         caller: Option<ProcessId>,
         upstream: Upstream,
         host: &mut dyn Host,
@@ -194,17 +193,17 @@ impl Relay {
 
     /// Sets whether the port of a server refuses the connections that the relay has. It closes the open ones.
     pub fn set_refusing(&mut self, server: PartName, is_refusing: bool, host: &mut dyn Host) {
-        let (number, port) =
+        let (address, port) =
             self.ports.iter_mut().find(|(_, port)| port.name == server).expect("the server has a port");
-        let number = *number;
+        let address = *address;
         debug!(%server, is_refusing, "the port of a server changes");
         port.is_refusing = is_refusing;
         match port.served {
-            Some(_) => host.set_accepting(port.address, !is_refusing),
-            None => host.set_relaying(number, !is_refusing),
+            Some(_) => host.set_accepting(address, !is_refusing),
+            None => host.set_relaying(address, !is_refusing),
         }
         let open =
-            self.links.iter().filter(|(_, link)| is_refusing && link.port == number).map(|(id, _)| *id);
+            self.links.iter().filter(|(_, link)| is_refusing && link.port == address).map(|(id, _)| *id);
         for id in open.collect::<Vec<_>>() {
             self.close(id, host);
         }

@@ -373,6 +373,10 @@ pub(crate) enum ServiceEvent {
         instance: InstanceId,
         peer: Peer,
     },
+    /// An instance has connected to one of Kafka's names, which lead to any broker that is running.
+    UsesNameOfCluster {
+        instance: InstanceId,
+    },
     /// The supervisor keeps all threads of an instance from running, from now on.
     Stalls {
         instance: InstanceId,

@@ -74,6 +74,8 @@ pub(crate) struct Work {
     pub knows_cluster: bool,
     /// The brokers that its processes have tried before that. Their addresses must be in its settings.
     pub bootstrap_brokers: BTreeSet<BrokerId>,
+    /// Whether it has connected to one of Kafka's names, and so depends on no single broker.
+    pub uses_name_of_cluster: bool,
     /// The client libraries that it has named.
     pub libraries: BTreeSet<Software>,
 }
@@ -144,7 +146,7 @@ impl Conduct {
     /// Returns for each service the brokers that its processes have tried before they knew the cluster.
     pub fn bootstrap_brokers(&self) -> BTreeMap<Option<PartName>, BTreeSet<BrokerId>> {
         let mut brokers: BTreeMap<_, BTreeSet<BrokerId>> = BTreeMap::new();
-        for (instance, work) in &self.work {
+        for (instance, work) in self.work.iter().filter(|(_, work)| !work.uses_name_of_cluster) {
             brokers.entry(instance.service).or_default().extend(&work.bootstrap_brokers);
         }
         brokers

@@ -261,6 +261,9 @@ impl ServiceObserver {
                     conduct.work.entry(*instance).or_default().add_contact(BrokerId(*id));
                 }
             }
+            ServiceEvent::UsesNameOfCluster { instance } => {
+                conduct.work.entry(*instance).or_default().uses_name_of_cluster = true;
+            }
             ServiceEvent::Slow(slowness) => controls.slowness.clone_from(slowness),
             ServiceEvent::AdvancedLate(wait) => controls.unusual_waits.push(wait.clone()),
             ServiceEvent::Hindered(is_hindered) => controls.calm.set_hindered(*is_hindered, now),

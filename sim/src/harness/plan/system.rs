@@ -1,11 +1,14 @@
 //! The commands of a run. They come only from the command line or from `--system`, and never from a scenario.
 
+use super::names::PartNames;
 use crate::gateway::system::Served;
+use crate::host::images::Contained;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 #[derive(Clone, Default, Debug)]
 pub(crate) struct System {
@@ -18,21 +21,41 @@ pub(crate) struct System {
     pub feeds: BTreeMap<PartName, Script>,
     pub stores: Vec<(PartName, Script)>,
     pub check: Option<Script>,
+    pub names: PartNames,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Script {
+pub(crate) struct Script {
+    pub form: Form,
+    /// Further variables for its environment.
+    pub environment: Vec<(String, String)>,
+    /// The server or service whose ports it has on `localhost`.
+    pub part: Option<PartName>,
+    /// Without one, it has the files of the machine.
+    pub container: Option<Arc<Contained>>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Form {
     /// A program and its arguments.
     Words(Vec<OsString>),
-    /// A text for `sh`, with further variables for its environment.
-    Shell { text: String, environment: Vec<(String, String)> },
+    /// A text for `sh`.
+    Shell(String),
 }
 
 impl Script {
-    /// Returns a script of a system file that begins with further commands, in its first line.
+    /// Returns a text for `sh` that begins with further commands, in its first line.
     pub fn after(&self, prefix: &str) -> Script {
-        let Script::Shell { text, environment } = self else { unreachable!("a system file has only texts") };
-        Script::Shell { text: format!("{prefix}{text}"), environment: environment.clone() }
+        let Form::Shell(text) = &self.form else { unreachable!("only a text for a shell gets a prefix") };
+        Script { form: Form::Shell(format!("{prefix}{text}")), ..self.clone() }
+    }
+
+    /// Returns the command as one text, which is not meant for a shell.
+    pub fn text(&self) -> String {
+        match &self.form {
+            Form::Shell(text) => text.clone(),
+            Form::Words(words) => words.join(OsStr::new(" ")).to_string_lossy().into_owned(),
+        }
     }
 }
 
@@ -61,6 +84,10 @@ pub(crate) fn extended(name: &str, value: &str, earlier: impl FnOnce() -> String
     if pieces.len() == 1 { value.to_owned() } else { pieces.join(&earlier()) }
 }
 
+/// The time in which a database is created or filled. In virtual time, MySQL takes a second for each table, and has
+/// hundreds of its own.
+pub(crate) const TIME_FOR_DATABASE: Micros = Micros(1_200_000_000);
+
 /// A command that keeps running.
 #[derive(Clone, Debug)]
 pub(crate) struct Daemon {
@@ -86,7 +113,11 @@ pub(crate) struct Service {
 /// An entry of `with`.
 #[derive(Clone, Debug)]
 pub(crate) enum Companion {
-    Server(Daemon),
+    /// With `is_once`, the files that its first start leaves serve all seeds.
+    Server {
+        daemon: Daemon,
+        is_once: bool,
+    },
     /// A command that runs to its end. With `is_once`, what it leaves in the run's directory serves all seeds.
     SetUp {
         script: Script,
@@ -103,7 +134,13 @@ pub(crate) enum Companion {
 impl System {
     /// Returns the system that consists of one command.
     pub fn of_command(words: &[OsString]) -> System {
-        let daemon = Daemon { script: Script::Words(words.to_vec()), port: None, ready: None };
+        let script = Script {
+            form: Form::Words(words.to_vec()),
+            environment: Vec::new(),
+            part: None,
+            container: None,
+        };
+        let daemon = Daemon { script, port: None, ready: None };
         System { services: vec![Service { name: None, daemon }], ..System::default() }
     }
 
@@ -112,7 +149,7 @@ impl System {
         let mut scripts = Vec::new();
         for (_, entry) in &self.with {
             match entry {
-                Companion::Server(daemon) => scripts.extend(daemon.scripts()),
+                Companion::Server { daemon, .. } => scripts.extend(daemon.scripts()),
                 Companion::SetUp { script, .. } => scripts.push(script),
                 Companion::Served { .. } => {}
             }
@@ -125,9 +162,20 @@ impl System {
         self.services.iter().flat_map(|service| service.daemon.scripts()).chain(self.other_scripts())
     }
 
+    /// Returns the servers, and the services that have a name.
+    pub fn daemons(&self) -> impl Iterator<Item = (PartName, &Daemon)> {
+        let servers = self.with.iter().filter_map(|(name, entry)| match entry {
+            Companion::Server { daemon, .. } => Some((*name, daemon)),
+            Companion::SetUp { .. } | Companion::Served { .. } => None,
+        });
+        servers.chain(self.services.iter().filter_map(|service| Some((service.name?, &service.daemon))))
+    }
+
     /// Returns the number of entries of `with` up to the last one that runs once for all seeds.
     pub fn entries_until_once(&self) -> usize {
-        let is_once = |(_, entry): &(_, Companion)| matches!(entry, Companion::SetUp { is_once: true, .. });
+        let is_once = |(_, entry): &(_, Companion)| {
+            matches!(entry, Companion::SetUp { is_once: true, .. } | Companion::Server { is_once: true, .. })
+        };
         self.with.iter().rposition(is_once).map_or(0, |last| last + 1)
     }
 
@@ -136,10 +184,9 @@ impl System {
         let mut ports = Vec::new();
         for (name, entry) in &self.with {
             match entry {
-                Companion::Server(Daemon { port: Some(port), .. }) | Companion::Served { port, .. } => {
-                    ports.push((*name, *port))
-                }
-                Companion::Server(_) | Companion::SetUp { .. } => {}
+                Companion::Server { daemon: Daemon { port: Some(port), .. }, .. }
+                | Companion::Served { port, .. } => ports.push((*name, *port)),
+                Companion::Server { .. } | Companion::SetUp { .. } => {}
             }
         }
         ports.extend(self.services.iter().filter_map(|service| service.name.zip(service.daemon.port)));

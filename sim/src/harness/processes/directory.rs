@@ -1,6 +1,7 @@
 //! The temporary directory in which the programs of one run keep their files, and the template from which it may begin.
 
 use crate::host::copy_into;
+use crate::host::images::LAYERS;
 use simulator::base::programs::instance::InstanceId;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -61,19 +62,24 @@ impl Drop for RunDirectory {
     }
 }
 
-/// What the commands with `once` have left in the shared directory. It is removed with this value.
+/// What the commands with `once` have left in the shared directory and in the layers of images. It is removed with this value.
 pub(crate) struct Template(PathBuf);
 
 impl Template {
-    /// Takes the shared directory of a run. The name of the template begins with `prefix`.
+    const ENTRIES: [&str; 2] = [RunDirectory::SHARED, LAYERS];
+
+    /// Takes those directories of a run. The name of the template begins with `prefix`.
     pub fn take(run: &RunDirectory, prefix: &str) -> io::Result<Template> {
         let template = Template(tempfile::Builder::new().prefix(prefix).tempdir()?.keep());
-        std::fs::rename(run.path.join(RunDirectory::SHARED), template.0.join(RunDirectory::SHARED))?;
+        for name in Template::ENTRIES.into_iter().filter(|name| run.path.join(name).exists()) {
+            std::fs::rename(run.path.join(name), template.0.join(name))?;
+        }
         Ok(template)
     }
 
     pub(super) fn copy_to(&self, run: &RunDirectory) -> io::Result<()> {
-        copy_into(&self.0.join(RunDirectory::SHARED), &run.path)
+        let entries = Template::ENTRIES.into_iter().map(|name| self.0.join(name));
+        entries.filter(|entry| entry.exists()).try_for_each(|entry| copy_into(&entry, &run.path))
     }
 }
 

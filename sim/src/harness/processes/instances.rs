@@ -1,7 +1,7 @@
 //! The instances on a host: executes orders, and tells to which instance a connection or an event belongs.
 
 use super::output::Lines;
-use super::program::{Launch, LogFile, Program};
+use super::program::{Launch, LogFile, Particulars, Program};
 use crate::gateway::{Addresses, Gateway, Peer};
 use crate::harness::cluster::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
@@ -98,13 +98,12 @@ impl<'a> Instances<'a> {
     }
 
     fn container_of(&self, id: InstanceId) -> Container {
-        let services = &self.program.expect("an instance has a command").system.services;
+        let program = self.program.expect("an instance has a command");
+        let services = &program.system.services;
         let position =
             services.iter().position(|one| one.name == id.service).expect("an instance has a service");
-        Container {
-            number: position as u32 * u32::from(MOST_INSTANCES) + u32::from(id.number),
-            is_relayed: true,
-        }
+        let number = position as u32 * u32::from(MOST_INSTANCES) + u32::from(id.number);
+        program.container(number, &services[position].daemon.script, true)
     }
 
     fn start(&mut self, id: InstanceId, gateway: &mut Gateway<'_>) -> Result<(), Problem> {
@@ -141,10 +140,11 @@ impl<'a> Instances<'a> {
             .map_err(no_directory)?;
         let launch = Launch {
             script: &service.daemon.script,
-            values: vec![
-                ("{instance}", id.number.to_string()),
-                ("{instance-dir}", program.seen_path(&directory, gateway.host)),
-            ],
+            particulars: Particulars {
+                values: vec![("{instance}", id.number.to_string())],
+                entries: vec![("{instance-dir}", directory)],
+                ..Particulars::default()
+            },
             addresses: &instance.addresses,
             container,
             log: &LogFile {
@@ -188,8 +188,13 @@ impl<'a> Instances<'a> {
         self.owners.get(&process).copied()
     }
 
+    /// Returns the process of an instance that is running.
+    pub fn process_of(&self, id: InstanceId) -> Option<ProcessId> {
+        if let Process::Running(process) = self.all.get(&id)?.process { Some(process) } else { None }
+    }
+
     pub fn is_listening(&self, id: InstanceId, port: u16, host: &dyn Host) -> bool {
-        matches!(self.all.get(&id), Some(Instance { process: Process::Running(process), .. }) if host.is_listening(*process, port))
+        self.process_of(id).is_some_and(|process| host.is_listening(process, port))
     }
 
     pub fn is_killed(&self, id: InstanceId) -> bool {
@@ -219,8 +224,9 @@ impl<'a> Instances<'a> {
             ProcessEvent::Stalled(span) => {
                 vec![ServiceEvent::Stalls { instance: id, millis: span.as_millis() as u64 }]
             }
-            ProcessEvent::Refused { port } => {
-                let Some(peer) = gateway.peer_at(port) else { return Vec::new() };
+            ProcessEvent::UsesPool => vec![ServiceEvent::UsesNameOfCluster { instance: id }],
+            ProcessEvent::Refused(address) => {
+                let Some(peer) = gateway.peer_at(address) else { return Vec::new() };
                 let next_report = instance.next_refusals.entry(peer).or_default();
                 if now < *next_report {
                     return Vec::new();

@@ -1,12 +1,11 @@
 //! The processes of a system besides its instances: servers, and the commands that set up, feed, read and check.
 
 use super::instances::exit_of;
-use super::program::{Launch, LogFile, Program, last_lines};
-use super::script::Value;
+use super::program::{Launch, LogFile, Particulars, Program, last_lines};
 use crate::gateway::Gateway;
 use crate::harness::history::system::CommandFailure;
 use crate::harness::plan::system::Script;
-use crate::host::{Container, Host, ProcessEvent, ProcessId, Signal};
+use crate::host::{Host, ProcessEvent, ProcessId, Signal};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::Exit;
@@ -90,7 +89,7 @@ impl<'a> Jobs<'a> {
         &mut self,
         role: Role,
         script: &Script,
-        values: Vec<Value>,
+        particulars: Particulars,
         limit: Option<Micros>,
         now: Time,
         gateway: &mut Gateway<'_>,
@@ -103,11 +102,11 @@ impl<'a> Jobs<'a> {
         };
         let log = role.log();
         let log_start = self.length_of(&log);
-        let container = Container { number, is_relayed: matches!(role, Role::Feed(_)) };
+        let container = self.program.container(number, script, matches!(role, Role::Feed(_)));
         let addresses = gateway.addresses().clone();
         let process = self
             .program
-            .start(Launch { script, values, addresses: &addresses, container, log: &log }, gateway)?;
+            .start(Launch { script, particulars, addresses: &addresses, container, log: &log }, gateway)?;
         debug!("{} starts", log.owner);
         self.used_containers.insert(number);
         if let Role::Feed(feed) = role {

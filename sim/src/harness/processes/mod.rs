@@ -14,6 +14,6 @@ pub(super) use directory::{RunDirectory, Template};
 pub(super) use instances::Instances;
 pub(super) use jobs::{Job, Jobs, Role};
 pub(crate) use output::PRINTS;
-pub(super) use program::{LogFile, Output, Program};
+pub(super) use program::{LogFile, Output, Particulars, Program};
 pub(super) use script::command_for;
 pub(super) use supervision::Supervision;

@@ -2,12 +2,13 @@
 
 use super::directory::{RunDirectory, Template};
 use super::marks::Counter;
-use super::script::{Value, command_of};
+use super::script::{CAPTURE, Value, command_of, redirection};
 use crate::gateway::security::Users;
 use crate::gateway::{Addresses, Gateway};
 use crate::harness::history::{Mark, Printed};
-use crate::harness::plan::system::{Script, System};
-use crate::host::{Container, Host, ProcessId};
+use crate::harness::plan::system::{Form, Script, System};
+use crate::host::images::RUN_DIRECTORY;
+use crate::host::{Capture, Container, InImage, ProcessId};
 use kafka::time::Time;
 use simulator::base::programs::instance::InstanceId;
 use simulator::scenarios::problem::Problem;
@@ -17,7 +18,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::sync::Arc;
 use tempfile::{Builder, TempDir};
 
@@ -45,11 +46,22 @@ pub(crate) struct LogFile {
     pub name: String,
 }
 
+/// What differs between the starts of one script.
+#[derive(Default)]
+pub(crate) struct Particulars {
+    /// The placeholders besides `{dir}` and `{bootstrap}`.
+    pub values: Vec<Value>,
+    /// Further placeholders, each with the entry of the run's directory for whose path it stands.
+    pub entries: Vec<(&'static str, String)>,
+    pub capture: Option<Capture>,
+    /// A process with the same image, whose processes the script must see.
+    pub beside: Option<ProcessId>,
+}
+
 /// One start of a script.
 pub(crate) struct Launch<'a> {
     pub script: &'a Script,
-    /// The placeholders besides `{dir}` and `{bootstrap}`.
-    pub values: Vec<Value>,
+    pub particulars: Particulars,
     pub addresses: &'a Addresses,
     pub container: Container,
     pub log: &'a LogFile,
@@ -193,35 +205,91 @@ impl Program {
         })
     }
 
-    /// Returns the path at which the programs see an entry of the run's directory.
-    pub fn seen_path(&self, entry: &str, host: &dyn Host) -> String {
-        host.alias_of_directory().unwrap_or(self.data().path()).join(entry).to_string_lossy().into_owned()
+    /// Returns the container with a number, for a script.
+    pub fn container(&self, number: u32, script: &Script, is_relayed: bool) -> Container {
+        Container {
+            number,
+            is_relayed,
+            address: script.part.and_then(|part| self.system.names.address_of(part)),
+        }
     }
 
     /// # Errors
     /// If the command cannot be started.
     pub fn start(&self, launch: Launch<'_>, gateway: &mut Gateway<'_>) -> Result<ProcessId, Problem> {
-        let Launch { script, mut values, addresses, container, log } = launch;
-        values.push(("{dir}", self.seen_path(RunDirectory::SHARED, gateway.host)));
-        let mut command = command_of(script, &values, addresses, gateway.security);
-        command.stdin(Stdio::null());
-        if let Some(directory) = &self.system.directory {
-            command.current_dir(directory).env("PWD", directory);
+        let Launch { script, particulars, addresses, container, log } = launch;
+        let Particulars { mut values, mut entries, capture, beside } = particulars;
+        let mut script = Cow::Borrowed(script);
+        entries.push(("{dir}", RunDirectory::SHARED.to_owned()));
+        // An image may have no shell, so the host redirects its command.
+        if let Some(capture) = capture.as_ref().filter(|_| script.container.is_none()) {
+            entries.push((CAPTURE, capture.entry.clone()));
+            script = Cow::Owned(script.after(&redirection(capture)));
         }
+        let seen = match script.container {
+            Some(_) => Path::new(RUN_DIRECTORY),
+            None => gateway.host.alias_of_directory().unwrap_or(self.data().path()),
+        };
+        for (placeholder, entry) in entries {
+            values.push((placeholder, seen.join(entry).to_string_lossy().into_owned()));
+        }
+        let mut command = command_of(&script, &values, addresses, gateway.security);
+        command.stdin(Stdio::null());
         // Python buffers what it prints to a file, and a kill would lose it.
         if self.output == Output::Captured {
             command.env("PYTHONUNBUFFERED", "1");
+        }
+        self.containers.borrow_mut().insert(container.number, log.owner.clone());
+        let name = command.get_program().to_owned();
+        let Some(contained) = &script.container else {
+            self.prepare_for_machine(&mut command);
+            let started = self.open(log).and_then(|output| gateway.host.spawn(command, output, container));
+            return started.map_err(|error| {
+                Problem::new(format!("the command `{}` cannot be started: {error}", name.display()))
+            });
+        };
+        command.current_dir(&contained.directory);
+        let values = gateway.security.environment.iter().map(|(_, value)| PathBuf::from(value));
+        let start = InImage {
+            contained,
+            instance: log.instance.map_or(1, |instance| instance.number),
+            beside,
+            capture: capture.as_ref(),
+            shown_files: values.filter(|path| path.is_absolute() && path.is_file()).collect(),
+        };
+        let started = self.open(log).and_then(|output| {
+            gateway.host.spawn_in_image(
+                command,
+                output.expect("a system's output is captured"),
+                container,
+                start,
+            )
+        });
+        started.map_err(|error| {
+            let problem = Problem::new(format!(
+                "{}: `{}` cannot be started in its image: {error}",
+                log.owner,
+                name.display()
+            ));
+            match (&script.form, error.kind()) {
+                (Form::Shell(_), io::ErrorKind::NotFound) => {
+                    problem.help("a text needs `sh`; give a list of words as `command` or `ready`")
+                }
+                (Form::Words(_), io::ErrorKind::NotFound) => problem
+                    .help("the image lacks that file, or the interpreter or loader that the file names"),
+                _ => problem,
+            }
+        })
+    }
+
+    fn prepare_for_machine(&self, command: &mut Command) {
+        if let Some(directory) = &self.system.directory {
+            command.current_dir(directory).env("PWD", directory);
         }
         // `go test` would otherwise report the result of the first seed for all others.
         let own_flags = command.get_envs().find(|(name, _)| *name == "GOFLAGS").and_then(|(_, flags)| flags);
         let flags = own_flags.map(Into::into).or_else(|| std::env::var_os("GOFLAGS")).unwrap_or_default();
         command.env("GOFLAGS", format!("-count=1 {}", flags.display()).trim_end());
-        self.containers.borrow_mut().insert(container.number, log.owner.clone());
-        let name = command.get_program().to_owned();
-        let started = self.open(log).and_then(|output| gateway.host.spawn(command, output, container));
-        started.map_err(|error| {
-            Problem::new(format!("the command `{}` cannot be started: {error}", name.display()))
-        })
     }
 
     /// Opens a log, if the output is captured.

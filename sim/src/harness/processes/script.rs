@@ -3,12 +3,43 @@
 use super::quoting::{Quotes, open_quotes};
 use crate::gateway::Addresses;
 use crate::gateway::security::Security;
-use crate::harness::plan::system::{Script, extended};
+use crate::harness::plan::system::{Form, Script, extended};
+use crate::host::images::Contained;
+use crate::host::{Capture, Stream};
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
 /// A placeholder such as `{dir}`, with what it stands for.
 pub(super) type Value = (&'static str, String);
+
+/// The placeholder for the file of a [`Capture`].
+pub(super) const CAPTURE: &str = "{capture}";
+
+/// The unit of `ulimit -f`, in bytes.
+const BLOCK: u64 = 512;
+
+/// The `PATH` that Docker gives to an image without one.
+const USUAL_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// Returns the commands with which a shell writes one of its streams to the file of [`CAPTURE`].
+pub(super) fn redirection(capture: &Capture) -> String {
+    let limit = capture
+        .most_bytes
+        .map(|bytes| format!("ulimit -c 0; ulimit -f {} 2>/dev/null; ", bytes.div_ceil(BLOCK)));
+    let operator = match capture.stream {
+        Stream::Output => ">",
+        Stream::Errors => "2>",
+    };
+    format!("{}exec {operator}\"${}\"; ", limit.unwrap_or_default(), variable_of(CAPTURE))
+}
+
+/// Gives a command the variables of its image, which take precedence over those with which Trial helps it connect.
+fn add_variables_of_image(command: &mut Command, contained: &Contained) {
+    command
+        .env("PATH", USUAL_PATH)
+        .env("HOME", &contained.user.home)
+        .envs(contained.image.config.variables());
+}
 
 /// Returns the command `words`, with all that it needs to connect in its environment.
 pub(crate) fn command_for(words: &[OsString], addresses: &Addresses, security: &Security) -> Command {
@@ -84,20 +115,24 @@ pub(super) fn command_of(
     let first_broker = bootstrap.split(',').next().unwrap_or_default().to_owned();
     let of_cluster = [("{bootstrap}", bootstrap), ("{bootstrap:first}", first_broker)];
     let all = [values, &of_cluster].concat();
-    let (words, own) = match script {
-        Script::Words(words) => (words.iter().map(|word| in_word(word, &all)).collect(), &[][..]),
-        Script::Shell { text, environment } => {
-            (vec!["sh".into(), "-c".into(), in_shell_text(text, &all).into()], &environment[..])
+    let words = match &script.form {
+        Form::Words(words) => words.iter().map(|word| in_word(word, &all)).collect(),
+        Form::Shell(text) => {
+            let shell = if script.container.is_some() { "/bin/sh" } else { "sh" };
+            vec![shell.into(), "-c".into(), in_shell_text(text, &all).into()]
         }
     };
     let mut command = command_for(&words, addresses, security);
+    if let Some(contained) = &script.container {
+        add_variables_of_image(&mut command, contained);
+    }
     command.envs(all.iter().map(|(placeholder, value)| (variable_of(placeholder), value)));
-    for (name, value) in own {
+    for (name, value) in &script.environment {
         let earlier = || {
             let set =
                 command.get_envs().find(|(other, _)| *other == name.as_str()).and_then(|(_, value)| value);
             set.map(OsString::from)
-                .or_else(|| std::env::var_os(name))
+                .or_else(|| std::env::var_os(name).filter(|_| script.container.is_none()))
                 .unwrap_or_default()
                 .to_string_lossy()
                 .into_owned()

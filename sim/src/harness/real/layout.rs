@@ -41,7 +41,7 @@ impl From<kafka::ids::NodeId> for NodeId {
 
 impl NodeId {
     pub fn container(self) -> Container {
-        Container { number: self.0 as u32, is_relayed: true }
+        Container { number: self.0 as u32, is_relayed: true, address: None }
     }
 
     pub fn broker_port(self) -> u16 {

@@ -298,6 +298,9 @@ fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> 
         Input::Service(ServiceEvent::Refused { instance, .. }) => {
             format!("a connection of {instance} is refused")
         }
+        Input::Service(ServiceEvent::UsesNameOfCluster { instance }) => {
+            format!("{instance} connects to a name of Kafka")
+        }
         Input::Service(ServiceEvent::AdvancedLate(_)) => "a partition advances after a long wait".to_owned(),
         Input::Service(ServiceEvent::Slow(_)) => "the service's rate is compared with its input".to_owned(),
         Input::Service(ServiceEvent::Stalls { instance, .. }) => format!("{instance} stalls"),

@@ -137,6 +137,7 @@ impl<'a> Session<'a> {
             | ServiceEvent::Hindered(_)
             | ServiceEvent::LongestStall { .. }
             | ServiceEvent::Refused { .. }
+            | ServiceEvent::UsesNameOfCluster { .. }
             | ServiceEvent::Slow(_)
             | ServiceEvent::AdvancedLate(_)
             | ServiceEvent::Advanced(_) => {}

@@ -17,6 +17,7 @@ use crate::harness::processes::{Instances, Jobs, Program};
 use crate::host::{Clock, ConnectionId, ProcessEvent, ProcessId};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
+use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::Dataset;
@@ -91,17 +92,24 @@ enum Start<'a> {
     Nothing,
 }
 
-/// Opens the ports of the stubs and registries, and declares those of the programs.
+/// Sets the names of the parts, opens the ports of the stubs and registries, and declares those of the programs.
 ///
 /// # Errors
 /// If a port is in use.
 pub(crate) fn open_ports(system: &System, gateway: &mut Gateway<'_>) -> Result<(), Problem> {
+    let names = system.names.for_host(gateway.sockets_of_brokers());
+    gateway
+        .host
+        .set_names(names)
+        .map_err(|error| Problem::new(format!("the names cannot be set: {error}")))?;
     for (name, port) in system.ports() {
+        let address = match gateway.host.clock() {
+            Clock::Virtual => system.names.socket_of(name, port),
+            Clock::Real => SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port),
+        };
         let opened = match system.with.iter().find(|(own, _)| *own == name) {
-            Some((_, Companion::Served { served, .. })) => {
-                gateway.serve(name, SocketAddr::new(Ipv4Addr::LOCALHOST.into(), port), served.clone())
-            }
-            _ => gateway.declare(name, port),
+            Some((_, Companion::Served { served, .. })) => gateway.serve(name, address, served.clone()),
+            _ => gateway.declare(name, address),
         };
         opened.map_err(|error| {
             Problem::new(format!("the port {port} of {name} cannot be used: {error}"))
@@ -322,11 +330,10 @@ impl Parts<'_> {
             Start::Servers if self.servers.are_ready() => {
                 debug!("the servers are ready, and the set-up commands have ended");
                 turn.events.push(SystemEvent::Reached(Stage::Prepared));
-                let waiting = self
-                    .system
-                    .services
-                    .iter()
-                    .filter_map(|one| Some((one, Readiness::new(one.name?, turn.now))));
+                let waiting =
+                    self.system.services.iter().filter_map(|one| {
+                        Some((one, Readiness::new(one.name?, turn.now, turn.plan.catch_up)))
+                    });
                 self.start = Start::Services(waiting.collect());
             }
             Start::Services(waiting) => {
@@ -364,7 +371,8 @@ fn is_ready(
     let own = turn.plan.instances.iter().filter(|instance| instance.service == service.name);
     let mut ports = own.filter_map(|instance| Some((*instance, service.daemon.port?)));
     let closed = ports.find(|(instance, port)| !instances.is_listening(*instance, *port, turn.gateway.host));
-    match (readiness.proceed(closed.is_none(), service.daemon.ready.as_ref(), turn)?, closed) {
+    let first = instances.process_of(InstanceId { service: service.name, number: 1 });
+    match (readiness.proceed(closed.is_none(), service.daemon.ready.as_ref(), first, turn)?, closed) {
         (Progress::Waiting, _) => Ok(false),
         (Progress::NeverListened, Some((instance, port))) => {
             Err(Halt::Ends(Ending::NeverListened { instance, port }))

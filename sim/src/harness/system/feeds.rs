@@ -5,14 +5,14 @@ use crate::harness::checks::after::is_accepted_again;
 use crate::harness::cluster::SystemEvent;
 use crate::harness::plan::system::{Script, System};
 use crate::harness::plan::{ServicePlan, longest_stall};
-use crate::harness::processes::{Job, Role};
+use crate::harness::processes::{Job, Particulars, Role};
+use crate::host::{Capture, Stream};
 use kafka::time::{Micros, Time, Timestamp};
 use simulator::base::iso_date;
 use simulator::base::programs::system::Round;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
 use simulator::scenarios::verbs::outline::FeedOutline;
-use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 
@@ -243,13 +243,11 @@ impl<'a> Feed<'a> {
         let id = self.outline.id(self.position, self.next);
         let mut values = vec![("{id}", id.clone()), ("{number}", self.next.to_string())];
         values.extend(iso_date::placeholders(Timestamp(turn.gateway.host.date())));
-        let mut script = Cow::Borrowed(self.script);
-        if turn.plan.place_of_ids(feed).is_some() {
-            // Several calls run at once, so their common log would not show which has printed an id.
-            values.push(("{response}", turn.jobs.program.seen_path(&response_file(&id), turn.gateway.host)));
-            script = Cow::Owned(self.script.after("exec >\"$TRIAL_RESPONSE\"; "));
-        }
-        let job = turn.start(Role::Feed(feed), &script, values, Some(LONGEST_CALL))?;
+        // Several calls run at once, so their common log would not show which has printed an id.
+        let capture = Capture { stream: Stream::Output, entry: response_file(&id), most_bytes: None };
+        let capture = turn.plan.place_of_ids(feed).map(|_| capture);
+        let particulars = Particulars { values, capture, ..Particulars::default() };
+        let job = turn.start(Role::Feed(feed), self.script, particulars, Some(LONGEST_CALL))?;
         turn.events.push(SystemEvent::Calls { feed, id: id.as_str().into() });
         self.running.push((id.into(), job));
         self.next += 1;

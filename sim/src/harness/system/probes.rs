@@ -6,7 +6,8 @@ use crate::harness::checks::{accepted, sent};
 use crate::harness::cluster::SystemEvent;
 use crate::harness::history::system::{CommandFailure, Item, Reading};
 use crate::harness::plan::system::{Script, System};
-use crate::harness::processes::{Job, Role};
+use crate::harness::processes::{Job, Particulars, Role};
+use crate::host::{Capture, Stream};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
@@ -19,9 +20,6 @@ use std::io::Read;
 const ACCEPTED: &str = "accepted";
 const PRINTED: &str = "store";
 const ERRORS: &str = "errors";
-
-/// The unit of `ulimit -f`, in bytes.
-const BLOCK: u64 = 512;
 
 /// How often the command of a store may fail in a row, and the time between its attempts.
 const MOST_ATTEMPTS: u32 = 3;
@@ -56,11 +54,6 @@ pub(super) struct Probes<'a> {
     ids_before_feed: BTreeMap<PartName, BTreeSet<Box<str>>>,
     /// When the last command of each store that has succeeded was started.
     read_at: BTreeMap<PartName, Time>,
-}
-
-fn text_of(script: &Script) -> &str {
-    let Script::Shell { text, .. } = script else { unreachable!("a store or a check is in a system file") };
-    text
 }
 
 fn cannot_use(entry: &str) -> impl FnOnce(std::io::Error) -> Problem {
@@ -145,23 +138,20 @@ impl<'a> Probes<'a> {
         let ids: String =
             listed(turn.plan, &turn.observed.logs).into_iter().flat_map(|id| [id, "\n"]).collect();
         std::fs::write(program.data().path().join(ACCEPTED), ids).map_err(cannot_use(ACCEPTED))?;
-        let mut values = vec![("{accepted}", program.seen_path(ACCEPTED, turn.gateway.host))];
-        let limit = Some(turn.plan.catch_up);
-        let (placeholder, entry, prefix) = if role == Role::Check {
-            ("{errors}", ERRORS, "exec 2>\"$TRIAL_ERRORS\"; ".to_owned())
+        let (stream, entry, most_bytes) = if role == Role::Check {
+            (Stream::Errors, ERRORS, None)
         } else {
             // In virtual time, a command that prints without end would not even reach its time limit.
-            let blocks = MOST_BYTES / BLOCK + 1;
-            (
-                "{store}",
-                PRINTED,
-                format!("ulimit -c 0; ulimit -f {blocks} 2>/dev/null; exec >\"$TRIAL_STORE\"; "),
-            )
+            (Stream::Output, PRINTED, Some(MOST_BYTES + 1))
         };
-        // A shell that cannot parse its first line does not execute the prefix.
+        // A shell that cannot parse its first line does not create the file.
         std::fs::write(program.data().path().join(entry), "").map_err(cannot_use(entry))?;
-        values.push((placeholder, program.seen_path(entry, turn.gateway.host)));
-        turn.start(role, &script.after(&prefix), values, limit)
+        let particulars = Particulars {
+            entries: vec![("{accepted}", ACCEPTED.to_owned())],
+            capture: Some(Capture { stream, entry: entry.to_owned(), most_bytes }),
+            ..Particulars::default()
+        };
+        turn.start(role, script, particulars, Some(turn.plan.catch_up))
     }
 
     fn on_checked(
@@ -221,7 +211,7 @@ impl<'a> Probes<'a> {
         }
         let lines_before_feed = self.lines_before_feed.get(&store).copied().unwrap_or(0);
         let reading =
-            output.reading(text_of(script), turn.jobs.output(job, turn.gateway), lines_before_feed, users);
+            output.reading(&script.text(), turn.jobs.output(job, turn.gateway), lines_before_feed, users);
         let printed = (lines, reading);
         let unchanged_at = self.read_at.insert(store, self.job_began).unwrap_or(Time::ZERO);
         if self.last_output.get(&store) != Some(&printed) {

@@ -3,7 +3,8 @@
 use super::turn::{Halt, Turn};
 use crate::harness::history::system::CommandFailure;
 use crate::harness::plan::system::Script;
-use crate::harness::processes::{Job, Role};
+use crate::harness::processes::{Job, Particulars, Role};
+use crate::host::ProcessId;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::words::Span;
@@ -14,6 +15,8 @@ const INTERVAL: Micros = Micros(100_000);
 pub(super) struct Readiness {
     name: PartName,
     since: Time,
+    /// The time in which the daemon must be ready.
+    pub limit: Micros,
     /// When the `ready` command may run again, and how it has failed the last time.
     next_attempt: Time,
     last_failure: Option<CommandFailure>,
@@ -28,18 +31,19 @@ pub(super) enum Progress {
 }
 
 impl Readiness {
-    pub fn new(name: PartName, now: Time) -> Readiness {
-        Readiness { name, since: now, next_attempt: now, last_failure: None, job: None }
+    pub fn new(name: PartName, now: Time, limit: Micros) -> Readiness {
+        Readiness { name, since: now, limit, next_attempt: now, last_failure: None, job: None }
     }
 
-    /// `is_listening` is true for a daemon without a port.
+    /// `is_listening` is true for a daemon without a port. In an image, the `ready` command sees the daemon's `process`.
     pub fn proceed(
         &mut self,
         is_listening: bool,
         ready: Option<&Script>,
+        process: Option<ProcessId>,
         turn: &mut Turn<'_, '_>,
     ) -> Result<Progress, Halt> {
-        let limit = turn.plan.catch_up;
+        let limit = self.limit;
         if let Some(job) = &self.job {
             match turn.result(job) {
                 None => return Ok(Progress::Waiting),
@@ -62,7 +66,8 @@ impl Readiness {
             _ if !is_listening => turn.due = turn.due.min(turn.now + INTERVAL),
             None => return Ok(Progress::Ready),
             Some(script) if turn.has_reached(self.next_attempt) => {
-                self.job = Some(turn.start(Role::Ready(self.name), script, Vec::new(), Some(limit))?);
+                let particulars = Particulars { beside: process, ..Particulars::default() };
+                self.job = Some(turn.start(Role::Ready(self.name), script, particulars, Some(limit))?);
             }
             Some(_) => {}
         }

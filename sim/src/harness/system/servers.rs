@@ -5,8 +5,8 @@ use super::turn::{Halt, Turn};
 use crate::gateway::{Gateway, Message};
 use crate::harness::cluster::SystemEvent;
 use crate::harness::history::printed_errors::is_error;
-use crate::harness::plan::system::{Companion, Daemon};
-use crate::harness::processes::{Job, Jobs, Role};
+use crate::harness::plan::system::{Companion, Daemon, TIME_FOR_DATABASE};
+use crate::harness::processes::{Job, Jobs, Particulars, Role};
 use crate::host::Signal;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
@@ -29,6 +29,7 @@ struct SystemServer<'a> {
     name: PartName,
     position: u32,
     daemon: &'a Daemon,
+    time_to_start: Micros,
     state: State,
 }
 
@@ -44,8 +45,9 @@ impl SystemServer<'_> {
             && turn.has_reached(until)
         {
             let role = Role::Server { name: self.name, position: self.position };
-            let job = turn.start(role, &self.daemon.script, Vec::new(), None)?;
-            self.state = State::Starting(job, Box::new(Readiness::new(self.name, turn.now)));
+            let job = turn.start(role, &self.daemon.script, Particulars::default(), None)?;
+            self.state =
+                State::Starting(job, Box::new(Readiness::new(self.name, turn.now, self.time_to_start)));
         }
         if let State::Starting(job, _) | State::Up(job) = &self.state
             && let Some(result) = turn.result(job)
@@ -55,11 +57,11 @@ impl SystemServer<'_> {
         let State::Starting(job, readiness) = &mut self.state else { return Ok(()) };
         let port = self.daemon.port;
         let is_listening = port.is_none_or(|port| turn.gateway.host.is_listening(job.process, port));
-        match readiness.proceed(is_listening, self.daemon.ready.as_ref(), turn)? {
+        match readiness.proceed(is_listening, self.daemon.ready.as_ref(), Some(job.process), turn)? {
             Progress::Waiting => {}
             Progress::NeverListened => {
                 let what = port.map_or("become ready".to_owned(), |port| format!("listen on port {port}"));
-                let predicate = format!("did not {what} in {}", Span(turn.plan.catch_up));
+                let predicate = format!("did not {what} in {}", Span(readiness.limit));
                 return Err(turn.jobs.failure(job, &predicate, turn.gateway).into());
             }
             Progress::Ready => {
@@ -102,19 +104,23 @@ impl<'a> Servers<'a> {
                 return Ok(());
             };
             match entry {
-                Companion::Server(daemon) => {
+                Companion::Server { daemon, is_once } => {
+                    let creates_files = *is_once && !turn.jobs.program.is_prepared;
+                    let least_time = if creates_files { TIME_FOR_DATABASE } else { Micros::ZERO };
                     let state = State::Down { until: turn.now };
                     self.started.push(SystemServer {
                         name: *name,
                         position: self.next as u32,
                         daemon,
+                        time_to_start: turn.plan.catch_up.max(least_time),
                         state,
                     });
                 }
                 Companion::SetUp { is_once: true, .. } if turn.jobs.program.is_prepared => {}
                 Companion::SetUp { script, least_time, .. } => {
                     let limit = turn.plan.catch_up.max(*least_time);
-                    self.set_up = Some(turn.start(Role::SetUp(*name), script, Vec::new(), Some(limit))?);
+                    self.set_up =
+                        Some(turn.start(Role::SetUp(*name), script, Particulars::default(), Some(limit))?);
                 }
                 Companion::Served { .. } => {}
             }

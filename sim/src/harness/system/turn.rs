@@ -6,7 +6,7 @@ use crate::harness::history::system::CommandFailure;
 use crate::harness::history::{Ending, Observations};
 use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::Script;
-use crate::harness::processes::{Job, Jobs, Role};
+use crate::harness::processes::{Job, Jobs, Particulars, Role};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::client_timeouts::ClientTimeouts;
 use simulator::scenarios::problem::Problem;
@@ -58,10 +58,10 @@ impl Turn<'_, '_> {
         &mut self,
         role: Role,
         script: &Script,
-        values: Vec<(&'static str, String)>,
+        particulars: Particulars,
         limit: Option<Micros>,
     ) -> Result<Job, Problem> {
-        let job = self.jobs.start(role, script, values, limit, self.now, self.gateway)?;
+        let job = self.jobs.start(role, script, particulars, limit, self.now, self.gateway)?;
         self.due = self.due.min(job.deadline());
         Ok(job)
     }

@@ -1,9 +1,10 @@
 //! Reads the entries of `feed`, with their samples.
 
+use super::commands::Entry;
 use super::file::Feed;
 use super::node::Node;
 use crate::formats::samples;
-use crate::harness::plan::system::Script;
+use crate::harness::plan::system::{Script, System};
 use simulator::base::markers::{LENGTHS, UUID_LENGTH};
 use simulator::base::part_name::PartName;
 use simulator::observers::checkers::accounts::external::{RecordId, field_of};
@@ -26,8 +27,9 @@ pub(super) fn read(
     feed: &Feed,
     rate: Option<u32>,
     node: Node<'_>,
+    system: &System,
 ) -> Result<(FeedOutline, Option<Script>), Problem> {
-    let usual = if feed.run.is_some() { RATE_OF_COMMAND } else { RATE_OF_TOPIC };
+    let usual = if node.has_command() { RATE_OF_COMMAND } else { RATE_OF_TOPIC };
     if feed.rate.is_some_and(|rate| !(LOWEST_RATE..=HIGHEST_RATE.into()).contains(&rate)) {
         return Err(node
             .at("rate")
@@ -35,11 +37,13 @@ pub(super) fn read(
     }
     let rate = rate.map(f64::from).or(feed.rate).unwrap_or(usual);
     let mut numeric = feed.numeric;
-    if let Some(run) = &feed.run {
-        node.allow("a feed with a command", &["run", "env", "env_file", "directory", "numeric", "rate"])?;
+    if node.has_command() {
+        node.allow_with_command("a feed with a command", &["numeric", "rate"])?;
+        let owner = Path::new("feed").join(name.text());
+        let command = Entry { node, run: feed.run.as_deref(), env: &feed.env, owner, part: None };
         return Ok((
             FeedOutline { name, rate, numeric, records: None },
-            Some(node.judged_script(run, &feed.env)?),
+            Some(command.judged_script(system)?),
         ));
     }
     let mut records = FedRecords {

@@ -1,17 +1,71 @@
 //! The keys of a system file. Their comments are the descriptions in its JSON Schema.
 //!
-//! `node` reads `env_file` and `directory`, which all commands have, from the tree. `reading` does so for `topics`.
+//! A field whose name begins with `_` is read from the tree instead, which has the line of each part of its value.
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
-use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
 use simulator::scenarios::words::Table;
 use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
 
-/// A system for `trial test --system`. Each command runs through `sh`, in the directory of this file.
+/// Declares a struct that has the keys of every command besides its own. Serde cannot flatten another struct into one
+/// that refuses unknown keys.
+macro_rules! with_command {
+    ($(#[$attribute:meta])* $name:ident { $($fields:tt)* }) => {
+        $(#[$attribute])*
+        #[serde(deny_unknown_fields)]
+        pub(super) struct $name {
+            /// The command, as a text for `sh`. That of a server or a service must stay in the foreground.
+            pub run: Option<String>,
+            /// An image that Docker or Podman has, or the path of a saved archive or an OCI layout. `PATH:NAME` selects
+            /// one of several.
+            #[serde(rename = "image")]
+            pub _image: Option<String>,
+            /// The words that replace the image's CMD. No shell reads them.
+            #[serde(default, rename = "command")]
+            #[schemars(schema_with = "one_or_more")]
+            pub _command: Vec<String>,
+            /// The words that replace the image's ENTRYPOINT, and with it its CMD.
+            #[serde(default, rename = "entrypoint")]
+            #[schemars(schema_with = "one_or_more")]
+            pub _entrypoint: Vec<String>,
+            /// The volumes of the image, as in Compose: `NAME:/TARGET`, `./PATH:/TARGET` or `/TARGET`, and perhaps
+            /// `:ro`. No run changes a `PATH`.
+            #[serde(default, rename = "volumes")]
+            #[schemars(schema_with = "one_or_more")]
+            pub _volumes: Vec<String>,
+            /// The directories of the image that are empty at each start.
+            #[serde(default, rename = "tmpfs")]
+            #[schemars(schema_with = "one_or_more")]
+            pub _tmpfs: Vec<String>,
+            /// In an image, `USER` or `USER:GROUP`. For a database, the user who may do everything, by default
+            /// `postgres` or `root`.
+            #[serde(rename = "user")]
+            pub _user: Option<String>,
+            /// The working directory. Default: that of this file, or that of the image.
+            #[serde(rename = "directory")]
+            pub _directory: Option<String>,
+            /// Variables for its commands.
+            #[serde(default)]
+            pub env: Environment,
+            /// Files with further variables, in the format of Compose. `env` takes precedence.
+            #[serde(default, rename = "env_file")]
+            #[schemars(schema_with = "files")]
+            pub _env_file: Option<IgnoredAny>,
+            /// Env files with the values for each `${NAME}` in this entry, which is then read as Compose would read it.
+            /// A variable that they lack comes from your shell.
+            #[serde(default, rename = "interpolate")]
+            #[schemars(schema_with = "one_or_more")]
+            pub _interpolate: Vec<String>,
+            $($fields)*
+        }
+    };
+}
+
+/// A system for `trial test --system`.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(title = "A system for Trial", extend("patternProperties" = { "^x-": {} }))]
@@ -21,13 +75,16 @@ pub(super) struct SystemFile {
     pub _schema: Option<String>,
     /// The Kafka release, such as `3.9`, unless `--era` or a scenario file names one. Default: the newest.
     pub era: Option<Scalar>,
+    /// The names and the settings of Trial's cluster.
+    #[serde(default)]
+    pub kafka: Kafka,
     /// Variables for all commands.
     #[serde(default)]
     pub env: Environment,
-    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
+    /// Files with further variables, in the format of Compose. `env` takes precedence.
     #[serde(default, rename = "env_file")]
-    #[schemars(schema_with = "one_or_more")]
-    pub _env_file: Vec<String>,
+    #[schemars(schema_with = "files")]
+    pub _env_file: Option<IgnoredAny>,
     /// The servers, set-up commands, stubs and registries, in the order in which they start.
     #[serde(default)]
     pub with: Table<TextOr<Companion>>,
@@ -55,7 +112,25 @@ pub(super) struct SystemFile {
     #[serde(default)]
     #[schemars(schema_with = "topics")]
     #[serde(rename = "topics")]
-    pub _topics: Option<serde::de::IgnoredAny>,
+    pub _topics: Option<IgnoredAny>,
+}
+
+/// Trial's cluster.
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Kafka {
+    /// The host names besides `kafka`. In virtual time, each of their ports leads to a broker that is running.
+    #[serde(default, rename = "names")]
+    #[schemars(schema_with = "one_or_more")]
+    pub _names: Vec<String>,
+    /// The ports of `localhost` that do so too.
+    #[serde(default, rename = "publish")]
+    #[schemars(schema_with = "ports")]
+    pub _publish: Vec<String>,
+    /// The settings of all brokers, unless `--set` or a scenario file has them. `num.partitions` also applies to the
+    /// topics that Trial creates.
+    #[serde(default)]
+    pub settings: Table<Scalar>,
 }
 
 /// The records of a topic that meet some conditions.
@@ -71,72 +146,77 @@ pub(super) struct Selection {
 
 pub(super) type Environment = Table<Scalar>;
 
-/// One of a server (`run` with `port` or `ready`), a set-up command (`run` alone), a database, a `stub` and a
-/// `registry`.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Companion {
-    /// The command. A server must stay in the foreground.
-    pub run: Option<String>,
-    /// Variables for `run` and `ready`.
-    #[serde(default)]
-    pub env: Environment,
-    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
-    #[serde(default, rename = "env_file")]
-    #[schemars(schema_with = "one_or_more")]
-    pub _env_file: Vec<String>,
-    /// The working directory. Default: that of this file.
-    #[serde(rename = "directory")]
-    pub _directory: Option<String>,
-    /// The port of a server. Trial waits until it listens, and injects faults there.
-    pub port: Option<u16>,
-    /// A command that succeeds as soon as the server can be used.
-    pub ready: Option<String>,
-    /// If true, faults may kill and restart the server.
-    #[serde(default)]
-    pub killable: bool,
-    /// If true, the set-up command runs once, and each seed gets a copy of `{dir}`.
-    #[serde(default)]
-    pub once: bool,
-    /// The port of a PostgreSQL server, which accepts any password.
-    pub postgres: Option<u16>,
-    /// The port of a MySQL server. Without MySQL, MariaDB is used.
-    pub mysql: Option<u16>,
-    /// The port of a MariaDB server. Without MariaDB, MySQL is used.
-    pub mariadb: Option<u16>,
-    /// The port of a Redis or Valkey server.
-    pub redis: Option<u16>,
-    /// The port of a MongoDB server, which has no users.
-    pub mongodb: Option<u16>,
-    /// The databases that are created. `init` runs in the first.
-    #[serde(default)]
-    #[schemars(schema_with = "one_or_more")]
-    pub database: Vec<String>,
-    /// The user who may do everything. Default: `postgres` or `root`.
-    pub user: Option<String>,
-    /// The password for MySQL, MariaDB or Redis. Default: none.
-    pub password: Option<Scalar>,
-    /// The password of `root` in MySQL or MariaDB, if that user is needed besides `user`.
-    pub root_password: Option<Scalar>,
-    /// The scripts that fill the database, or directories with such scripts.
-    #[serde(default)]
-    #[schemars(schema_with = "one_or_more")]
-    pub init: Vec<String>,
-    /// Further arguments of the database's server.
-    pub options: Option<String>,
-    /// The port of an HTTP stub.
-    pub stub: Option<u16>,
-    /// The stub's answer for each route, such as `POST /charges`. Default: `{}` for every request.
-    #[serde(default)]
-    pub answers: Table<TextOr<Answer>>,
-    /// The part of a request by which the stub recognizes a retry: `header:NAME` or `json:FIELD`. Default:
-    /// `header:Idempotency-Key`.
-    pub idempotency_key: Option<String>,
-    /// The port of a Schema Registry.
-    pub registry: Option<u16>,
-    /// The file with the first schema of each subject. The schemas get the ids 1, 2 and so on.
-    #[serde(default)]
-    pub schemas: Table<String>,
+with_command! {
+    /// One of a server (`run` or `image`, with `port` or `ready`), a set-up command (without those), a database, a
+    /// `stub` and a `registry`.
+    #[derive(Default, Deserialize, JsonSchema)]
+    Companion {
+        /// The port of a server. Trial waits until it listens, and injects faults there.
+        pub port: Option<u16>,
+        /// A command that succeeds as soon as the server can be used: a text for `sh`, or a list of words.
+        #[serde(default, rename = "ready")]
+        #[schemars(schema_with = "one_or_more")]
+        pub _ready: Vec<String>,
+        /// Further host names. In virtual time, these and the entry's own name lead to its ports.
+        #[serde(default, rename = "names")]
+        #[schemars(schema_with = "one_or_more")]
+        pub _names: Vec<String>,
+        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have the
+        /// same `port`.
+        #[serde(default, rename = "publish")]
+        #[schemars(schema_with = "ports")]
+        pub _publish: Vec<String>,
+        /// The host name in an image. Default: the entry's name with the number of the instance.
+        #[serde(rename = "hostname")]
+        pub _hostname: Option<String>,
+        /// A server or a service with an image. The command has its files and variables, as with `docker compose exec`.
+        #[serde(rename = "in")]
+        pub _in: Option<String>,
+        /// If true, faults may kill and restart the server.
+        #[serde(default)]
+        pub killable: bool,
+        /// If true, the set-up command or the server's first start happens once. Each seed gets a copy of `{dir}`, and
+        /// of the files and volumes of the images.
+        #[serde(default)]
+        pub once: bool,
+        /// The port of a PostgreSQL server, which accepts any password.
+        pub postgres: Option<u16>,
+        /// The port of a MySQL server. Without MySQL, MariaDB is used.
+        pub mysql: Option<u16>,
+        /// The port of a MariaDB server. Without MariaDB, MySQL is used.
+        pub mariadb: Option<u16>,
+        /// The port of a Redis or Valkey server.
+        pub redis: Option<u16>,
+        /// The port of a MongoDB server, which has no users.
+        pub mongodb: Option<u16>,
+        /// The databases that are created. `init` runs in the first.
+        #[serde(default)]
+        #[schemars(schema_with = "one_or_more")]
+        pub database: Vec<String>,
+        /// The password for MySQL, MariaDB or Redis. Default: none.
+        pub password: Option<Scalar>,
+        /// The password of `root` in MySQL or MariaDB, if that user is needed besides `user`.
+        pub root_password: Option<Scalar>,
+        /// The scripts that fill the database, or directories with such scripts.
+        #[serde(default)]
+        #[schemars(schema_with = "one_or_more")]
+        pub init: Vec<String>,
+        /// Further arguments of the database's server.
+        pub options: Option<String>,
+        /// The port of an HTTP stub.
+        pub stub: Option<u16>,
+        /// The stub's answer for each route, such as `POST /charges`. Default: `{}` for every request.
+        #[serde(default)]
+        pub answers: Table<TextOr<Answer>>,
+        /// The part of a request by which the stub recognizes a retry: `header:NAME` or `json:FIELD`. Default:
+        /// `header:Idempotency-Key`.
+        pub idempotency_key: Option<String>,
+        /// The port of a Schema Registry.
+        pub registry: Option<u16>,
+        /// The file with the first schema of each subject. The schemas get the ids 1, 2 and so on.
+        #[serde(default)]
+        pub schemas: Table<String>,
+    }
 }
 
 /// The response of a stub.
@@ -153,68 +233,64 @@ pub(super) struct Answer {
     pub headers: Table<Scalar>,
 }
 
-/// A program under test.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Service {
-    /// The command of one instance.
-    pub run: String,
-    /// Variables for `run` and `ready`.
-    #[serde(default)]
-    pub env: Environment,
-    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
-    #[serde(default, rename = "env_file")]
-    #[schemars(schema_with = "one_or_more")]
-    pub _env_file: Vec<String>,
-    /// The working directory. Default: that of this file.
-    #[serde(rename = "directory")]
-    pub _directory: Option<String>,
-    /// The number of copies. Default: 1.
-    pub instances: Option<u16>,
-    /// The port on which all copies listen. The feed waits for it, and Trial injects faults there.
-    pub port: Option<u16>,
-    /// A command that must succeed before the feed begins.
-    pub ready: Option<String>,
+with_command! {
+    /// A program under test. It has `run` or `image`.
+    #[derive(Default, Deserialize, JsonSchema)]
+    Service {
+        /// The number of copies. Default: 1.
+        pub instances: Option<u16>,
+        /// The port on which all copies listen. The feed waits for it, and Trial injects faults there.
+        pub port: Option<u16>,
+        /// A command that must succeed before the feed begins: a text for `sh`, or a list of words.
+        #[serde(default, rename = "ready")]
+        #[schemars(schema_with = "one_or_more")]
+        pub _ready: Vec<String>,
+        /// Further host names. In virtual time, these and the entry's own name lead to its ports.
+        #[serde(default, rename = "names")]
+        #[schemars(schema_with = "one_or_more")]
+        pub _names: Vec<String>,
+        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have the
+        /// same `port`.
+        #[serde(default, rename = "publish")]
+        #[schemars(schema_with = "ports")]
+        pub _publish: Vec<String>,
+        /// The host name in an image. Default: the entry's name with the number of the instance.
+        #[serde(rename = "hostname")]
+        pub _hostname: Option<String>,
+    }
 }
 
-/// A source of ids. In its templates, `{id}`, `{number}`, `{now}`, `{now:iso}` and `{now:date}` are replaced.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Feed {
-    /// The ids per second. Default: 10 for a topic, and 2 for a command.
-    pub rate: Option<f64>,
-    /// If true, the ids are numbers of ten digits. A whole template can then be `{id:int32}` or `{id:int64}`.
-    #[serde(default)]
-    pub numeric: bool,
-    /// A command that is run for each id. With exit code 0, the id is accepted.
-    pub run: Option<String>,
-    /// Variables for `run`.
-    #[serde(default)]
-    pub env: Environment,
-    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
-    #[serde(default, rename = "env_file")]
-    #[schemars(schema_with = "one_or_more")]
-    pub _env_file: Vec<String>,
-    /// The working directory. Default: that of this file.
-    #[serde(rename = "directory")]
-    pub _directory: Option<String>,
-    /// Default: the name of the feed.
-    pub topic: Option<String>,
-    /// The template of the keys. With `null`, the records have none.
-    #[serde(default = "only_id")]
-    #[schemars(!default)]
-    pub key: Option<Scalar>,
-    /// The template of the values, or several that are used in turn. Default: `{"id":"{id}"}`.
-    #[serde(default)]
-    #[schemars(schema_with = "one_or_more")]
-    pub value: Vec<String>,
-    /// The template of each header.
-    #[serde(default)]
-    pub headers: Table<Scalar>,
-    /// A file with the value of one real record, or with a template on each line.
-    pub sample: Option<String>,
-    /// The text in `sample` that Trial replaces by an id.
-    pub id: Option<Scalar>,
+with_command! {
+    /// A source of ids: records for a topic, or a command that accepts an id with exit code 0. In its templates,
+    /// `{id}`, `{number}`, `{now}`, `{now:iso}` and `{now:date}` are replaced.
+    #[derive(Default, Deserialize, JsonSchema)]
+    Feed {
+        /// The ids per second. Default: 10 for a topic, and 2 for a command.
+        pub rate: Option<f64>,
+        /// If true, the ids are numbers of ten digits. A whole template can then be `{id:int32}` or `{id:int64}`.
+        #[serde(default)]
+        pub numeric: bool,
+        /// A server or a service with an image. The command has its files and variables, as with `docker compose exec`.
+        #[serde(rename = "in")]
+        pub _in: Option<String>,
+        /// Default: the name of the feed.
+        pub topic: Option<String>,
+        /// The template of the keys. With `null`, the records have none.
+        #[serde(default = "only_id")]
+        #[schemars(!default)]
+        pub key: Option<Scalar>,
+        /// The template of the values, or several that are used in turn. Default: `{"id":"{id}"}`.
+        #[serde(default)]
+        #[schemars(schema_with = "one_or_more")]
+        pub value: Vec<String>,
+        /// The template of each header.
+        #[serde(default)]
+        pub headers: Table<Scalar>,
+        /// A file with the value of one real record, or with a template on each line.
+        pub sample: Option<String>,
+        /// The text in `sample` that Trial replaces by an id.
+        pub id: Option<Scalar>,
+    }
 }
 
 fn only_id() -> Option<Scalar> {
@@ -233,41 +309,36 @@ fn one_or_more(_: &mut SchemaGenerator) -> Schema {
     json_schema!({ "type": ["string", "array"], "items": { "type": "string" } })
 }
 
-impl Default for Feed {
-    fn default() -> Feed {
-        Feed {
-            rate: None,
-            run: None,
-            env: Table::default(),
-            _env_file: Vec::new(),
-            _directory: None,
-            numeric: false,
-            topic: None,
-            key: only_id(),
-            value: Vec::new(),
-            headers: Table::default(),
-            sample: None,
-            id: None,
-        }
+fn ports(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "type": ["string", "integer", "array"], "items": { "type": ["string", "integer"] } })
+}
+
+fn files(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({
+        "type": ["string", "array"],
+        "items": {
+            "type": ["string", "object"],
+            "properties": { "path": { "type": "string" }, "format": { "const": "raw" } },
+            "additionalProperties": false,
+        },
+    })
+}
+
+impl Feed {
+    /// Returns the feed that has only a name.
+    pub fn plain() -> Feed {
+        Feed { key: only_id(), ..Feed::default() }
     }
 }
 
-/// A command with variables of its own.
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Command {
-    /// The command.
-    pub run: String,
-    /// Variables for `run`.
-    #[serde(default)]
-    pub env: Environment,
-    /// Files with further variables, as `NAME=VALUE` lines. `env` takes precedence.
-    #[serde(default, rename = "env_file")]
-    #[schemars(schema_with = "one_or_more")]
-    pub _env_file: Vec<String>,
-    /// The working directory. Default: that of this file.
-    #[serde(rename = "directory")]
-    pub _directory: Option<String>,
+with_command! {
+    /// A store or a check.
+    #[derive(Default, Deserialize, JsonSchema)]
+    Command {
+        /// A server or a service with an image. The command has its files and variables, as with `docker compose exec`.
+        #[serde(rename = "in")]
+        pub _in: Option<String>,
+    }
 }
 
 /// Any plain value, which is taken as it is written.
@@ -309,13 +380,13 @@ impl OfText for Answer {
 
 impl OfText for Service {
     fn of_text(run: String) -> Service {
-        Service { run, ..Service::default() }
+        Service { run: Some(run), ..Service::default() }
     }
 }
 
 impl OfText for Command {
     fn of_text(run: String) -> Command {
-        Command { run, ..Command::default() }
+        Command { run: Some(run), ..Command::default() }
     }
 }
 

@@ -44,8 +44,7 @@ fn check_command(entry: &Yaml) -> Result<(), Problem> {
     }
     let mut variables = entry.get("env").into_iter().flat_map(Yaml::entries);
     if let Some((name, value)) = variables.find(|(_, value)| value.is_null()) {
-        let help =
-            "each command has the variables of your shell in any case; for an empty value, write `\"\"`";
+        let help = "a command without an image has the variables of your shell in any case; for an empty value, write `\"\"`";
         return Err(value.place.problem(format!("the variable `{name}` has no value")).help(help));
     }
     Ok(())

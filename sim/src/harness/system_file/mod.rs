@@ -2,15 +2,20 @@
 //!
 //! `file` has its keys. `reading` checks them, and divides the file into an outline, which a scenario may have, and the
 //! commands, which it may not. `with` and `feeds` read those two keys, `databases` the entries that name one, and
-//! `secrets` finds the passwords. `habits` explains what people write because Compose has it.
+//! `ports` how each is reached. `commands` reads what an entry runs, with its `variables` and `images`. `secrets` finds
+//! the passwords, and `habits` explains what people write because Compose has it.
 
+mod commands;
 mod databases;
 mod feeds;
 mod file;
 mod habits;
+mod images;
 mod node;
+mod ports;
 mod reading;
 mod secrets;
+mod variables;
 mod with;
 
 pub(crate) use file::schema;

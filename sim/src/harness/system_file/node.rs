@@ -1,26 +1,57 @@
 //! A place in a system file, with the checks that entries of all kinds need.
 
-use super::file::Environment;
-use crate::formats::properties;
-use crate::formats::shell::quoted;
-use crate::formats::variables::{self, Remarks};
+use crate::formats::budget::Budget;
 use crate::formats::yaml::tree::Yaml;
-use crate::harness::plan::system::Script;
+use crate::host::Clock;
+use crate::host::images::{Image, Loading, Reference};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The most bytes of a command or a variable. Linux takes no longer argument.
 const LONGEST_TEXT: usize = 100_000;
 
+/// What all entries of a file have in common.
+pub(super) struct Context<'a> {
+    /// The directory of the file, as the user has named it.
+    pub directory: &'a Path,
+    pub clock: Clock,
+    pub loading: Loading<'a>,
+    pub budget: Budget,
+    pub images: RefCell<BTreeMap<Reference, Arc<Image>>>,
+    pub warnings: RefCell<Vec<String>>,
+}
+
 #[derive(Copy, Clone)]
 pub(super) struct Node<'a> {
     pub yaml: &'a Yaml,
-    /// The directory of the file, as the user has named it.
-    pub directory: &'a Path,
+    pub context: &'a Context<'a>,
+    /// The variables with which the commands of the machine reach its databases.
+    pub of_databases: &'a [(String, String)],
     /// The variables of all commands.
     pub environment: &'a [(String, String)],
+}
+
+impl<'a> Context<'a> {
+    pub fn new(directory: &'a Path, clock: Clock, loading: Loading<'a>) -> Context<'a> {
+        Context {
+            directory,
+            clock,
+            loading,
+            budget: Budget::default(),
+            images: RefCell::default(),
+            warnings: RefCell::default(),
+        }
+    }
+
+    /// Returns a node that has no variables yet.
+    pub fn node(&'a self, yaml: &'a Yaml) -> Node<'a> {
+        Node { yaml, context: self, of_databases: &[], environment: &[] }
+    }
 }
 
 impl<'a> Node<'a> {
@@ -32,6 +63,27 @@ impl<'a> Node<'a> {
 
     pub fn item(self, index: usize) -> Node<'a> {
         Node { yaml: &self.yaml.items()[index], ..self }
+    }
+
+    pub fn has(self, key: &str) -> bool {
+        self.yaml.get(key).is_some()
+    }
+
+    /// Returns the items of a key's list, or its single value.
+    pub fn items(self, key: &str) -> impl Iterator<Item = Node<'a>> {
+        self.yaml.get(key).into_iter().flat_map(Yaml::items).map(move |yaml| Node { yaml, ..self })
+    }
+
+    /// Returns this value as a text that a program can be given.
+    pub fn text(self) -> Result<&'a str, Problem> {
+        let text = self.yaml.text().ok_or_else(|| self.problem("expected a text"))?;
+        check_text(text).map_err(|what| self.problem(what))?;
+        Ok(text)
+    }
+
+    /// Like [`Node::text`], for the value of a key that may be missing.
+    pub fn text_at(self, key: &str) -> Result<Option<&'a str>, Problem> {
+        self.has(key).then(|| self.at(key).text()).transpose()
     }
 
     pub fn problem(self, what: impl Display) -> Problem {
@@ -50,7 +102,7 @@ impl<'a> Node<'a> {
     }
 
     pub fn path(self, relative: &str) -> PathBuf {
-        self.directory.join(relative)
+        self.context.directory.join(relative)
     }
 
     /// Refuses the keys that an entry of some kind does not have, such as `a stub`.
@@ -67,73 +119,9 @@ impl<'a> Node<'a> {
     pub fn port(self, key: &str, port: u16) -> Result<u16, Problem> {
         if port == 0 { Err(self.at(key).problem("expected a port from 1 to 65535")) } else { Ok(port) }
     }
-
-    /// Returns the variables in the files of this entry's key `env_file`.
-    fn variables_in_files(self) -> Result<Vec<(String, String)>, Problem> {
-        let mut all: Vec<(String, String)> = Vec::new();
-        for yaml in self.yaml.get("env_file").into_iter().flat_map(Yaml::items) {
-            let node = Node { yaml, ..self };
-            let source = properties::source(&self.path(yaml.text().unwrap_or_default()), "variables");
-            let source = source.map_err(|problem| node.locate(problem))?;
-            let mut remarks = Remarks::default();
-            for variable in variables::parse(&source, &all.iter().cloned().collect(), &mut remarks) {
-                check_text(&variable.value).map_err(|what| variable.place.problem(what))?;
-                all.push((variable.name, variable.value));
-            }
-            let text = properties::plain_text(&source);
-            let lines: Vec<&str> = text.lines().collect();
-            // A name alone passes a variable on from the shell, and each command has those in any case.
-            let is_name = |line: &str| line.trim().chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
-            if let Some(place) = remarks.skipped.iter().find(|place| !is_name(lines[place.line - 1])) {
-                return Err(place.problem("this line is not a variable").help("expected NAME=VALUE"));
-            }
-        }
-        Ok(all)
-    }
-
-    /// Returns the variables of all commands, followed by those of this entry's keys `env_file` and `env`.
-    pub fn variables(self, own: &Environment) -> Result<Vec<(String, String)>, Problem> {
-        let mut all = [self.environment, &self.variables_in_files()?].concat();
-        for (name, value) in &own.0 {
-            // Finding a key takes a pass over all of them, so that is done only for an error.
-            let node = || self.at("env").at(name);
-            if name.is_empty() || name.contains(['=', '\0']) {
-                return Err(node().problem("the name of a variable cannot be empty, or contain `=`"));
-            }
-            check_text(&value.0).map_err(|what| node().problem(what))?;
-            all.push((name.clone(), value.0.clone()));
-        }
-        Ok(all)
-    }
-
-    /// Returns the command `text`, which this entry has under `key`.
-    pub fn script(self, key: &str, text: &str, own: &Environment) -> Result<Script, Problem> {
-        if text.trim().is_empty() {
-            return Err(self.at(key).problem("the command is empty"));
-        }
-        check_text(text).map_err(|what| self.at(key).problem(what))?;
-        let script = Script::Shell { text: text.to_owned(), environment: self.variables(own)? };
-        let Some(directory) = self.yaml.text_at(&["directory"]) else { return Ok(script) };
-        check_text(directory).map_err(|what| self.at("directory").problem(what))?;
-        let has_placeholder = directory.starts_with('{');
-        if !has_placeholder && !self.path(directory).is_dir() {
-            let what = format!("{} is not a directory", self.path(directory).display());
-            return Err(self.at("directory").problem(what).help("give one that exists, or one below {dir}"));
-        }
-        // Without `./`, the shell would search CDPATH.
-        let path = if has_placeholder { directory.into() } else { Path::new(".").join(directory) };
-        Ok(script.after(&format!("cd {} || exit; ", quoted(&path.to_string_lossy()))))
-    }
-
-    /// Like [`Node::script`] for the key `run`, if the exit code of the command is a part of the verdict. Such a
-    /// command ends at the first line that fails, as in the files of CI services.
-    pub fn judged_script(self, text: &str, own: &Environment) -> Result<Script, Problem> {
-        let script = self.script("run", text, own)?;
-        Ok(if text.trim().contains('\n') { script.after("set -e; ") } else { script })
-    }
 }
 
-fn check_text(text: &str) -> Result<(), String> {
+pub(super) fn check_text(text: &str) -> Result<(), String> {
     if text.contains('\0') || text.len() > LONGEST_TEXT {
         return Err(format!("expected a text of at most {LONGEST_TEXT} bytes, without a zero byte"));
     }

@@ -1,27 +1,31 @@
 //! Reads a system file into its outline and its commands, and checks that its parts fit together.
 
+use super::commands::Entry;
 use super::databases::{Database, Databases};
-use super::file::{SystemFile, TextOr};
-use super::node::Node;
-use super::{feeds, habits, with};
-use crate::formats::properties::Place;
+use super::file::{Command, Feed, SystemFile, TextOr};
+use super::node::{Context, Node};
+use super::ports::Ports;
+use super::{feeds, habits, variables, with};
 use crate::formats::yaml::tree::{Value, Yaml};
 use crate::formats::yaml::{self, Repeated};
-use crate::gateway::is_virtual_port_of_cluster;
 use crate::gateway::system::Served;
-use crate::harness::plan::system::{Companion, Daemon, Script, Service, System};
-use kafka::time::Micros;
+use crate::harness::plan::system::{Companion, Daemon, Script, Service, System, TIME_FOR_DATABASE};
+use crate::host::Clock;
+use crate::host::images::Loading;
+use kafka::config::{ConfigKind, Definition};
+use kafka::era::Era;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::MOST_INSTANCES;
 use simulator::scenarios::eras;
+use simulator::scenarios::given::{self, Given};
 use simulator::scenarios::problem::{Problem, near};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee, topic_named};
 use simulator::scenarios::verbs::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
 use simulator::scenarios::verbs::selection::Selection;
 use simulator::scenarios::words::Table;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 /// The largest system file, in bytes.
 const LARGEST: u64 = 1 << 20;
@@ -29,9 +33,7 @@ const LARGEST: u64 = 1 << 20;
 /// The most partitions of a topic in `topics`.
 const MOST_PARTITIONS: u16 = 100;
 
-/// The time in which a database is created or filled. In virtual time, MySQL takes a second for each table, and has
-/// hundreds of its own.
-const TIME_FOR_DATABASE: Micros = Micros(1_200_000_000);
+const PARTITIONS_SETTING: &str = "num.partitions";
 
 const QUOTES: &str = "indent with spaces. Within `{ }` or `[ ]`, a text with a comma or a placeholder such as {dir} needs quotes";
 
@@ -40,21 +42,33 @@ pub struct ReadSystem {
     pub outline: Outline,
     pub expect: Vec<Expectation>,
     pub era: Option<String>,
-    /// The topics for which the file gives a number of partitions.
-    pub partitions: Vec<(String, u16)>,
-    /// The warnings about the databases.
-    stand_ins: Vec<String>,
-    /// The line that declares each port, and the name of what has it.
-    ports: BTreeMap<u16, (Place, PartName)>,
+    /// The settings of the brokers.
+    pub settings: Vec<Given>,
+    /// The variables in the files of `interpolate`, which may be secrets.
+    pub interpolated: Vec<(String, String)>,
+    /// The topics for which the file gives a number of partitions, and the number for the other ones.
+    partitions: Vec<(String, u16)>,
+    usual_partitions: Option<u16>,
+    /// The warnings about the databases, the env files and the volumes.
+    about_entries: Vec<String>,
+    ports: Ports,
+    clock: Clock,
 }
 
-/// `rate` is that of `--rate`.
+/// `rate` is that of `--rate`. The images that the file names are unpacked.
 ///
 /// # Errors
 /// The first mistake in the file or in one that it names, with its line.
-pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
+pub fn read(
+    path: &Path,
+    rate: Option<u32>,
+    clock: Clock,
+    loading: Loading<'_>,
+) -> Result<ReadSystem, Problem> {
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let context = Context::new(directory, clock, loading);
     let source = Source::read_as(path, "system", LARGEST)?;
-    let documents = yaml::parse(&source, Repeated::Refused).map_err(|problem| {
+    let documents = yaml::parse(&source, Repeated::Refused, &context.budget).map_err(|problem| {
         let is_of_syntax = problem.what.contains("not valid YAML");
         if is_of_syntax { problem.help(QUOTES) } else { problem }
     })?;
@@ -67,15 +81,15 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         }
         [_, second, ..] => return Err(second.place.problem("a system file has only one YAML document")),
     };
-    let root = &habits::without_extensions(root);
-    habits::check(root)?;
+    let mut root = habits::without_extensions(root);
+    habits::check(&root)?;
+    let interpolated = variables::interpolate(&mut root, &context)?;
     let file: SystemFile = root.read()?;
-    let directory = path.parent().unwrap_or(Path::new(""));
-    let node = Node { yaml: root, directory, environment: &[] };
-    let of_file = node.variables(&file.env)?;
-    let databases = Databases::read(&file.with, Node { environment: &of_file, ..node }.at("with"))?;
-    let environment = [databases.variables(), of_file].concat();
-    let node = Node { environment: &environment, ..node };
+    let environment = context.node(&root).own_variables(&file.env)?;
+    let node = Node { environment: &environment, ..context.node(&root) };
+    let databases = Databases::read(&file.with, node.at("with"))?;
+    let of_databases = databases.variables();
+    let node = Node { of_databases: &of_databases, ..node };
     let counts = [
         ("with", file.with.0.len()),
         ("services", file.services.0.len()),
@@ -94,26 +108,52 @@ pub fn read(path: &Path, rate: Option<u32>) -> Result<ReadSystem, Problem> {
         outline: Outline::default(),
         expect: Vec::new(),
         era: file.era.as_ref().map(|era| era.0.clone()),
+        settings: Vec::new(),
+        interpolated,
         partitions: Vec::new(),
-        stand_ins: databases.stand_ins(),
-        ports: BTreeMap::new(),
+        usual_partitions: None,
+        about_entries: databases.stand_ins(),
+        ports: Ports::default(),
+        clock,
     };
-    if let Some(era) = &read.era {
-        eras::read(era).map_err(|problem| node.at("era").locate(problem))?;
+    let era =
+        read.era.as_deref().map(eras::read).transpose().map_err(|problem| node.at("era").locate(problem))?;
+    if node.has("kafka") {
+        read.ports.add_kafka(node.at("kafka"))?;
+        read.add_settings(&file, era.as_ref(), node.at("kafka").at("settings"))?;
     }
     read.add_companions(&file, &databases, node.at("with"))?;
     read.add_services(&file, node.at("services"))?;
     read.add_datasets(&file, rate, node)?;
     read.add_judgements(&file, node)?;
+    read.system.names = read.ports.names();
+    read.about_entries.extend(context.warnings.take());
     Ok(read)
 }
 
+fn partitions_in(value: &Yaml) -> Result<u16, Problem> {
+    let partitions = value.read::<u16>()?;
+    if !(1..=MOST_PARTITIONS).contains(&partitions) {
+        return Err(value.place.problem(format!("expected 1 to {MOST_PARTITIONS} partitions")));
+    }
+    Ok(partitions)
+}
+
 impl ReadSystem {
-    fn declare(&mut self, name: PartName, port: u16, node: Node<'_>) -> Result<(), Problem> {
-        match self.ports.insert(port, (node.yaml.place.clone(), name)) {
-            Some((_, other)) => Err(node.problem(format!("the port {port} is already that of `{other}`"))),
-            None => Ok(()),
+    /// Without an `era`, only the cluster can check the values.
+    fn add_settings(&mut self, file: &SystemFile, era: Option<&Era>, all: Node<'_>) -> Result<(), Problem> {
+        for (name, value) in &file.kafka.settings.0 {
+            let node = all.at(name);
+            if Definition::find(ConfigKind::Broker, name).is_none() {
+                return Err(node.problem(format!("Kafka's brokers have no setting `{name}`")));
+            }
+            if name == PARTITIONS_SETTING {
+                self.usual_partitions = Some(partitions_in(node.yaml)?);
+            }
+            self.settings.push((name.clone(), value.0.clone()));
         }
+        let error = era.and_then(|era| given::check(ConfigKind::Broker, era, &self.settings).err());
+        error.map_or(Ok(()), |error| Err(all.at(&error.name).problem(&error)))
     }
 
     fn add_companions(
@@ -130,7 +170,7 @@ impl ReadSystem {
                 self.outline.servers.push(ServerOutline { name, killable: entry.killable, stub: false });
                 continue;
             }
-            let companion = with::read(entry, node)?;
+            let companion = with::read(entry, name, node, &self.system)?;
             let mut earlier = self.system.with.iter();
             if entry.once
                 && let Some((other, _)) =
@@ -141,8 +181,11 @@ impl ReadSystem {
                     .problem(format!("`{name}` cannot run once, because `{other}` precedes it in each seed"));
                 return Err(problem.help(format!("give `{other}` `once: true` too, or move it down")));
             }
-            if let Some(port) = entry.port.or(entry.stub).or(entry.registry) {
-                self.declare(name, port, node)?;
+            let port = entry.port.or(entry.stub).or(entry.registry);
+            if !matches!(companion, Companion::SetUp { .. }) {
+                self.ports.add_part(name, port, node)?;
+            }
+            if port.is_some() {
                 let stub = matches!(companion, Companion::Served { served: Served::Stub(_), .. });
                 self.outline.servers.push(ServerOutline { name, killable: entry.killable, stub });
             }
@@ -166,10 +209,10 @@ impl ReadSystem {
             }
             node.name(&own)
         };
-        let script = |text: String| {
-            node.script("run", &text, &file.with.get(name.text()).expect("the entry exists").0.env)
-        };
-        self.declare(name, database.port, node)?;
+        let env = &file.with.get(name.text()).expect("the entry exists").0.env;
+        let entry = Entry { node, run: None, env, owner: PathBuf::new(), part: Some(name) };
+        let script = |text: String| entry.on_machine("run", &text);
+        self.ports.add_part(name, Some(database.port), node)?;
         let commands = database.commands();
         if let Some(text) = commands.create {
             // The files need no other entry, so they are always created once.
@@ -183,7 +226,7 @@ impl ReadSystem {
         }
         let ready = commands.ready.map(script).transpose()?;
         let daemon = Daemon { script: script(commands.serve)?, port: Some(database.port), ready };
-        self.system.with.push((name, Companion::Server(daemon)));
+        self.system.with.push((name, Companion::Server { daemon, is_once: false }));
         if let Some(text) = commands.fill {
             let is_once = !self
                 .system
@@ -217,18 +260,13 @@ impl ReadSystem {
                 );
                 return Err(node.at("instances").problem(what));
             }
-            if let Some(port) = entry.port {
-                self.declare(name, node.port("port", port)?, node.at("port"))?;
-            }
-            let daemon = Daemon {
-                script: node.script("run", &entry.run, &entry.env)?,
-                port: entry.port,
-                ready: entry
-                    .ready
-                    .as_ref()
-                    .map(|ready| node.script("ready", ready, &entry.env))
-                    .transpose()?,
-            };
+            node.allow_with_command("a service", &["instances", "port", "ready", "names", "publish"])?;
+            let port = entry.port.map(|port| node.port("port", port)).transpose()?;
+            self.ports.add_part(name, port, node)?;
+            let owner = Path::new("services").join(key);
+            let command = Entry { node, run: entry.run.as_deref(), env: &entry.env, owner, part: Some(name) };
+            let script = command.script(&self.system)?;
+            let daemon = Daemon { ready: command.ready(&script)?, script, port };
             self.outline.services.push(ServiceOutline { name, instances, listens: entry.port.is_some() });
             self.system.services.push(Service { name: Some(name), daemon });
         }
@@ -243,12 +281,19 @@ impl ReadSystem {
         topic_named(key).map_err(|what| node.problem(what)).and(node.name(key))
     }
 
+    /// Reads a store or the check.
+    fn judged_script(&self, entry: &Command, owner: PathBuf, node: Node<'_>) -> Result<Script, Problem> {
+        node.allow_with_command("a store or a check", &[])?;
+        Entry { node, run: entry.run.as_deref(), env: &entry.env, owner, part: None }
+            .judged_script(&self.system)
+    }
+
     fn add_datasets(&mut self, file: &SystemFile, rate: Option<u32>, root: Node<'_>) -> Result<(), Problem> {
         for (key, entry) in &file.feed.0 {
             let node = root.at("feed").at(key);
             let name = self.dataset_name(key, node)?;
             let (feed, script) =
-                feeds::read(name, entry.as_ref().unwrap_or(&Default::default()), rate, node)?;
+                feeds::read(name, entry.as_ref().unwrap_or(&Feed::plain()), rate, node, &self.system)?;
             self.outline.feeds.push(feed);
             self.system.feeds.extend(script.map(|script| (name, script)));
         }
@@ -256,7 +301,8 @@ impl ReadSystem {
             let node = root.at("stores").at(key);
             let name = self.dataset_name(key, node)?;
             self.outline.stores.push(name);
-            self.system.stores.push((name, node.judged_script(&entry.run, &entry.env)?));
+            let script = self.judged_script(entry, Path::new("stores").join(key), node)?;
+            self.system.stores.push((name, script));
         }
         for (key, entry) in &file.select.0 {
             let node = root.at("select").at(key);
@@ -294,11 +340,7 @@ impl ReadSystem {
         let mut topics: Vec<(String, &Yaml)> = Vec::new();
         if let Value::Map(entries) = &all.value {
             for (name, count) in entries {
-                let partitions = count.read::<u16>()?;
-                if !(1..=MOST_PARTITIONS).contains(&partitions) {
-                    return Err(count.place.problem(format!("expected 1 to {MOST_PARTITIONS} partitions")));
-                }
-                self.partitions.push((name.clone(), partitions));
+                self.partitions.push((name.clone(), partitions_in(count)?));
                 topics.push((name.clone(), count));
             }
         } else {
@@ -319,7 +361,7 @@ impl ReadSystem {
             return Err(root.at("expect").item(index).problem(what).help(help));
         }
         if let Some(TextOr(check)) = &file.check {
-            self.system.check = Some(root.at("check").judged_script(&check.run, &check.env)?);
+            self.system.check = Some(self.judged_script(check, "check".into(), root.at("check"))?);
             self.outline.checked = true;
         }
         Ok(())
@@ -368,19 +410,31 @@ impl ReadSystem {
     /// # Errors
     /// If the system has a port that the cluster has in virtual time.
     pub fn check_virtual_ports(&self, brokers: usize) -> Result<(), Problem> {
-        let Some((port, (place, _))) =
-            self.ports.iter().find(|(port, _)| is_virtual_port_of_cluster(**port, brokers))
-        else {
-            return Ok(());
-        };
-        Err(place
-            .problem(format!("the port {port} is one of the cluster's"))
-            .help("choose another; Trial provides Kafka itself"))
+        self.ports.check_against_cluster(brokers)
     }
 
-    /// Returns what may be a mistake in the names of `expect`.
+    /// Returns the topics for which the file gives a number of partitions, by name or for all.
+    pub fn partitions(&self) -> Vec<(String, u16)> {
+        let mut all = self.partitions.clone();
+        let Some(usual) = self.usual_partitions else { return all };
+        let fed = self.outline.feeds.iter().filter_map(|feed| Some(feed.records.as_ref()?.topic.clone()));
+        let expected = self.expect.iter().map(|one| self.outline.resolve(one.clone()));
+        let datasets = Vec::from_iter(expected.flat_map(|one| Vec::from_iter(one.datasets())));
+        let judged = datasets.into_iter().filter_map(Dataset::topic).map(|topic| topic.to_string());
+        for topic in fed.chain(judged).chain(self.outline.topics.iter().cloned()) {
+            if all.iter().all(|(own, _)| *own != topic) {
+                all.push((topic, usual));
+            }
+        }
+        all
+    }
+
+    /// Returns what may be a mistake in the file, such as in the names of `expect`.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.stand_ins.clone();
+        let mut warnings = self.about_entries.clone();
+        if self.clock == Clock::Real {
+            warnings.extend(self.ports.warnings_in_real_time(&self.system));
+        }
         let own = self.outline.datasets();
         let expectations: Vec<Expectation> =
             self.expect.iter().map(|one| self.outline.resolve(one.clone())).collect();
@@ -416,9 +470,10 @@ impl ReadSystem {
             warnings.push(format!("warning: no expectation names the selection `{}`", selection.name));
         }
         let mut names = BTreeSet::new();
-        for script in self.system.scripts() {
-            let Script::Shell { environment, .. } = script else { continue };
-            names.extend(environment.iter().map(|(name, _)| name).filter(|name| name.contains(['.', '-'])));
+        for script in self.system.scripts().filter(|script| script.container.is_none()) {
+            names.extend(
+                script.environment.iter().map(|(name, _)| name).filter(|name| name.contains(['.', '-'])),
+            );
         }
         for name in names {
             warnings.push(format!(
@@ -432,7 +487,8 @@ impl ReadSystem {
                 ));
             }
         }
-        warnings.dedup();
+        let mut seen = BTreeSet::new();
+        warnings.retain(|warning| seen.insert(warning.clone()));
         warnings
     }
 }

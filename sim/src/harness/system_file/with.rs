@@ -1,39 +1,60 @@
 //! Reads the entries of `with`: servers, set-up commands, stubs and registries.
 
+use super::commands::Entry;
 use super::file::{self, Answer, TextOr};
 use super::node::Node;
 use crate::gateway::system::{FixedAnswer, IdempotencyKey, LARGEST_SCHEMA, Registry, Schema, Served, Stub};
-use crate::harness::plan::system::{Companion, Daemon};
+use crate::harness::plan::system::{Companion, Daemon, System};
 use hyper::StatusCode;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use kafka::time::Micros;
+use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::path::Path;
 
-pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion, Problem> {
-    match (&entry.run, entry.stub, entry.registry) {
-        (Some(run), None, None) if entry.port.is_none() && entry.ready.is_none() => {
-            node.allow("without `port`, this is a set-up command, which", &["run", "env", "env_file", "directory", "once"])?;
-            Ok(Companion::SetUp { script: node.script("run", run, &entry.env)?, is_once: entry.once, least_time: Micros::ZERO })
-        }
-        (Some(run), None, None) => {
-            node.allow("a server", &["run", "env", "env_file", "directory", "port", "ready", "killable"])?;
-            if entry.killable && entry.port.is_none() {
-                return Err(node.at("killable").problem("a server that may be killed needs its `port`"));
-            }
-            Ok(Companion::Server(Daemon {
-                script: node.script("run", run, &entry.env)?,
-                port: entry.port.map(|port| node.port("port", port)).transpose()?,
-                ready: entry
-                    .ready
-                    .as_ref()
-                    .map(|ready| node.script("ready", ready, &entry.env))
-                    .transpose()?,
-            }))
-        }
-        (None, Some(port), None) => {
-            node.allow("a stub", &["stub", "answers", "idempotency_key"])?;
+/// Reads a server or a set-up command. `system` has the earlier entries.
+fn with_command(
+    entry: &file::Companion,
+    name: PartName,
+    node: Node<'_>,
+    system: &System,
+) -> Result<Companion, Problem> {
+    let is_server = entry.port.is_some() || node.has("ready");
+    let owner = Path::new("with").join(name.text());
+    let command =
+        Entry { node, run: entry.run.as_deref(), env: &entry.env, owner, part: is_server.then_some(name) };
+    if !is_server {
+        node.allow_with_command("without `port`, this is a set-up command, which", &["once"])?;
+        return Ok(Companion::SetUp {
+            script: command.script(system)?,
+            is_once: entry.once,
+            least_time: Micros::ZERO,
+        });
+    }
+    if node.has("in") {
+        return Err(node.at("in").problem("a server has its own `image`, and cannot run in that of another"));
+    }
+    node.allow_with_command("a server", &["port", "ready", "killable", "once", "names", "publish"])?;
+    if entry.killable && entry.port.is_none() {
+        return Err(node.at("killable").problem("a server that may be killed needs its `port`"));
+    }
+    let port = entry.port.map(|port| node.port("port", port)).transpose()?;
+    let script = command.script(system)?;
+    let daemon = Daemon { ready: command.ready(&script)?, script, port };
+    Ok(Companion::Server { daemon, is_once: entry.once })
+}
+
+pub(super) fn read(
+    entry: &file::Companion,
+    name: PartName,
+    node: Node<'_>,
+    system: &System,
+) -> Result<Companion, Problem> {
+    match (entry.run.is_some() || node.has_command(), entry.stub, entry.registry) {
+        (true, None, None) => with_command(entry, name, node, system),
+        (false, Some(port), None) => {
+            node.allow("a stub", &["stub", "answers", "idempotency_key", "names", "publish"])?;
             let mut answers = Vec::new();
             for (route, TextOr(answer)) in &entry.answers.0 {
                 let node = node.at("answers").at(route);
@@ -47,8 +68,8 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
                 served: Served::Stub(Stub::new(answers, key)),
             })
         }
-        (None, None, Some(port)) => {
-            node.allow("a registry", &["registry", "schemas"])?;
+        (false, None, Some(port)) => {
+            node.allow("a registry", &["registry", "schemas", "names", "publish"])?;
             let mut registry = Registry::default();
             for (subject, file) in &entry.schemas.0 {
                 let node = node.at("schemas").at(subject);
@@ -59,8 +80,10 @@ pub(super) fn read(entry: &file::Companion, node: Node<'_>) -> Result<Companion,
             }
             Ok(Companion::Served { port: node.port("registry", port)?, served: Served::Registry(registry) })
         }
-        _ => Err(node.problem("an entry of `with` has exactly one of the keys `run`, `postgres`, `mysql`, `mariadb`, `redis`, `mongodb`, \
-             `stub` and `registry`")),
+        _ => Err(node.problem(
+            "an entry of `with` has exactly one of the keys `run`, `image`, `postgres`, `mysql`, `mariadb`, `redis`, \
+             `mongodb`, `stub` and `registry`",
+        )),
     }
 }
 
@@ -97,13 +120,18 @@ pub fn read_schema(path: &Path) -> Result<Schema, Problem> {
 mod tests {
     use super::*;
     use crate::formats::yaml::{Repeated, parse};
+    use crate::harness::system_file::node::Context;
+    use crate::host::Clock;
+    use crate::host::images::Loading;
 
     #[test]
     fn an_empty_map_as_an_answer_is_an_empty_json_object() {
         for (written, body) in [("{}", "{}"), ("'{}'", "{}"), ("''", ""), ("{ status: 204 }", "")] {
             let source = Source::of("system.yaml", &format!("answer: {written}"));
-            let documents = parse(&source, Repeated::Refused).unwrap();
-            let node = Node { yaml: &documents[0], directory: Path::new("."), environment: &[] }.at("answer");
+            let context =
+                Context::new(Path::new("."), Clock::Real, Loading { say: &|_| (), is_cancelled: &|| false });
+            let documents = parse(&source, Repeated::Refused, &context.budget).unwrap();
+            let node = context.node(&documents[0]).at("answer");
             let TextOr(answer) = node.yaml.read::<TextOr<Answer>>().unwrap();
             assert_eq!(fixed_answer(&answer, node).unwrap().body, body, "{written}");
         }

@@ -155,10 +155,10 @@ impl Host for RealHost {
         self.network.change(connection, |socket| socket.close(Duration::from_secs(30)));
     }
 
-    fn declare(&mut self, port: u16) -> io::Result<()> {
+    fn declare(&mut self, address: SocketAddr) -> io::Result<()> {
         // The server of the previous run may still be ending.
         let deadline = Instant::now() + TIME_TO_END;
-        while is_in_use(port) {
+        while is_in_use(address.port()) {
             if Instant::now() >= deadline {
                 return Err(io::ErrorKind::AddrInUse.into());
             }

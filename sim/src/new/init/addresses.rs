@@ -1,157 +1,235 @@
-//! Gives each part of a system a port on loopback, and rewrites the addresses by which a service knew that part.
+//! Finds the addresses in the settings and in the source code of each member, and so whom it calls.
 
-use super::containers::Port;
-use regex_lite::{Captures, Regex};
-use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
+use super::members::Member;
+use super::projects::{directories_down_to, entries_of, name_of, text_of};
+use super::roles::Role;
+use super::words::normalized;
+use crate::formats::budget::Budget;
+use crate::formats::properties::Property;
+use regex_lite::Regex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-const LOOPBACK: &str = "127.0.0.1";
-const LOCAL_HOSTS: [&str; 3] = ["localhost", LOOPBACK, "host.docker.internal"];
-
-/// The port of the first broker in virtual time, and the ports that the cluster may have there.
-const KAFKA_PORT: u16 = 9092;
-const PORTS_OF_CLUSTER: RangeInclusive<u16> = 9091..=9099;
+pub(super) const LOCAL_HOSTS: [&str; 4] = ["localhost", "127.0.0.1", "0.0.0.0", "host.docker.internal"];
 
 /// Parts of the names of variables that have a host without a port.
 const HOST_WORDS: [&str; 5] = ["HOST", "SERVER", "ADDR", "ENDPOINT", "BROKER"];
 
-/// How the clients of a part have addressed it.
-pub(super) struct Known {
-    /// `None` for Kafka.
-    pub part: Option<String>,
-    pub hosts: Vec<String>,
-    /// Its ports, the main one first.
-    pub ports: Vec<Port>,
-}
+/// The endings of the files in which addresses are looked for.
+const SOURCES: [&str; 23] = [
+    "go",
+    "py",
+    "js",
+    "mjs",
+    "cjs",
+    "ts",
+    "java",
+    "kt",
+    "scala",
+    "cs",
+    "rs",
+    "rb",
+    "php",
+    "sh",
+    "json",
+    "yaml",
+    "yml",
+    "toml",
+    "properties",
+    "conf",
+    "ini",
+    "cfg",
+    "env",
+];
 
-#[derive(Default)]
-pub(super) struct Addresses {
-    /// Each known part, with its port in the system.
-    parts: Vec<(Known, u16)>,
-}
+/// How deep, and in how many bytes of one project, addresses are looked for.
+const DEEPEST: usize = 10;
+const MOST_BYTES: usize = 2 << 20;
 
-/// A value in which the addresses are those of the system.
-#[derive(Default)]
-pub(super) struct Rewritten {
-    pub value: String,
-    pub has_kafka: bool,
-    /// The other parts that it names.
-    pub parts: BTreeSet<String>,
-    /// The port of a part that is named without one, if that is not the port which it had.
-    pub new_port: Option<u16>,
-    /// A host that is no part of the system, and is not on this machine.
-    pub foreign_host: Option<String>,
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Address {
+    host: String,
+    port: Option<u16>,
+    /// The first part of the path, if the address is in a URL.
+    path: Option<String>,
+    is_in_url: bool,
 }
 
 /// Returns whether the name of a variable or a property says that it has the addresses of Kafka's brokers.
-fn names_brokers(name: &str) -> bool {
+pub(super) fn names_brokers(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
     let is_of_kafka = name.contains("KAFKA") && !name.contains("REGISTRY") && !name.contains("CONNECT");
     name.contains("BOOTSTRAP")
         || is_of_kafka && ["BROKER", "SERVER", "HOSTS"].iter().any(|word| name.contains(word))
 }
 
-impl Addresses {
-    pub fn add_kafka(&mut self, known: Known) {
-        self.parts.push((known, KAFKA_PORT));
+/// Returns the addresses in the value of a variable or a property.
+fn in_setting(name: &str, value: &str) -> Vec<Address> {
+    static ADDRESS: LazyLock<Regex> = LazyLock::new(|| {
+        let before = r"(://(?:[^/@\s]*@)?|(?i:host|server)=|@(?:tcp\()?|-h +)?";
+        let pattern = format!(r"{before}([A-Za-z0-9][\w.-]*)(?::(\d+)\b)?(?:\)?/([\w-]+))?");
+        Regex::new(&pattern).expect("the pattern is valid")
+    });
+    let name = name.to_ascii_uppercase();
+    let is_host_alone = HOST_WORDS.iter().any(|word| name.contains(word));
+    let mut all = Vec::new();
+    if !is_host_alone && !value.contains([':', '=', '@', '-']) {
+        return all;
     }
-
-    /// Adds a part, and returns its port. That is `wanted`, unless an earlier part or the cluster has it.
-    pub fn add(&mut self, known: Known, wanted: u16) -> u16 {
-        // Only root can listen on the lowest ports.
-        let first = if wanted < 1024 { wanted + 8000 } else { wanted };
-        let is_free =
-            |port: &u16| !PORTS_OF_CLUSTER.contains(port) && self.parts.iter().all(|(_, own)| own != port);
-        let port = (first..=u16::MAX).chain(1024..first).find(is_free).expect("a system has few parts");
-        self.parts.push((known, port));
-        port
-    }
-
-    fn find(&self, host: &str, port: Option<u16>) -> Option<&(Known, u16)> {
-        if !LOCAL_HOSTS.contains(&host) {
-            return self.parts.iter().find(|(known, _)| known.hosts.iter().any(|own| own == host));
+    for found in ADDRESS.captures_iter(value) {
+        let before = found.get(1).map_or("", |own| own.as_str());
+        let port = found.get(3).and_then(|port| port.as_str().parse().ok());
+        // A word alone, such as `postgres`, is as often a user or a driver as a host.
+        if port.is_some() || !before.is_empty() || is_host_alone && found[2] == *value {
+            let path = found.get(4).map(|own| own.as_str().to_owned());
+            all.push(Address { host: found[2].to_owned(), port, path, is_in_url: before.starts_with("://") });
         }
-        let with =
-            |has: &dyn Fn(&Port) -> bool| self.parts.iter().find(|(known, _)| known.ports.iter().any(has));
-        let port = port?;
-        with(&|own| own.published == Some(port)).or_else(|| with(&|own| own.inner == port))
     }
+    all
+}
 
-    /// Returns whether some part has this port of the user's machine.
-    pub fn has_local(&self, port: u16) -> bool {
-        self.find(LOOPBACK, Some(port)).is_some()
-    }
-
-    /// Rewrites the value of the variable or the property `name`.
-    pub fn rewrite(&self, name: &str, value: &str) -> Rewritten {
-        static ADDRESS: LazyLock<Regex> = LazyLock::new(|| {
-            let before = r"(://(?:[^/@\s]*@)?|(?i:host|server)=|@(?:tcp\()?)?";
-            Regex::new(&format!(r"{before}([A-Za-z0-9][\w.-]*)(?::(\d+)\b)?")).expect("the pattern is valid")
-        });
-        let name = name.to_ascii_uppercase();
-        let mut result = Rewritten::default();
-        let is_list_of_addresses = value.split(',').all(|one| {
-            one.trim()
-                .split_once(':')
-                .is_some_and(|(host, port)| !host.contains(['/', '[', '"']) && port.parse::<u16>().is_ok())
-        });
-        if is_list_of_addresses && names_brokers(&name) {
-            return Rewritten { value: "{bootstrap}".to_owned(), has_kafka: true, ..result };
-        }
-        if name.contains("KAFKA")
-            && name.ends_with("PORT")
-            && value.parse().is_ok_and(|port| self.is_of_kafka(port))
-        {
-            return Rewritten { value: KAFKA_PORT.to_string(), has_kafka: true, ..result };
-        }
-        let is_host_alone = |host: &str| host == value && HOST_WORDS.iter().any(|word| name.contains(word));
-        let replaced = ADDRESS.replace_all(value, |found: &Captures<'_>| {
-            let before = found.get(1).map_or("", |own| own.as_str());
-            let host = &found[2];
-            let port = found.get(3).and_then(|port| port.as_str().parse().ok());
-            // A word alone, such as `postgres`, is as often a user or a driver as a host.
-            if port.is_none() && before.is_empty() && !is_host_alone(host) {
-                return found[0].to_owned();
+/// Adds each `HOST:PORT` and `://HOST` of a file whose host is one of `hosts`.
+fn add_in_source(text: &str, hosts: &BTreeMap<String, usize>, all: &mut BTreeSet<Address>) {
+    let is_in_host = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+    for (colon, _) in text.match_indices(':') {
+        let before = &text[..colon];
+        let after = &text[colon + 1..];
+        let (host, port) = match after.strip_prefix("//") {
+            Some(url) => (&url[..url.find(|letter| !is_in_host(letter)).unwrap_or(url.len())], None),
+            None if after.starts_with(|first: char| first.is_ascii_digit()) => {
+                let digits =
+                    &after[..after.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(after.len())];
+                (&before[before.trim_end_matches(is_in_host).len()..], digits.parse().ok())
             }
-            let Some((known, own_port)) = self.find(host, port) else {
-                if before.starts_with("://") && !LOCAL_HOSTS.contains(&host) {
-                    result.foreign_host = Some(host.to_owned());
-                }
-                return found[0].to_owned();
-            };
-            result.has_kafka |= known.part.is_none();
-            result.parts.extend(known.part.clone());
-            match port {
-                Some(_) if known.part.is_none() && is_list_of_addresses => "{bootstrap}".to_owned(),
-                Some(_) if known.part.is_none() => format!("{before}{{bootstrap:first}}"),
-                None if !before.starts_with("://") => {
-                    let has_moved =
-                        known.part.is_some() && known.ports.first().is_some_and(|own| own.inner != *own_port);
-                    result.new_port = Some(*own_port).filter(|_| has_moved);
-                    format!("{before}{LOOPBACK}")
-                }
-                _ => format!("{before}{LOOPBACK}:{own_port}"),
-            }
-        });
-        result.value = if replaced.starts_with("{bootstrap}") {
-            "{bootstrap}".to_owned()
-        } else {
-            replaced.into_owned()
+            None => continue,
         };
-        static PORT: LazyLock<Regex> =
-            LazyLock::new(|| Regex::new(r"\b((?i:port)=)\d+").expect("the pattern is valid"));
-        if let Some(port) = result.new_port.take_if(|_| PORT.is_match(&result.value)) {
-            result.value = PORT.replace(&result.value, format!("${{1}}{port}")).into_owned();
+        // `postgres:16` is an image.
+        if hosts.contains_key(host) && port.is_none_or(|port| port >= 80) {
+            all.insert(Address { host: host.to_owned(), port, path: None, is_in_url: false });
         }
-        result
     }
+}
 
-    fn is_of_kafka(&self, port: u16) -> bool {
-        let has_kafka = self.parts.iter().any(|(known, _)| known.part.is_none());
-        // An inner listener, such as that on 29092, is usually not among the ports of its container.
-        has_kafka
-            && (port % 10_000 == KAFKA_PORT
-                || self.find(LOOPBACK, Some(port)).is_some_and(|own| own.0.part.is_none()))
+fn in_sources(directory: &Path, hosts: &BTreeMap<String, usize>, budget: &Budget) -> BTreeSet<Address> {
+    let is_source = |path: &PathBuf| {
+        let name = name_of(path);
+        let ending = name.rsplit('.').next().unwrap_or_default();
+        SOURCES.contains(&ending) && !name.contains("compose") && !name.contains("lock")
+    };
+    let mut all = BTreeSet::new();
+    let mut read = 0;
+    for path in
+        directories_down_to(directory, DEEPEST).iter().flat_map(|own| entries_of(own)).filter(is_source)
+    {
+        let text = text_of(&path, budget);
+        add_in_source(&text, hosts, &mut all);
+        read += text.len();
+        if read > MOST_BYTES {
+            break;
+        }
+    }
+    all
+}
+
+/// Returns the member that has an address, and its own port for that.
+fn callee(
+    address: &Address,
+    hosts: &BTreeMap<String, usize>,
+    members: &[Member],
+) -> Option<(usize, Option<u16>)> {
+    if !LOCAL_HOSTS.contains(&address.host.as_str()) {
+        return Some((*hosts.get(&address.host)?, address.port));
+    }
+    let port = address.port?;
+    members.iter().enumerate().find_map(|(index, member)| {
+        let own = member.container.ports.iter().find(|own| own.published == Some(port))?;
+        Some((index, Some(own.inner)))
+    })
+}
+
+/// Returns the addresses in a member's settings and its command. Those of Kafka are noted in the member.
+fn in_settings(member: &mut Member) -> Vec<Address> {
+    let mut all = in_setting("", &member.container.values.resolved(&member.command().join(" ")));
+    for Property { name, value, .. } in member.properties() {
+        let addresses = in_setting(&name, &value);
+        if names_brokers(&name) {
+            let with_port =
+                addresses.iter().filter_map(|address| Some((address.host.clone(), address.port?)));
+            member.calls.of_kafka.extend(with_port);
+            member.calls.uses_kafka |= name.to_ascii_uppercase().contains("KAFKA") || !addresses.is_empty();
+        }
+        all.extend(addresses);
+    }
+    all
+}
+
+fn note_call(members: &mut [Member], caller: usize, address: Address, hosts: &BTreeMap<String, usize>) {
+    let Some((index, port)) = callee(&address, hosts, members) else {
+        let calls = &mut members[caller].calls;
+        let is_of_kafka = calls.of_kafka.iter().any(|(host, _)| *host == address.host);
+        if address.is_in_url && !is_of_kafka && !LOCAL_HOSTS.contains(&address.host.as_str()) {
+            calls.foreign_hosts.insert(address.host);
+        }
+        return;
+    };
+    let called = &mut members[index];
+    called.calls.called_ports.extend(port);
+    called.calls.called_databases.extend(address.path);
+    note_need(members, caller, index);
+}
+
+fn note_need(members: &mut [Member], caller: usize, called: usize) {
+    let role = members[called].role;
+    let name = members[called].name.clone();
+    let calls = &mut members[caller].calls;
+    calls.uses_kafka |= role == Role::Broker;
+    if caller != called {
+        calls.needs.insert(name);
+    }
+}
+
+/// Fills [`Member::calls`]. A server that uses Kafka becomes a service.
+pub(super) fn connect(members: &mut [Member], budget: &Budget) {
+    let mut hosts = BTreeMap::new();
+    for (index, member) in members.iter().enumerate().filter(|(_, member)| member.is_in_compose) {
+        hosts.extend(member.container.hosts().map(|host| (host.to_owned(), index)));
+    }
+    let mut of_directories = BTreeMap::new();
+    for caller in 0..members.len() {
+        if members[caller].role.is_of_kafka() {
+            continue;
+        }
+        let mut addresses = in_settings(&mut members[caller]);
+        let member = &mut members[caller];
+        member.calls.uses_kafka |= member.project.as_ref().is_some_and(|project| project.has_kafka_client());
+        let context = member
+            .container
+            .build
+            .as_ref()
+            .map(|build| &build.context)
+            .filter(|_| member.role == Role::Service);
+        // Spring's files were read with their profiles, so the others among them would only mislead.
+        if let Some(directory) =
+            member.project.as_ref().map(|own| &own.directory).or(context).filter(|_| member.spring.is_none())
+        {
+            let found = of_directories
+                .entry(normalized(directory))
+                .or_insert_with(|| in_sources(directory, &hosts, budget));
+            addresses.extend(found.iter().cloned());
+        }
+        for address in addresses {
+            note_call(members, caller, address, &hosts);
+        }
+        for called in
+            Vec::from_iter(members[caller].container.dependencies.keys().filter_map(|name| hosts.get(name)))
+        {
+            note_need(members, caller, *called);
+        }
+        let member = &mut members[caller];
+        if member.role == Role::Server && member.calls.uses_kafka {
+            member.role = Role::Service;
+        }
     }
 }
 
@@ -160,42 +238,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_addresses_of_known_parts_are_rewritten() {
-        let known = |part: Option<&str>, host: &str, published, inner| Known {
-            part: part.map(str::to_owned),
-            hosts: vec![host.to_owned()],
-            ports: vec![Port { published: Some(published), inner }],
-        };
-        let mut addresses = Addresses::default();
-        addresses.add_kafka(known(None, "broker", 19094, 9094));
-        assert_eq!(addresses.add(known(Some("postgres"), "postgres", 5433, 5432), 5432), 5432);
-        assert_eq!(addresses.add(known(Some("audit"), "audit", 5434, 5432), 5432), 5433);
+    fn a_word_is_a_host_only_where_a_host_stands() {
         let cases = [
-            (
-                "URL",
-                "postgres://postgres:1234@postgres/postgres",
-                "postgres://postgres:1234@127.0.0.1:5432/postgres",
-            ),
-            ("URL", "jdbc:postgresql://localhost:5434/a?b=c", "jdbc:postgresql://127.0.0.1:5433/a?b=c"),
-            ("DSN", "host=postgres user=postgres", "host=127.0.0.1 user=postgres"),
-            ("DSN", "app:x@tcp(audit:5432)/a", "app:x@tcp(127.0.0.1:5433)/a"),
-            ("DSN", "host=audit port=5432", "host=127.0.0.1 port=5433"),
-            ("DB_HOST", "postgres", "127.0.0.1"),
-            ("DB_USER", "postgres", "postgres"),
-            ("QUEUE", "broker:29092,broker:29093", "{bootstrap}"),
-            ("QUEUE", "kafka://localhost:19094", "kafka://{bootstrap:first}"),
-            ("spring.kafka.bootstrap-servers", "a.example.com:9092, b:9092", "{bootstrap}"),
-            ("KAFKA_HOST", "broker", "127.0.0.1"),
-            ("KAFKA_PORT", "29092", "9092"),
-            ("AT", "10:30", "10:30"),
-            ("API", "https://example.com/postgres", "https://example.com/postgres"),
+            ("URL", "postgres://postgres:1234@db/shop", "db"),
+            ("DSN", "host=db user=postgres", "db"),
+            ("DSN", "app:x@tcp(db:3306)/a", "db:3306"),
+            ("QUEUE", "a:29092,b:29093", "a:29092 b:29093"),
+            ("DB_HOST", "postgres", "postgres"),
+            ("DB_USER", "postgres", ""),
         ];
         for (name, value, wanted) in cases {
-            assert_eq!(addresses.rewrite(name, value).value, wanted, "{name}");
+            let text =
+                |own: Address| own.port.map_or(own.host.clone(), |port| format!("{}:{port}", own.host));
+            assert_eq!(Vec::from_iter(in_setting(name, value).into_iter().map(text)).join(" "), wanted);
         }
-        assert_eq!(
-            addresses.rewrite("API", "https://example.com/a").foreign_host.as_deref(),
-            Some("example.com")
-        );
     }
 }

@@ -1,46 +1,72 @@
-//! Finds a project's Compose files, and reads what `trial init` needs of each of their services.
+//! Reads what `trial init` needs of each service of a Compose project.
+//!
+//! The texts of variables and commands keep their references, so that no secret reaches a draft.
 
-use super::projects::{entries_of, name_of, text_of};
-use crate::formats::properties::{self, Property};
-use crate::formats::shell::quoted;
-use crate::formats::variables::Values;
-use crate::formats::yaml::tree::{Value, Yaml};
-use crate::formats::yaml::{self, Repeated};
-use crate::new::input::compose_services::{DEFAULT_FILES, Service, beside, dot_env, merged, read_override};
-use crate::new::input::variables::substituted;
+use super::files::Compose;
+use super::keys;
+use crate::formats::budget::Budget;
+use crate::formats::properties::{Property, last_of_each_name};
+use crate::formats::shell::words_of;
+use crate::formats::yaml::tree::Yaml;
+use crate::new::compose::{EnvFile, Service, Variables, has_reference, is_secret_in_file, reference};
 use crate::new::notes::{Notes, joined};
 use simulator::scenarios::problem::Problem;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
-/// The most Compose files that are read, with those that others include.
-const MOST_FILES: usize = 30;
+/// The endings with which a repository has an example of an env file.
+const EXAMPLES: [&str; 4] = [".example", ".sample", ".template", ".dist"];
 
-/// The most services of those files.
-const MOST_SERVICES: usize = 300;
+/// The most ports of a range that are taken.
+const LONGEST_RANGE: usize = 10;
 
-/// One service of a Compose file.
+/// One service of a Compose file. A project outside Compose has one that has only a name and an env file.
 #[derive(Default)]
 pub(super) struct Container {
     pub name: String,
-    /// The names by which the other containers reach it.
-    pub hosts: Vec<String>,
-    /// The name of its image, without the tag.
-    pub image: String,
-    pub is_kafka: bool,
-    /// The release of Kafka in its image.
-    pub release: Option<String>,
-    /// The directory of the build, and its Dockerfile.
-    pub build: Option<(PathBuf, PathBuf)>,
-    pub entrypoint: Option<String>,
-    pub command: Option<String>,
-    pub variables: Vec<Property>,
-    /// Whether a file of `env_file` cannot be read.
-    pub lacks_env_file: bool,
+    /// The names by which the other containers reach it, besides `name`.
+    pub aliases: Vec<String>,
+    pub host_name: Option<String>,
+    pub image: Option<String>,
+    pub build: Option<Build>,
+    pub entrypoint: Option<Vec<String>>,
+    pub command: Option<Vec<String>>,
+    pub user: Option<String>,
+    pub directory: Option<String>,
+    pub environment: Vec<Property>,
+    pub env_files: Vec<NamedFile>,
+    /// The variables in those files, and whether one refers to the project's.
+    pub in_files: Vec<Property>,
+    pub files_have_references: bool,
+    pub values: Rc<Variables>,
     pub ports: Vec<Port>,
-    /// The files and directories that are mounted, each with its path in the container.
-    pub mounts: Vec<(PathBuf, String)>,
-    /// Whether another container waits for this one to end.
-    pub is_set_up: bool,
+    pub mounts: Vec<Mount>,
+    pub replicas: u16,
+    /// The words of its health check, of which the first is `CMD`, `CMD-SHELL` or `NONE`.
+    pub health_check: Option<Vec<String>>,
+    pub dependencies: BTreeMap<String, Condition>,
+    /// Whether Compose starts it again after it has succeeded.
+    pub is_restarted: bool,
+    /// The settings of the Kafka server that it runs.
+    pub broker: Option<Vec<Property>>,
+    /// They are shown only if the draft needs the container.
+    pub notes: Notes,
+}
+
+pub(super) struct Build {
+    pub context: PathBuf,
+    pub dockerfile: PathBuf,
+    /// The text that replaces that file.
+    pub inline: Option<String>,
+    pub target: Option<String>,
+    pub arguments: BTreeMap<String, String>,
+}
+
+pub(super) struct NamedFile {
+    pub path: PathBuf,
+    pub is_raw: bool,
+    pub exists: bool,
 }
 
 #[derive(Copy, Clone)]
@@ -49,252 +75,337 @@ pub(super) struct Port {
     pub inner: u16,
 }
 
-/// Returns a command, which is a text or a list of words, as a text for a shell.
-pub(super) fn shell_text(words: Vec<String>) -> String {
-    match &words[..] {
-        [shell, option, script] if shell.ends_with("sh") && option == "-c" => script.clone(),
-        _ => Vec::from_iter(words.iter().map(|word| quoted(word))).join(" "),
-    }
+pub(super) struct Mount {
+    pub source: MountSource,
+    pub target: String,
+    pub is_read_only: bool,
 }
 
-/// Splits a command at the spaces that have neither quotes nor a backslash.
-pub(super) fn words_of(command: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut letters = command.chars();
-    while let Some(letter) = letters.next() {
-        match (quote, letter) {
-            (None, _) if letter.is_whitespace() => words.extend(word.take()),
-            (None, '"' | '\'') => {
-                quote = Some(letter);
-                word.get_or_insert_default();
-            }
-            (Some(open), _) if letter == open => quote = None,
-            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
-            _ => word.get_or_insert_default().push(letter),
-        }
-    }
-    words.extend(word);
-    words
+pub(super) enum MountSource {
+    Path(PathBuf),
+    Named(String),
+    Anonymous,
+    Memory,
 }
 
-/// Reads the values of one service, in which Compose replaces variables.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Condition {
+    Started,
+    Healthy,
+    Completed,
+}
+
+/// Returns the ports of `80` or `80-82`.
+fn ports_in(text: &str) -> Option<Vec<u16>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    Some((first.parse().ok()?..=last.parse().ok()?).filter(|port| *port > 0).take(LONGEST_RANGE).collect())
+}
+
+/// Reads one service into a container.
 struct Reader<'a> {
-    service: &'a Service,
-    known: &'a Values,
+    service: Service<'a>,
+    /// The whole project.
+    document: &'a Yaml,
+    budget: &'a Budget,
+    container: Container,
 }
 
 impl Reader<'_> {
-    fn text(&self, value: &Yaml) -> Option<String> {
-        let property = Property::new("", value.text()?, &value.place);
-        Some(substituted(property, self.known, &mut Notes::default()).value)
+    fn text(&self, map: &Yaml, key: &str) -> Option<String> {
+        map.text_at(&[key]).map(|text| self.service.variables.resolved(text))
     }
 
-    fn text_at(&self, keys: &[&str]) -> Option<String> {
-        self.text(self.service.at(keys)?)
+    fn note(&mut self, sentence: &str) {
+        self.container.notes.add(format!("{}: {sentence}", self.service.name));
     }
 
-    fn command(&self, key: &str) -> Option<String> {
-        let value = self.service.at(&[key])?;
-        // Compose splits a text into words, and runs no shell.
-        let Value::List(words) = &value.value else { return Some(shell_text(words_of(&self.text(value)?))) };
-        Some(shell_text(words.iter().filter_map(|word| self.text(word)).collect()))
+    /// Compose splits a text into words, and runs no shell.
+    fn words(&self, key: &str) -> Option<Vec<String>> {
+        let value = self.service.yaml.get(key)?;
+        Some(value.text().map_or_else(|| value.items().iter().map(Yaml::as_setting).collect(), words_of))
     }
 
-    fn port(&self, entry: &Yaml) -> Option<Port> {
-        let number = |text: &str| text.split('/').next()?.parse().ok().filter(|port| *port > 0);
-        if let Some(inner) = entry.get("target") {
-            let published = entry.get("published").and_then(|own| number(&self.text(own)?));
-            return Some(Port { published, inner: number(&self.text(inner)?)? });
+    fn build(&self) -> Option<Build> {
+        let build = self.service.yaml.get("build")?;
+        let context = PathBuf::from(self.text(build, "context")?);
+        let arguments = build.get("args").into_iter().flat_map(Yaml::entries);
+        Some(Build {
+            dockerfile: context
+                .join(self.text(build, "dockerfile").unwrap_or_else(|| "Dockerfile".to_owned())),
+            context,
+            inline: build.text_at(&["dockerfile_inline"]).map(str::to_owned),
+            target: self.text(build, "target"),
+            arguments: arguments
+                .filter_map(|(name, value)| Some((name.to_owned(), value.text()?.to_owned())))
+                .collect(),
+        })
+    }
+
+    fn health_check(&self) -> Option<Vec<String>> {
+        let check = self.service.yaml.get("healthcheck")?;
+        if self.text(check, "disable").as_deref() == Some("true") {
+            return Some(vec!["NONE".to_owned()]);
         }
-        let text = self.text(entry)?;
-        let mut parts = text.rsplit(':');
-        Some(Port { inner: number(parts.next()?)?, published: parts.next().and_then(number) })
+        let test = check.get("test")?;
+        let shell = test.text().map(|_| "CMD-SHELL".to_owned());
+        Some(shell.into_iter().chain(test.items().iter().map(Yaml::as_setting)).collect())
     }
 
-    fn mount(&self, entry: &Yaml) -> Option<(PathBuf, String)> {
-        let (source, target) = match self.text(entry) {
-            Some(text) => {
-                let mut parts = text.split(':').map(str::to_owned);
-                (parts.next()?, parts.next()?)
+    fn read_env_files(&mut self) -> Result<(), Problem> {
+        for entry in self.service.items("env_file") {
+            let mut path = PathBuf::from(self.text(entry, "path").unwrap_or_default());
+            if !path.exists() && self.text(entry, "required").as_deref() == Some("false") {
+                continue;
             }
-            None => (self.text(entry.get("source")?)?, self.text(entry.get("target")?)?),
-        };
-        // The directory in which Compose runs is usually that of its file.
-        let source = source.replace("${PWD}", ".").replace("$PWD", ".");
-        source.starts_with(['.', '/']).then(|| (beside(entry, &source), target))
-    }
-
-    fn build(&self) -> Option<(PathBuf, PathBuf)> {
-        let build = self.service.at(&["build"])?;
-        let context = self.text(build).or_else(|| self.text_at(&["build", "context"]));
-        let directory = beside(build, context.as_deref().unwrap_or("."));
-        let dockerfile = self.text_at(&["build", "dockerfile"]).unwrap_or_else(|| "Dockerfile".to_owned());
-        Some((directory.clone(), directory.join(dockerfile)))
-    }
-
-    fn container(&self, name: &str, notes: &mut Notes) -> Container {
-        let service = self.service;
-        let (variables, unread) = service.variables(self.known, &mut Notes::default());
-        if let Some(file) = service.at(&["env_file"]).filter(|_| unread.is_some()) {
-            notes.list(
-                &file.place,
-                "an `env_file` cannot be read, so only an example of it is used, if there is one",
-                name,
-            );
+            let examples = EXAMPLES.map(|ending| PathBuf::from(format!("{}{ending}", path.display())));
+            if let Some(example) = examples.into_iter().find(|example| !path.exists() && example.is_file()) {
+                self.note(&format!(
+                    "{} does not exist, so the draft has {}",
+                    path.display(),
+                    example.display()
+                ));
+                path = example;
+            }
+            let exists = path.exists();
+            if exists {
+                let file = self.service.read_env_file(entry, &path, self.budget)?;
+                self.container.add_env_file(file);
+            }
+            self.container.env_files.push(NamedFile { path, is_raw: entry.get("format").is_some(), exists });
         }
-        let image = self.text_at(&["image"]);
+        Ok(())
+    }
+
+    fn read_environment(&mut self) {
+        let mut of_shell = Vec::new();
+        for (name, value) in self.service.environment() {
+            match value.text() {
+                Some(text) => self
+                    .container
+                    .environment
+                    .push(Property { value: text.to_owned(), ..Property::new(name, "", &value.place) }),
+                None => of_shell.push(name),
+            }
+        }
+        if !of_shell.is_empty() {
+            self.note(&format!(
+                "these variables come from your shell, and are not in the draft: {}",
+                joined(of_shell)
+            ));
+        }
+    }
+
+    fn read_ports(&mut self) {
+        for entry in self.service.items("ports").chain(self.service.items("expose")) {
+            let published =
+                self.text(entry, "published").and_then(|text| ports_in(&text)).unwrap_or_default();
+            match self.text(entry, "target").and_then(|text| ports_in(&text)) {
+                _ if entry.text_at(&["protocol"]) == Some("udp") => {}
+                Some(inner) => {
+                    let port = |(index, inner): (usize, u16)| Port {
+                        published: published.get(index).copied(),
+                        inner,
+                    };
+                    self.container.ports.extend(inner.into_iter().enumerate().map(port));
+                }
+                None => self.note(&format!("the port at {} is not a number, and is left out", entry.place)),
+            }
+        }
+    }
+
+    fn read_volumes(&mut self) {
+        for entry in self.service.items("volumes") {
+            let target = self.text(entry, "target").unwrap_or_default();
+            let source = match (entry.text_at(&["type"]), self.text(entry, "source")) {
+                (Some("bind"), Some(path)) if !path.contains('$') => MountSource::Path(path.into()),
+                (Some("volume"), Some(name)) => {
+                    let definition = self.document.at(&["volumes", &name]);
+                    if definition.is_some_and(|own| own.get("external").or(own.get("driver_opts")).is_some())
+                    {
+                        self.note(&format!(
+                            "the volume {name} begins empty, whatever it has outside the project"
+                        ));
+                    }
+                    MountSource::Named(name)
+                }
+                (Some("volume"), None) => MountSource::Anonymous,
+                (Some("tmpfs"), _) => MountSource::Memory,
+                _ => {
+                    self.note(&format!("what is mounted at {target} is not known, and is left out"));
+                    continue;
+                }
+            };
+            let is_read_only = self.text(entry, "read_only").as_deref() == Some("true");
+            self.container.mounts.push(Mount { source, target, is_read_only });
+        }
+        for entry in self.service.items("tmpfs") {
+            // The options follow a colon.
+            let target = entry.as_setting().split(':').next().unwrap_or_default().to_owned();
+            self.container.mounts.push(Mount { source: MountSource::Memory, target, is_read_only: false });
+        }
+    }
+
+    /// Secrets and configs are files that are mounted, by default in `directory`.
+    fn read_files(&mut self, key: &str, directory: &str) {
+        for entry in self.service.items(key) {
+            let name = self.text(entry, "source").unwrap_or_default();
+            let target =
+                Path::new(directory).join(self.text(entry, "target").unwrap_or_else(|| name.clone()));
+            let target = target.to_string_lossy().into_owned();
+            match self.document.text_at(&[key, &name, "file"]) {
+                Some(path) => self.container.mounts.push(Mount {
+                    source: MountSource::Path(path.into()),
+                    target,
+                    is_read_only: true,
+                }),
+                None => self.note(&format!("{target} is missing, because `{name}` in `{key}` is not a file")),
+            }
+        }
+    }
+
+    fn read_relations(&mut self) {
+        let service = self.service;
+        for (name, dependency) in service.items("depends_on").flat_map(Yaml::entries) {
+            let condition = match dependency.text_at(&["condition"]) {
+                Some("service_healthy") => Condition::Healthy,
+                Some("service_completed_successfully") => Condition::Completed,
+                _ => Condition::Started,
+            };
+            self.container.dependencies.insert(name.to_owned(), condition);
+        }
+        for link in service.items("links").map(Yaml::as_setting) {
+            let name = link.split(':').next().unwrap_or_default();
+            self.container.dependencies.entry(name.to_owned()).or_insert(Condition::Started);
+        }
         let networks = service.items("networks").flat_map(Yaml::entries);
         let aliases = networks.filter_map(|(_, network)| network.get("aliases")).flat_map(Yaml::items);
-        let mut hosts = vec![name.to_owned()];
-        hosts.extend(["hostname", "container_name"].into_iter().filter_map(|key| self.text_at(&[key])));
-        hosts.extend(aliases.filter_map(|alias| self.text(alias)));
-        let untagged = |image: &str| {
-            let start = image.rfind('/').map_or(0, |slash| slash + 1);
-            image[..image[start..].find([':', '@']).map_or(image.len(), |end| start + end)].to_owned()
+        let all_services = self.document.get("services").into_iter().flat_map(Yaml::entries);
+        let links = all_services.filter_map(|(_, other)| other.get("links")).flat_map(Yaml::items);
+        let of_links = links.filter_map(|link| link.text()?.strip_prefix(service.name)?.strip_prefix(':'));
+        let own = ["hostname", "container_name"].into_iter().filter_map(|key| service.yaml.text_at(&[key]));
+        let all = own.chain(aliases.filter_map(Yaml::text)).chain(of_links);
+        self.container.aliases = all.map(|name| service.variables.resolved(name)).collect();
+    }
+
+    fn read(mut self, is_validated: bool) -> Result<Container, Problem> {
+        let service = self.service;
+        let left_out = keys::left_out(service, is_validated)?;
+        let replicas = service.yaml.at(&["deploy", "replicas"]).or(service.yaml.get("scale"));
+        let count = |given: &Yaml| {
+            let count = service.variables.resolved(&given.as_setting()).parse();
+            count.map_err(|_| given.place.problem("expected a number of containers"))
         };
-        Container {
-            name: name.to_owned(),
-            hosts,
-            image: image.as_deref().map(untagged).unwrap_or_default(),
-            is_kafka: service.is_kafka_server(image.as_deref(), variables.clone()),
-            release: image.as_deref().and_then(Service::release_of),
+        self.container = Container {
+            name: service.name.to_owned(),
+            host_name: service.text_at(&["hostname"]),
+            image: service.text_at(&["image"]),
             build: self.build(),
-            entrypoint: self.command("entrypoint"),
-            command: self.command("command"),
-            variables,
-            lacks_env_file: unread.is_some(),
-            ports: service
-                .items("ports")
-                .chain(service.items("expose"))
-                .filter_map(|entry| self.port(entry))
-                .collect(),
-            mounts: service.items("volumes").filter_map(|entry| self.mount(entry)).collect(),
-            is_set_up: false,
+            entrypoint: self.words("entrypoint"),
+            command: self.words("command"),
+            user: service.yaml.text_at(&["user"]).map(str::to_owned),
+            directory: service.text_at(&["working_dir"]),
+            values: Rc::clone(service.variables),
+            replicas: replicas.map_or(Ok(1), count)?,
+            health_check: self.health_check(),
+            is_restarted: matches!(service.yaml.text_at(&["restart"]), Some("always" | "unless-stopped")),
+            ..Container::default()
+        };
+        if !left_out.is_empty() {
+            self.note(&format!("these keys are not carried over: {}", joined(left_out)));
         }
+        self.read_env_files()?;
+        self.read_environment();
+        self.read_ports();
+        self.read_volumes();
+        self.read_files("secrets", "/run/secrets");
+        self.read_files("configs", "/");
+        self.read_relations();
+        let mut container = self.container;
+        container.broker = service.settings_of_server(
+            container.image.as_deref(),
+            container.variables(),
+            &mut Notes::default(),
+        );
+        if container.broker.is_some() {
+            // Trial's own cluster replaces the container, so only what changes its settings matters.
+            container.notes = Notes::default();
+            if let Err(problem) = service.note_unread(&mut container.notes) {
+                container.notes.add(problem.what);
+            }
+        }
+        Ok(container)
     }
 }
 
 impl Container {
-    /// Returns the value of the first of these variables that the container has.
-    pub fn variable(&self, names: &[&str]) -> Option<String> {
-        let value =
-            |name: &&str| self.variables.iter().find(|own| own.name == *name).map(|own| own.value.clone());
-        names.iter().filter_map(value).find(|value| !value.is_empty() && !value.contains("${"))
-    }
-
-    /// Returns the last part of the image's name, such as `postgresql` for `bitnami/postgresql`.
-    pub fn product(&self) -> &str {
-        self.image.rsplit('/').next().unwrap_or_default()
-    }
-}
-
-/// Returns the Compose file of a project. That which Compose itself would take is preferred, if it has Kafka.
-fn main_file(directories: &[PathBuf], notes: &mut Notes) -> Option<PathBuf> {
-    let is_compose = |path: &PathBuf| {
-        let name = name_of(path);
-        name.contains("compose")
-            && !name.contains("override")
-            && (name.ends_with(".yml") || name.ends_with(".yaml"))
-    };
-    let mut found = Vec::new();
-    for directory in directories {
-        let mut own: Vec<PathBuf> = entries_of(directory).into_iter().filter(is_compose).collect();
-        own.sort_by_key(|path| !DEFAULT_FILES.contains(&name_of(path).as_str()));
-        found.extend(own);
-    }
-    let has_kafka = |path: &PathBuf| {
-        let text = text_of(path).to_ascii_lowercase();
-        ["kafka", "redpanda", "include:"].iter().any(|word| text.contains(word))
-    };
-    let chosen = found.iter().position(has_kafka).or((!found.is_empty()).then_some(0))?;
-    let main = found.remove(chosen);
-    if !found.is_empty() {
-        let others = joined(found.iter().take(5).map(|path| path.display()));
-        notes.add(format!(
-            "{} is read; for other Compose files, such as {others}, use --compose",
-            main.display()
-        ));
-    }
-    Some(main)
-}
-
-fn document(path: &Path) -> Result<Yaml, Problem> {
-    let document = yaml::parse(&*properties::source(path, "Compose")?, Repeated::LastCounts)?.pop();
-    let is_compose = |own: &Yaml| own.get("services").or(own.get("include")).is_some();
-    document.filter(is_compose).ok_or_else(|| {
-        Problem::new(format!("{} is not a Compose file", path.display())).help("expected the key `services`")
-    })
-}
-
-/// Returns the files that a Compose file includes. Those of a repository or a registry are not fetched.
-fn included(document: &Yaml, notes: &mut Notes) -> Vec<PathBuf> {
-    let mut all = Vec::new();
-    for entry in document.get("include").into_iter().flat_map(Yaml::items) {
-        for name in entry.get("path").unwrap_or(entry).items() {
-            match beside(name, name.text().unwrap_or_default()) {
-                path if path.is_file() => all.push(path),
-                _ => notes.at(&name.place, "this included file does not exist here, and is not read"),
-            }
+    pub fn add_env_file(&mut self, file: EnvFile) {
+        if let Some(unset) = file.variables.iter().find(|variable| has_reference(&variable.value)) {
+            self.notes.at(
+                &unset.place,
+                format!("`{}` refers to a variable that only your shell can have", unset.name),
+            );
         }
+        self.files_have_references |= file.has_references;
+        self.in_files.extend(file.variables);
     }
-    all
+
+    /// Returns all variables with their real values, which no draft may have.
+    pub fn variables(&self) -> Vec<Property> {
+        let all = self.in_files.iter().chain(&self.environment);
+        last_of_each_name(
+            all.map(|own| Property { value: self.values.resolved(&own.value), ..own.clone() }).collect(),
+        )
+    }
+
+    /// Returns the text that a draft can have for the first of these variables that the container has.
+    pub fn variable(&self, names: &[&str]) -> Option<String> {
+        let text_for = |name: &&str| {
+            if let Some(own) = self.environment.iter().find(|own| own.name == *name) {
+                return Some(own.value.clone());
+            }
+            let in_file = self.in_files.iter().rfind(|own| own.name == *name)?;
+            Some(if is_secret_in_file(in_file) { reference(name) } else { in_file.value.clone() })
+        };
+        names.iter().filter_map(text_for).find(|text| !text.is_empty())
+    }
+
+    /// Returns its name and its aliases.
+    pub fn hosts(&self) -> impl Iterator<Item = &str> {
+        [&self.name].into_iter().chain(&self.aliases).map(String::as_str)
+    }
 }
 
-/// Reads the given Compose files, of which each overrides the earlier ones, or else those in the `directories`.
+/// Returns the containers that Compose starts.
 ///
 /// # Errors
-/// If a file cannot be read.
-pub(super) fn read(
-    given: &[PathBuf],
-    directories: &[PathBuf],
-    notes: &mut Notes,
-) -> Result<Vec<Container>, Problem> {
-    let Some(main) = given.first().cloned().or_else(|| main_file(directories, notes)) else {
-        return Ok(Vec::new());
-    };
-    let main = document(&main)?;
-    let mut others = given.iter().skip(1).map(|path| document(path)).collect::<Result<Vec<_>, _>>()?;
-    if given.is_empty() {
-        others.extend(read_override(&main, notes)?);
+/// If a key or an env file is not understood.
+pub(super) fn read(compose: &Compose, budget: &Budget, notes: &mut Notes) -> Result<Vec<Container>, Problem> {
+    let document = &compose.project.document;
+    if !compose.is_validated {
+        keys::check_top(document)?;
     }
-    let mut waiting = included(&main, notes);
-    while let Some(path) = waiting.pop() {
-        if others.len() == MOST_FILES {
-            return Err(main
-                .place
-                .problem(format!("more than {MOST_FILES} files are included, or they include each other")));
-        }
-        let other = document(&path)?;
-        waiting.extend(included(&other, notes));
-        others.push(other);
-    }
-    let known = dot_env(&main)?;
-    let services =
-        merged(main.get("services").into_iter().flat_map(Yaml::entries).collect(), &main, &others)?;
-    if services.len() > MOST_SERVICES {
-        return Err(main.place.problem(format!("there are more than {MOST_SERVICES} services")));
-    }
-    let awaits_end = |service: &Service, name: &str| {
-        service.at(&["depends_on", name, "condition"]).and_then(Yaml::text)
-            == Some("service_completed_successfully")
-    };
     let mut containers = Vec::new();
-    for (name, (_, service)) in &services {
-        let is_set_up = services.values().any(|(_, other)| awaits_end(other, name));
-        containers.push(Container { is_set_up, ..Reader { service, known: &known }.container(name, notes) });
+    let mut inactive = Vec::new();
+    for service in compose.project.services() {
+        let profiles = Vec::from_iter(service.items("profiles").map(Yaml::as_setting));
+        if !profiles.is_empty() && !compose.profiles.iter().any(|name| name == "*" || profiles.contains(name))
+        {
+            inactive.push(format!("{} ({})", service.name, joined(profiles)));
+            continue;
+        }
+        let container = Reader { service, document, budget, container: Container::default() }
+            .read(compose.is_validated)?;
+        if container.replicas == 0 {
+            notes.add(format!("{} is left out, because it has no replicas", service.name));
+        } else {
+            containers.push(container);
+        }
     }
-    // A container follows those that it depends on, because set-up commands run in their order.
-    let mut ordered: Vec<Container> = Vec::new();
-    while !containers.is_empty() {
-        let waits = |own: &Container| {
-            let (_, service) = &services[own.name.as_str()];
-            own.is_set_up
-                && containers.iter().any(|other| other.is_set_up && awaits_end(service, &other.name))
-        };
-        let next = containers.iter().position(|own| !waits(own)).unwrap_or(0);
-        ordered.push(containers.remove(next));
+    if !inactive.is_empty() {
+        notes.add(format!(
+            "these services are left out, unless --profile names their profile: {}",
+            joined(inactive)
+        ));
     }
-    Ok(ordered)
+    Ok(containers)
 }

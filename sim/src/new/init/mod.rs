@@ -1,19 +1,31 @@
-//! Makes the system file of `trial init` from a project's own files. It runs nothing.
+//! Makes the system file of `trial init` from a project's own files. It builds nothing, and starts no container.
 //!
-//! 1. `containers` reads the Compose files, and `projects` finds the directories with source code.
-//! 2. `servers` says which containers Trial provides, and `services` which projects are under test.
-//! 3. `addresses` points the variables of the services at those servers, and `topics` collects the topics in them.
-//! 4. `launch` finds each command, with `dockerfile`. `text` writes the file.
+//! 1. `files` finds and reads the Compose project. `containers` takes what a draft needs of each service, and `keys`
+//!    accounts for the rest. `projects` finds the source code, and `dockerfile` how it starts.
+//! 2. `members` joins those, `roles` says what each member is, and `addresses` whom it calls. `selection` keeps the
+//!    members that the test needs, and gives them their order and their ports.
+//! 3. `cluster` describes Kafka, with its `topics`. A member whose image is `available` runs `in_image`. Any other runs
+//!    `on_host`, as one of the `databases` or by its `launch`, for which `paths` finds its files.
+//! 4. Each member becomes an `entry`, and `text` writes the file.
 
 mod addresses;
+mod available;
+mod cluster;
 mod containers;
+mod databases;
 mod dockerfile;
+mod entry;
+mod files;
+mod in_image;
+mod jvm;
+mod keys;
 mod launch;
+mod members;
+mod on_host;
+mod paths;
 mod projects;
-mod server;
-mod servers;
-mod service;
-mod services;
+mod roles;
+mod selection;
 mod text;
 mod topics;
 mod words;
@@ -21,9 +33,23 @@ mod words;
 pub use words::TO_FILL_IN;
 
 use super::notes::Notes;
-use addresses::Addresses;
+use crate::formats::budget::Budget;
+use available::Available;
 use simulator::scenarios::problem::Problem;
 use std::path::{Path, PathBuf};
+
+/// What the user has asked for.
+pub struct Request<'a> {
+    /// The directory of the project, and that of the system file.
+    pub root: &'a Path,
+    pub home: &'a Path,
+    /// Without any, the Compose files are looked for.
+    pub compose: &'a [PathBuf],
+    pub profiles: &'a [String],
+    /// Archives, OCI layouts, and directories with those, besides the project's.
+    pub images: &'a [PathBuf],
+    pub is_for_host: bool,
+}
 
 /// A system file that its owner must complete.
 pub struct Draft {
@@ -31,48 +57,49 @@ pub struct Draft {
     /// What was read, replaced and left out, in sentences.
     pub summary: Vec<String>,
     pub notes: Vec<String>,
+    /// The commands that get the images which are still missing.
+    pub for_images: Vec<String>,
 }
 
-/// Describes the project in `root`, for a system file in `home`. Without `compose`, the Compose files are looked for.
-///
 /// # Errors
 /// If a file cannot be read, or the directory has no project.
-pub fn draft(root: &Path, compose: &[PathBuf], home: &Path) -> Result<Draft, Problem> {
+pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
+    let root = request.root;
     if !root.is_dir() {
         return Err(Problem::new(format!("{} is not a directory", root.display()))
             .help("give the directory of your project, and a Compose file with --compose"));
     }
+    let budget = Budget::default();
     let mut notes = Notes::default();
     let directories = projects::directories_below(root);
-    let containers = containers::read(compose, &directories, &mut notes)?;
-    let mut services = services::find(&containers, &directories, &mut notes)?;
-    if services.is_empty() && containers.is_empty() {
+    let compose = files::read(request, &directories, &budget, &mut notes)?;
+    let containers = compose.as_ref().map(|compose| containers::read(compose, &budget, &mut notes));
+    let mut members = members::find(containers.transpose()?.unwrap_or_default(), &directories, &budget)?;
+    if members.is_empty() {
         return Err(Problem::new(format!("{} has neither a Compose file nor a project", root.display()))
             .help(format!("expected a compose.yaml, or one of {}", projects::MANIFESTS.join(", "))));
     }
-    let mut addresses = Addresses::default();
-    let mut servers = servers::find(&containers, &services, &mut addresses);
-    // A service that has chosen its port keeps it rather than one that has only a default.
-    for has_chosen in [true, false] {
-        for service in services.iter_mut().filter(|service| service.has_chosen_port() == has_chosen) {
-            service.take_port(&mut addresses);
+    addresses::connect(&mut members, &budget);
+    let left_out = selection::keep_needed(&mut members);
+    databases::add_local(&mut members);
+    let mut for_images = Vec::new();
+    if let Some(compose) = compose.as_ref().filter(|_| !request.is_for_host) {
+        for_images = Available::find(request, &directories)?.assign(&mut members, compose, request.home);
+    }
+    selection::arrange(&mut members);
+    let cluster = cluster::of(&mut members, &budget);
+    let mut entries = Vec::new();
+    for member in members.iter_mut().filter(|member| member.role.has_entry()) {
+        match member.image.clone() {
+            Some(image) => entries.push(in_image::entry(member, &image, request.home)),
+            None => entries.extend(on_host::entries(member, request.home, &budget)),
         }
     }
-    for service in &mut services {
-        service.connect(&addresses, &servers);
+    let plan = text::Plan { cluster, entries, members: &members, left_out, home: request.home };
+    let text = plan.text();
+    let summary = plan.summary();
+    for member in members {
+        notes.append(member.notes);
     }
-    let mut left_out = services::keep_needed(&mut services);
-    left_out.extend(servers::keep_needed(&mut servers, &services));
-    servers::add_named_databases(&mut servers, &services);
-    for service in services.iter().filter(|service| service.lacks_kafka_address()) {
-        notes.add(format!(
-            "{} has no variable with Kafka's address; it needs BOOTSTRAP_SERVERS or localhost:9092, because the names of \
-             containers do not resolve",
-            service.name
-        ));
-    }
-    let topics = topics::find(&containers, &services);
-    let era = containers.iter().filter(|own| own.is_kafka).find_map(|own| own.release.clone());
-    let plan = text::Plan { era, servers, services, topics, left_out, home };
-    Ok(Draft { text: plan.text(), summary: plan.summary(), notes: notes.into_sentences() })
+    Ok(Draft { text, summary, notes: notes.into_sentences(), for_images })
 }

@@ -1,10 +1,12 @@
 //! Finds the directories of a repository that have a program, and says how each is built.
 
 use super::words::normalized;
+use crate::formats::budget::Budget;
+use crate::new::input::spring;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-/// The files that make a directory a project.
+/// The files that make a directory a project, besides a project file of .NET.
 pub(super) const MANIFESTS: [&str; 8] = [
     "pom.xml",
     "build.gradle",
@@ -17,8 +19,20 @@ pub(super) const MANIFESTS: [&str; 8] = [
 ];
 
 /// The directories that have only dependencies, results of builds, and tests.
-const SKIPPED: [&str; 9] =
-    ["node_modules", "target", "build", "vendor", "venv", "dist", "test", "tests", "docs"];
+const SKIPPED: [&str; 12] = [
+    "node_modules",
+    "bin",
+    "obj",
+    "__pycache__",
+    "target",
+    "build",
+    "vendor",
+    "venv",
+    "dist",
+    "test",
+    "tests",
+    "docs",
+];
 
 /// How deep below the root, and in how many directories, files are looked for.
 const DEEPEST: usize = 3;
@@ -36,20 +50,26 @@ pub(super) enum Language {
     Gradle,
     Go,
     Node,
+    DotNet,
     Other,
 }
 
 pub(super) struct Project {
     pub directory: PathBuf,
     pub language: Language,
-    /// The text of its manifests.
-    pub manifest: String,
+    /// The text of its manifests in small letters. A module of a JVM's project also has that of its parent.
+    manifest: String,
+    /// Whether it is a program. A parent of other modules or a library has no configuration.
+    pub is_program: bool,
 }
 
-/// Returns the beginning of a file, or nothing if it cannot be read.
-pub(super) fn text_of(path: &Path) -> String {
+/// Returns the beginning of a file, or nothing if it cannot be read or does not fit the budget.
+pub(super) fn text_of(path: &Path, budget: &Budget) -> String {
     let mut bytes = Vec::new();
-    if path.is_file() {
+    if path
+        .metadata()
+        .is_ok_and(|file| file.is_file() && budget.allows_file(file.len().min(LARGEST) as usize))
+    {
         std::fs::File::open(path).and_then(|file| file.take(LARGEST).read_to_end(&mut bytes)).ok();
     }
     String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').replace("\r\n", "\n")
@@ -67,24 +87,50 @@ pub(super) fn name_of(path: &Path) -> String {
     normalized(path).file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Returns the root and the directories below it, the shallow ones first.
-pub(super) fn directories_below(root: &Path) -> Vec<PathBuf> {
+/// Returns the root and the directories below it down to some depth, the shallow ones first.
+pub(super) fn directories_down_to(root: &Path, depth: usize) -> Vec<PathBuf> {
     let mut all = vec![root.to_owned()];
     let mut level = all.clone();
-    for _ in 0..DEEPEST {
+    for _ in 0..depth {
         let is_wanted = |path: &PathBuf| {
             let name = name_of(path);
             path.is_dir() && !path.is_symlink() && !name.starts_with('.') && !SKIPPED.contains(&name.as_str())
         };
         let below = level.iter().flat_map(|directory| entries_of(directory)).filter(is_wanted);
-        level = below.take(MOST_DIRECTORIES).collect();
+        level = below.take(MOST_DIRECTORIES.saturating_sub(all.len())).collect();
         all.extend(level.iter().cloned());
     }
     all
 }
 
+/// Returns the directories in which projects, Compose files and images are looked for.
+pub(super) fn directories_below(root: &Path) -> Vec<PathBuf> {
+    directories_down_to(root, DEEPEST)
+}
+
+/// Returns the project files of .NET in a directory.
+pub(super) fn dotnet_projects(directory: &Path) -> Vec<PathBuf> {
+    let is_project =
+        |path: &PathBuf| path.extension().is_some_and(|ending| ending == "csproj" || ending == "fsproj");
+    entries_of(directory).into_iter().filter(is_project).collect()
+}
+
+fn manifest_in(directory: &Path, budget: &Budget) -> String {
+    let files = MANIFESTS.iter().map(|name| directory.join(name)).chain(dotnet_projects(directory));
+    files.map(|path| text_of(&path, budget)).collect::<String>().to_ascii_lowercase()
+}
+
+/// Returns the manifest of a parent, without the part that only chooses versions.
+fn inherited_from(parent: &Path, budget: &Budget) -> String {
+    let manifest = manifest_in(parent, budget);
+    match manifest.split_once("<dependencymanagement>").zip(manifest.split_once("</dependencymanagement>")) {
+        Some(((before, _), (_, after))) => format!("{before}{after}"),
+        None => manifest,
+    }
+}
+
 impl Project {
-    pub fn in_directory(directory: &Path) -> Project {
+    pub fn in_directory(directory: &Path, budget: &Budget) -> Project {
         let has = |name: &str| directory.join(name).is_file();
         let language = if has("pom.xml") {
             Language::Maven
@@ -92,43 +138,34 @@ impl Project {
             Language::Gradle
         } else if has("go.mod") {
             Language::Go
+        } else if !dotnet_projects(directory).is_empty() {
+            Language::DotNet
         } else if has("package.json") {
             Language::Node
         } else {
             Language::Other
         };
-        let manifest = MANIFESTS.iter().map(|name| text_of(&directory.join(name))).collect();
-        Project { directory: directory.to_owned(), language, manifest }
+        let mut manifest = manifest_in(directory, budget);
+        let is_program = match language {
+            Language::Maven | Language::Gradle => {
+                manifest += &inherited_from(&directory.join(".."), budget);
+                spring::files_of(directory).concat().iter().any(|file| file.is_file())
+                    || has("Dockerfile") && directory.join("src").is_dir()
+            }
+            Language::DotNet => ["sdk.web", "sdk.worker", ">exe<"].iter().any(|mark| manifest.contains(mark)),
+            Language::Node => !manifest.contains("\"workspaces\"") && !has("pnpm-workspace.yaml"),
+            Language::Go | Language::Other => !manifest.is_empty(),
+        };
+        Project { directory: directory.to_owned(), language, manifest, is_program }
     }
 
     pub fn is_on_jvm(&self) -> bool {
         matches!(self.language, Language::Maven | Language::Gradle)
     }
 
-    /// Returns whether the project is a program. A parent of other modules or a library has no configuration.
-    pub fn is_program(&self) -> bool {
-        if self.is_on_jvm() {
-            return !crate::new::input::spring::files_of(&self.directory).is_empty()
-                || self.directory.join("Dockerfile").is_file() && self.directory.join("src").is_dir();
-        }
-        !self.manifest.is_empty()
-    }
-
-    /// Returns whether the manifest mentions a text. A module inherits the dependencies of its parent.
+    /// Returns whether the manifest has a text in small letters.
     pub fn mentions(&self, text: &str) -> bool {
-        self.manifest.contains(text) || self.is_on_jvm() && self.inherited().contains(text)
-    }
-
-    /// Returns the manifest of the parent, without the part that only chooses versions.
-    fn inherited(&self) -> String {
-        let manifest = Project::in_directory(&self.directory.join("..")).manifest;
-        match manifest
-            .split_once("<dependencyManagement>")
-            .zip(manifest.split_once("</dependencyManagement>"))
-        {
-            Some(((before, _), (_, after))) => format!("{before}{after}"),
-            None => manifest,
-        }
+        self.manifest.contains(text)
     }
 
     pub fn has_kafka_client(&self) -> bool {

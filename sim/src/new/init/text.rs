@@ -1,220 +1,122 @@
 //! Writes a draft as YAML with comments.
 
-use super::launch::{self, Launch};
-use super::server::{Database, Kind, Server};
-use super::service::Service;
-use super::topics::Topics;
-use super::words::{gap, in_comment, relative, scalar};
-use crate::formats::shell::quoted;
+use super::cluster::Cluster;
+use super::databases;
+use super::entry::{Entry, Section};
+use super::members::Member;
+use super::roles::{Database, Role};
+use super::words::{gap, in_comment, scalar};
 use crate::new::notes::joined;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 const HEADING: &str = "\
 # A system for `trial test --system`. `trial schema --system` describes all keys.
-# Replace each text in angle brackets. Trial provides Kafka, and {bootstrap} stands for the list of its brokers.";
+# Replace each text in angle brackets. The names of Kafka and of all entries resolve as in Compose.";
+
+/// The most topics that a comment names.
+const MOST_NAMED: usize = 20;
 
 pub(super) struct Plan<'a> {
-    /// The release of the project's own Kafka.
-    pub era: Option<String>,
-    pub servers: Vec<Server>,
-    pub services: Vec<Service>,
-    pub topics: Topics,
+    pub cluster: Cluster,
+    pub entries: Vec<Entry>,
+    pub members: &'a [Member],
     pub left_out: Vec<String>,
     /// The directory of the system file.
     pub home: &'a Path,
 }
 
-fn list<'a>(items: impl IntoIterator<Item = &'a String>) -> String {
-    format!("[{}]", joined(items.into_iter().map(|item| scalar(item))))
-}
-
-/// Returns the key of the map with a service's variables, for a service whose set-up needs them too.
-fn anchor_of(service: &Service) -> String {
-    format!("{}-env", service.name.replace('.', "-"))
-}
-
-fn variable_lines(service: &Service, indentation: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    for variable in &service.env {
-        let comment =
-            variable.comment.as_ref().map_or(String::new(), |comment| format!("  # {}", in_comment(comment)));
-        lines.push(format!("{indentation}{}: {}{comment}", scalar(&variable.name), scalar(&variable.value)));
-    }
-    lines
-}
-
-/// Returns the command of a store that reads a database.
-fn store_of(server: &Server, database: &Database) -> String {
-    let query = gap("a query that prints the id of each row");
-    let port = server.port;
-    match database.key {
-        "postgres" => format!("psql -Atc '{query}'"),
-        "redis" => format!("redis-cli -p {port} {}", gap("a command that prints the ids")),
-        "mongodb" => format!("mongosh --quiet --port {port} --eval '{query}'"),
-        _ => {
-            let user = quoted(database.user.as_deref().unwrap_or("root"));
-            format!(
-                "mysql -u {user} {} -Ne '{query}'",
-                database.databases.first().map_or_else(|| gap("the database"), |name| quoted(name))
-            )
-        }
-    }
+fn list(items: &[String]) -> String {
+    format!("[{}]", joined(items.iter().map(|item| scalar(item))))
 }
 
 impl Plan<'_> {
-    fn databases(&self) -> impl Iterator<Item = (&Server, &Database)> {
-        self.servers.iter().filter_map(|server| match &server.kind {
-            Kind::Database(database) => Some((server, database)),
-            _ => None,
-        })
-    }
-
-    fn server_line(&self, server: &Server) -> Option<String> {
-        let port = server.port;
-        let keys = match &server.kind {
-            Kind::Kafka => return None,
-            Kind::Registry => vec![format!("registry: {port}")],
-            Kind::Database(own) => {
-                let mut keys = vec![format!("{}: {port}", own.key)];
-                match &own.databases[..] {
-                    [] => {}
-                    [only] => keys.push(format!("database: {}", scalar(only))),
-                    several => keys.push(format!("database: {}", list(several))),
-                }
-                for (key, value) in
-                    [("user", &own.user), ("password", &own.password), ("root_password", &own.root_password)]
-                {
-                    keys.extend(value.as_ref().map(|value| format!("{key}: {}", scalar(value))));
-                }
-                let scripts: Vec<String> = own.init.iter().map(|path| relative(path, self.home)).collect();
-                keys.extend((!scripts.is_empty()).then(|| format!("init: {}", list(&scripts))));
-                let env = own.env.iter().map(|(name, value)| format!("{}: {}", scalar(name), scalar(value)));
-                keys.extend((!own.env.is_empty()).then(|| format!("env: {{ {} }}", joined(env))));
-                keys
-            }
-            Kind::Unknown { image } => {
-                let run = scalar(&gap(&format!("the command that starts {image}")));
-                return Some(format!(
-                    "  {}: {{ run: {run}, port: {port} }}  # or {{ stub: {port} }}, if it is HTTP",
-                    server.name
-                ));
-            }
-        };
-        Some(format!("  {}: {{ {} }}", server.name, keys.join(", ")))
-    }
-
-    /// Returns the lines with the variables of an entry.
-    fn environment(&self, service: &Service, launch: &Launch) -> Vec<String> {
-        let mut lines = Vec::new();
-        let files: Vec<String> = service.env_files.iter().map(|path| relative(path, self.home)).collect();
-        if !files.is_empty() {
-            lines.push(format!("    env_file: {}", list(&files)));
-        }
-        if service.env.is_empty() {
-            return lines;
-        }
-        if launch.set_up.is_empty() {
-            lines.push("    env:".to_owned());
-            lines.extend(variable_lines(service, "      "));
-        } else {
-            lines.push(format!("    env: *{}", anchor_of(service)));
-        }
-        lines
-    }
-
-    fn service_lines(&self, service: &Service, launch: &Launch) -> Vec<String> {
-        let mut heading = format!("  {}:", service.name);
-        if let Some(build) = &launch.build {
-            let directory = relative(&service.project.directory, self.home);
-            let place = if directory == "." { String::new() } else { format!(" in {directory}") };
-            heading += &in_comment(&format!("  # first run{place}: {build}"));
-        }
-        let mut lines = vec![heading, format!("    run: {}", scalar(&launch.run))];
-        lines.extend(
-            launch.directory.as_ref().map(|directory| format!("    directory: {}", scalar(directory))),
+    fn cluster_lines(&self) -> Vec<String> {
+        let Cluster { era, names, published, settings, topics, .. } = &self.cluster;
+        let mut own = Vec::new();
+        own.extend((!names.is_empty()).then(|| format!("  names: {}", list(names))));
+        own.extend((!published.is_empty()).then(|| format!("  publish: {}", list(published))));
+        own.extend((!settings.is_empty()).then(|| {
+            "  settings:  # those of your broker; use those of production if they differ".to_owned()
+        }));
+        own.extend(settings.iter().map(|(name, value)| format!("    {name}: {}", scalar(value))));
+        let mut lines = Vec::from_iter(
+            era.as_ref().map(|era| format!("era: {}  # the release in your Kafka's image", scalar(era))),
         );
-        lines.extend(service.port.map(|port| format!("    port: {port}")));
-        lines.extend(service.is_set_up.then(|| "    once: true".to_owned()));
-        lines.extend(self.environment(service, launch));
+        lines.extend((!own.is_empty()).then(|| "kafka:".to_owned()));
+        lines.extend(own);
+        lines.extend(
+            (!topics.is_empty())
+                .then(|| "topics:  # with their partitions, as Compose creates them".to_owned()),
+        );
+        lines.extend(topics.iter().map(|(name, partitions)| format!("  {}: {partitions}", scalar(name))));
         lines
     }
 
-    fn set_up_lines(&self, service: &Service, launch: &Launch) -> Vec<String> {
-        let mut lines = vec![
-            format!(
-                "  {}-archive:  # starts the jar once, and archives its classes for all later starts",
-                service.name
-            ),
-            "    once: true".to_owned(),
-        ];
-        lines.extend(self.environment(service, launch));
-        lines.push("    run: |".to_owned());
-        lines.extend(launch.set_up.iter().flat_map(|line| line.lines()).map(|line| format!("      {line}")));
-        lines
+    fn section_lines(&self, section: Section) -> Vec<String> {
+        let entries = self.entries.iter().filter(|entry| entry.section == section);
+        entries.flat_map(|entry| entry.lines(self.home)).collect()
+    }
+
+    /// Returns the database that most likely has the output: one that a user of Kafka calls, and not a cache.
+    fn database(&self) -> Option<(&Member, Database)> {
+        let is_called = |name: &String| {
+            self.members.iter().any(|own| own.calls.uses_kafka && own.calls.needs.contains(name))
+        };
+        let databases = self.members.iter().filter_map(|member| match member.role {
+            Role::Database(database) => Some((member, database)),
+            _ => None,
+        });
+        databases.min_by_key(|(member, database)| (!is_called(&member.name), *database == Database::Redis))
     }
 
     fn judgement_lines(&self) -> Vec<String> {
-        let Topics { all, input, output } = &self.topics;
-        let topic = input.clone().unwrap_or_else(|| gap("a topic that a service reads"));
+        let known = joined(self.cluster.known_topics.iter().take(MOST_NAMED));
+        let hint = if known.is_empty() { String::new() } else { format!("  # the project has {known}") };
         let mut lines = vec![
             "feed:  # Trial puts an id of its own in place of {id}".to_owned(),
             "  input:".to_owned(),
-            format!("    topic: {}", scalar(&topic)),
+            format!("    topic: {}{hint}", scalar(&gap("a topic that a service reads"))),
             format!("    value: {}", scalar(&gap("a record, with {id} in a field that reaches the output"))),
             "    # numeric: true  # if that field must have a number".to_owned(),
         ];
-        if let Some(port) = self.services.iter().find_map(|service| service.port) {
+        let mut services = self.members.iter().filter(|member| member.role == Role::Service);
+        if let Some((name, port)) = services.find_map(|member| Some((&member.name, member.place.port?))) {
             lines.push("  # For a service that gets its input over HTTP, write this instead:".to_owned());
             lines.push(format!(
-                r#"  # input: {{ run: 'curl -sf 127.0.0.1:{port}/orders --json "{{\"id\": \"{{id}}\"}}"' }}"#
+                r#"  # input: {{ run: 'curl -sf {name}:{port}/orders --json "{{\"id\": \"{{id}}\"}}"' }}"#
             ));
         }
-        let mut output = output.clone();
-        if let Some((server, database)) = self.databases().min_by_key(|(_, database)| database.key == "redis")
-        {
-            let prefix = if output.is_some() { "# " } else { "" };
-            lines.push(format!("{prefix}stores:"));
-            lines.push(format!("{prefix}  rows: {}", scalar(&store_of(server, database))));
-            output.get_or_insert_with(|| "rows".to_owned());
+        let mut output = gap("the topic with the output");
+        if let Some((member, database)) = self.database() {
+            lines.push(
+                "stores:  # if the output is a topic, remove this, and name that topic in `expect`"
+                    .to_owned(),
+            );
+            lines.extend(databases::store(member, database).lines(self.home));
+            output = "rows".to_owned();
         }
-        let output = output.unwrap_or_else(|| gap("the topic with the output"));
         lines.push(
             "expect:  # IN:OUT:GUARANTEE; the others include exactly-once, in-order and never".to_owned(),
         );
         lines.push(format!("  - {}", scalar(&format!("input:{output}:at-least-once"))));
-        lines.extend((!all.is_empty()).then(|| format!("topics: {}", list(all))));
         lines
     }
 
     pub fn text(&self) -> String {
-        let launches: Vec<(&Service, Launch)> =
-            self.services.iter().map(|own| (own, launch::of(own, self.home))).collect();
         let mut lines = vec![HEADING.to_owned()];
         lines.extend(self.summary().iter().map(|sentence| format!("# {}", in_comment(sentence))));
-        lines.extend(
-            self.era.as_ref().map(|era| format!("era: {}  # the release in your Kafka's image", scalar(era))),
-        );
-        let mut with: Vec<String> =
-            self.servers.iter().filter_map(|server| self.server_line(server)).collect();
-        let mut services = Vec::new();
-        for (service, launch) in &launches {
-            let section = if service.is_set_up { &mut with } else { &mut services };
-            section.extend(self.service_lines(service, launch));
-        }
-        for (service, launch) in launches.iter().filter(|(_, launch)| !launch.set_up.is_empty()) {
-            if !service.env.is_empty() {
-                lines.push(format!("x-{0}: &{0}", anchor_of(service)));
-                lines.extend(variable_lines(service, "  "));
-            }
-            with.extend(self.set_up_lines(service, launch));
-        }
-        if services.is_empty() {
-            services.push(format!("  service: {}", scalar(&gap("the command that starts your service"))));
-        }
+        lines.extend(self.cluster_lines());
+        let with = self.section_lines(Section::With);
         lines.extend((!with.is_empty()).then(|| "with:".to_owned()));
         lines.extend(with);
         lines.push("services:".to_owned());
+        let services = self.section_lines(Section::Services);
+        lines.extend(
+            services
+                .is_empty()
+                .then(|| format!("  service: {}", scalar(&gap("the command that starts your service")))),
+        );
         lines.extend(services);
         lines.extend(self.judgement_lines());
         lines.join("\n") + "\n"
@@ -222,26 +124,28 @@ impl Plan<'_> {
 
     /// Returns what has become of the containers that are not in the file as they were, and which hosts remain.
     pub fn summary(&self) -> Vec<String> {
-        let is_replaced = |server: &&Server| matches!(server.kind, Kind::Kafka | Kind::Registry);
-        let replaced: Vec<&String> =
-            self.servers.iter().filter(is_replaced).map(|server| &server.name).collect();
-        let mut sentences = Vec::new();
-        if !replaced.is_empty() {
-            sentences.push(format!("Replaced by Trial's own: {}.", joined(replaced)));
-        }
-        if !self.left_out.is_empty() {
-            sentences.push(format!(
-                "Left out, because no user of Kafka has their address: {}.",
-                joined(&self.left_out)
-            ));
-        }
-        let foreign = BTreeSet::from_iter(self.services.iter().flat_map(|service| &service.foreign_hosts));
-        if !foreign.is_empty() {
-            sentences.push(format!(
-                "The services name these other hosts, which `--isolated` refuses: {}.",
-                joined(foreign)
-            ));
-        }
-        sentences
+        let names = |has: &dyn Fn(&Member) -> bool| {
+            joined(BTreeSet::from_iter(self.members.iter().filter(|own| has(own)).map(|own| &own.name)))
+        };
+        let is_replaced = |member: &Member| member.role.is_of_kafka() || member.role == Role::Registry;
+        let foreign =
+            self.members.iter().filter(|own| !is_replaced(own)).flat_map(|own| &own.calls.foreign_hosts);
+        let lists = [
+            ("Replaced by Trial's own", names(&is_replaced)),
+            (
+                "Run on this machine, without an image",
+                names(&|own| own.is_in_compose && !is_replaced(own) && own.image.is_none()),
+            ),
+            ("Left out, because Trial has found no user of Kafka that needs them", joined(&self.left_out)),
+            (
+                "The services name these other hosts, which `--isolated` refuses",
+                joined(BTreeSet::from_iter(foreign)),
+            ),
+        ];
+        lists
+            .into_iter()
+            .filter(|(_, names)| !names.is_empty())
+            .map(|(what, names)| format!("{what}: {names}."))
+            .collect()
     }
 }

@@ -5,6 +5,8 @@ use std::path::{Component, Path, PathBuf};
 /// How a text begins that the owner must replace. `trial test` refuses a file that still has one.
 pub const TO_FILL_IN: &str = "<fill in";
 
+const LONGEST_HOST_NAME: usize = 64;
+
 pub(super) fn gap(what: &str) -> String {
     format!("{TO_FILL_IN}: {what}>")
 }
@@ -37,6 +39,12 @@ pub(super) fn part_name(text: &str) -> String {
     let name: String =
         text.chars().take(60).map(|letter| if is_allowed(letter) { letter } else { '-' }).collect();
     Some(name.trim_matches(['.', '-'])).filter(|name| !name.is_empty()).unwrap_or("service").to_owned()
+}
+
+/// Returns whether a system file can have a text among its `names`.
+pub(super) fn is_host_name(text: &str) -> bool {
+    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
+    (1..=LONGEST_HOST_NAME).contains(&text.len()) && text.chars().all(is_allowed) && text != "localhost"
 }
 
 /// Returns an absolute path without `.` and `..`.

@@ -1,16 +1,18 @@
 //! Finds the Kafka servers among the services of a Docker Compose file, and reads their settings.
 
-use super::compose_services::{Service, dot_env, merged, read_override};
 use super::found::{Node, Origin, check_count, is_only_of_brokers};
 use super::images::{self, Image};
-use super::variables::substituted;
-use crate::formats::properties::Property;
-use crate::formats::variables::Values;
-use crate::formats::yaml::tree::Yaml;
+use super::variables::SUBSTITUTED;
+use crate::formats::budget::Budget;
+use crate::formats::properties::{Property, last_of_each_name};
+use crate::formats::yaml::tree::{Value, Yaml};
+use crate::new::compose::{Loader, Project, Secrets, Service, override_of};
 use crate::new::notes::Notes;
 use simulator::scenarios::eras;
 use simulator::scenarios::limits::BROKERS;
 use simulator::scenarios::problem::Problem;
+use std::path::Path;
+use std::sync::Arc;
 
 /// Kafka's command-line tools. A service that runs one of them uses Kafka's image without being a server.
 const TOOLS: [&str; 5] = ["kafka-topics", "kafka-console", "kafka-configs", "kafka-acls", "kafka-ready"];
@@ -27,16 +29,76 @@ enum Evidence {
     Server,
 }
 
+fn note_substitution(project: &Project, name: &str, value: &Yaml, notes: &mut Notes) {
+    if project.substituted.contains(&(Arc::clone(&value.place.file), value.place.line)) {
+        notes.list(&value.place, SUBSTITUTED, name);
+    }
+}
+
 fn has_environment(value: &Yaml) -> bool {
     value.get("environment").or(value.get("env_file")).is_some()
 }
 
-impl Service {
-    /// Returns whether the service runs a Kafka server.
-    pub fn is_kafka_server(&self, image: Option<&str>, variables: Vec<Property>) -> bool {
+impl Service<'_> {
+    /// Returns the settings of a service with these variables, if it runs a Kafka server.
+    pub fn settings_of_server(
+        self,
+        image: Option<&str>,
+        variables: Vec<Property>,
+        notes: &mut Notes,
+    ) -> Option<Vec<Property>> {
         let image = image.map(Image::parse);
-        let settings = images::settings(variables, image, &mut Notes::default());
-        self.evidence(image, &settings) >= Evidence::ServerOfProfile
+        let mut own_notes = Notes::default();
+        let mut settings = images::settings(variables, image, &mut own_notes);
+        if self.evidence(image, &settings) < Evidence::ServerOfProfile {
+            return None;
+        }
+        if let Some(image) = image {
+            images::add_single_node(&mut settings, image, &self.yaml.place, &mut Notes::default());
+        }
+        notes.append(own_notes);
+        Some(settings)
+    }
+
+    /// Returns whether an image has Kafka's server and tools.
+    pub fn has_kafka(image: &str) -> bool {
+        Image::parse(image).is_kafka()
+    }
+
+    fn at(&self, keys: &[&str]) -> Option<&Yaml> {
+        self.yaml.at(keys)
+    }
+
+    /// Returns the service's `entrypoint` and `command` as one text.
+    fn command(self) -> String {
+        ["entrypoint", "command"].iter().filter_map(|key| self.yaml.get(key)).map(Yaml::as_setting).collect()
+    }
+
+    /// Returns the service's variables, and the error about the first `env_file` that cannot be read.
+    fn all_variables(
+        self,
+        project: &Project,
+        budget: &Budget,
+        notes: &mut Notes,
+    ) -> (Vec<Property>, Option<Problem>) {
+        let mut all = Vec::new();
+        let mut unread = None;
+        for entry in self.items("env_file") {
+            match self.read_env_file(entry, Path::new(entry.text_at(&["path"]).unwrap_or_default()), budget) {
+                Ok(file) => all.extend(file.variables),
+                Err(problem) if entry.text_at(&["required"]) == Some("false") => notes.add(problem.what),
+                Err(problem) => unread = unread.or(Some(problem)),
+            }
+        }
+        for (name, value) in self.environment() {
+            note_substitution(project, name, value, notes);
+            let text = if value.is_null() { format!("${{{name}}}") } else { value.as_setting() };
+            all.push(Property::new(name, &text, &value.place));
+        }
+        for variable in &mut all {
+            variable.value = self.variables.resolved(&variable.value).trim().to_owned();
+        }
+        (last_of_each_name(all), unread)
     }
 
     /// Returns the release of Kafka that an image's tag stands for, if Trial simulates it.
@@ -69,7 +131,7 @@ impl Service {
     ///
     /// # Errors
     /// If the image ignores the service's variables because of a mounted file.
-    fn note_unread(&self, notes: &mut Notes) -> Result<(), Problem> {
+    pub fn note_unread(&self, notes: &mut Notes) -> Result<(), Problem> {
         if let Some(command) = self.at(&["command"]).or(self.at(&["entrypoint"])) {
             notes.at(&command.place, "settings that this command passes to Kafka are not read");
         }
@@ -108,33 +170,52 @@ impl Service {
     }
 
     /// Returns the number of containers of the service.
-    fn replicas(&self, known: &Values, notes: &mut Notes) -> Result<usize, Problem> {
+    fn replicas(&self, project: &Project, notes: &mut Notes) -> Result<usize, Problem> {
         let Some(given) = self.at(&["deploy", "replicas"]).or(self.at(&["scale"])) else { return Ok(1) };
-        let count = substituted(Property::new("replicas", &given.as_setting(), &given.place), known, notes);
-        let count = count.value.parse().ok().filter(|count| *count <= BROKERS as usize);
+        note_substitution(project, "replicas", given, notes);
+        let count = given.as_setting().parse().ok().filter(|count| *count <= BROKERS as usize);
         count.ok_or_else(|| given.place.problem(format!("expected a number of containers up to {BROKERS}")))
     }
 }
 
-/// Returns the Kafka servers of a Compose file. It may also be a part of one: services without the key `services`, or
+/// Returns a document as a whole Compose file. It may be only a part of one: services without the key `services`, or
 /// the keys of one service, which then describe all brokers as a `server.properties` does.
-pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Problem> {
-    let (services, origin): (Vec<(&str, &Yaml)>, _) = match document.get("services") {
-        Some(services) => (services.entries().collect(), Origin::Service),
-        None if has_environment(document) => (vec![("", document)], Origin::File),
-        None => (document.entries().filter(|(_, value)| has_environment(value)).collect(), Origin::Service),
-    };
-    if let Some(include) = document.get("include") {
-        notes.at(&include.place, "included files are not read; give each with --server-properties");
+fn whole_file(document: Yaml) -> (Yaml, Origin) {
+    if document.get("services").or(document.get("include")).is_some() {
+        return (document, Origin::Service);
     }
-    let known = dot_env(document)?;
-    let overrides = Vec::from_iter(read_override(document, notes)?);
+    let (services, origin) = if has_environment(&document) {
+        ([(String::new(), document.clone())].into(), Origin::File)
+    } else {
+        let services = document.entries().filter(|(_, value)| has_environment(value));
+        (services.map(|(name, value)| (name.to_owned(), value.clone())).collect(), Origin::Service)
+    };
+    let services = document.with_value(Value::Map(services));
+    (document.with_value(Value::Map([("services".to_owned(), services)].into())), origin)
+}
+
+/// Returns the Kafka servers of a Compose file, or of a part of one.
+pub(super) fn nodes(document: Yaml, budget: &Budget, notes: &mut Notes) -> Result<Vec<Node>, Problem> {
+    let file = Arc::clone(&document.place.file);
+    let path = Path::new(&*file);
+    let (document, origin) = whole_file(document);
+    let loader = Loader::new(budget, Secrets::Replaced);
+    let mut documents = vec![document];
+    if let Some(other) = override_of(path) {
+        notes.add(format!("{} is merged into {file}, as Compose does", other.display()));
+        documents.extend(loader.documents(&*budget.source(&other, "Compose")?)?);
+    }
+    let variables = loader.variables_in(&path.with_file_name(""))?;
+    let project = loader.load(documents, variables)?;
     let mut candidates = Vec::new();
-    for (name, (own, service)) in merged(services, document, &overrides)? {
+    for service in project.services() {
+        let Service { name, yaml: own, .. } = service;
         let mut own_notes = Notes::default();
-        let (variables, unread) = service.variables(&known, &mut own_notes);
-        let named = service.at(&["image"]).map(|it| Property::new("image", &it.as_setting(), &it.place));
-        let named = named.map(|image| substituted(image, &known, &mut own_notes));
+        let (variables, unread) = service.all_variables(&project, budget, &mut own_notes);
+        let named = own.get("image").map(|image| {
+            note_substitution(&project, "image", image, &mut own_notes);
+            Property::new("image", &service.variables.resolved(&image.as_setting()), &image.place)
+        });
         let image = named.as_ref().map(|image| Image::parse(&image.value));
         let mut settings = images::settings(variables, image, &mut own_notes);
         let evidence = service.evidence(image, &settings);
@@ -153,7 +234,7 @@ pub(super) fn nodes(document: &Yaml, notes: &mut Notes) -> Result<Vec<Node>, Pro
         if let Some(problem) = unread.filter(|_| evidence == surest || surest == Evidence::Setting) {
             return Err(problem);
         }
-        let count = if evidence == surest { service.replicas(&known, notes)? } else { 0 };
+        let count = if evidence == surest { service.replicas(&project, notes)? } else { 0 };
         if count > 0 {
             notes.append(own_notes);
             service.note_unread(notes)?;

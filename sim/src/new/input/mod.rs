@@ -1,17 +1,19 @@
 //! Reads the user's files into nodes and topics. The content of a file decides its format, not its name.
 
 mod compose;
-pub mod compose_services;
 mod describe;
 pub mod found;
 mod images;
 pub mod spring;
 mod spring_clients;
+mod spring_profiles;
 mod strimzi;
-pub mod variables;
+mod variables;
 
+use super::compose::override_of;
 use super::input::found::{Input, Node, Origin, is_only_of_brokers};
 use super::notes::Notes;
+use crate::formats::budget::Budget;
 use crate::formats::properties::{self, Place, Property, plain_text};
 use crate::formats::structure;
 use crate::formats::variables::{Values, assigns_kafka_variable, passes_kafka_variable};
@@ -51,14 +53,15 @@ fn starts_with_setting(line: &str) -> bool {
 pub(super) fn read_yaml(
     source: &Source,
     resources: &mut Vec<Yaml>,
+    budget: &Budget,
     notes: &mut Notes,
 ) -> Result<Vec<Node>, Problem> {
     let (mut nodes, earlier) = (Vec::new(), resources.len());
-    for document in yaml::parse(source, Repeated::LastCounts)? {
+    for document in yaml::parse(source, Repeated::LastCounts, budget)? {
         match document.get("items") {
             Some(items) => resources.extend_from_slice(items.items()),
             None if document.get("kind").is_some() => resources.push(document),
-            None => nodes.extend(compose::nodes(&document, notes)?),
+            None => nodes.extend(compose::nodes(document, budget, notes)?),
         }
     }
     if nodes.is_empty() && !resources[earlier..].iter().any(strimzi::is_read) {
@@ -88,7 +91,7 @@ pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Prob
         if has_variables { structure::check_not_nested(source) } else { structure::check_flat(source) };
     flat.map_err(|problem| problem.help(FORMATS).help(FOR_HELM))?;
     let properties = match has_variables {
-        true => images::settings(variables::parse(source, &Values::new(), notes), None, notes),
+        true => images::settings(variables::parse(source, notes), None, notes),
         false => properties::parse(source)?,
     };
     let is_of_client = properties
@@ -116,12 +119,13 @@ pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Prob
 pub(super) fn read_client(
     path: &Path,
     kind: ConfigKind,
+    budget: &Budget,
     notes: &mut Notes,
 ) -> Result<Vec<Property>, Problem> {
     let source = properties::source(path, "properties")?;
     let all = match spring::is_spring(&source) {
         true => spring_clients::settings(
-            &spring::Configuration::read(&[path.to_owned()], &Values::new())?,
+            &spring::Configuration::read(&[vec![path.to_owned()]], &Values::new(), budget)?,
             kind,
             notes,
         )?,
@@ -143,21 +147,25 @@ fn check_understood(file: &str, all: &[Property], kind: ConfigKind) -> Result<()
 
 impl Input {
     /// Reads the files of `--server-properties` and `--topics`.
-    pub fn read(servers: &[PathBuf], topics: Option<&Path>, notes: &mut Notes) -> Result<Input, Problem> {
+    pub fn read(
+        servers: &[PathBuf],
+        topics: Option<&Path>,
+        budget: &Budget,
+        notes: &mut Notes,
+    ) -> Result<Input, Problem> {
         let (mut input, mut resources) = (Input::default(), Vec::new());
         // An override file is read with its Compose file.
-        let overrides: Vec<PathBuf> =
-            servers.iter().filter_map(|path| compose_services::override_of(path)).collect();
+        let overrides: Vec<PathBuf> = servers.iter().filter_map(|path| override_of(path)).collect();
         for path in servers.iter().filter(|path| !overrides.contains(path)) {
-            let source = properties::source(path, "configuration")?;
+            let source = budget.given_source(path, "configuration")?;
             match is_yaml(&source) {
-                true => input.nodes.extend(read_yaml(&source, &mut resources, notes)?),
+                true => input.nodes.extend(read_yaml(&source, &mut resources, budget, notes)?),
                 false => input.nodes.push(read_node(&source, notes)?),
             }
         }
         let mut description = topics.map(|path| properties::source(path, "topic description")).transpose()?;
         if let Some(source) = description.take_if(|source| is_yaml(source))
-            && !read_yaml(&source, &mut resources, notes)?.is_empty()
+            && !read_yaml(&source, &mut resources, budget, notes)?.is_empty()
         {
             return Err(Problem::new(format!("{} describes no topic", source.name))
                 .help("give a Compose file with --server-properties"));

@@ -3,6 +3,7 @@
 use crate::linux::raw::{Address, FdNumber};
 use crate::linux::tracee::Tracee;
 use crate::state::clocks::{Timeout, Unit};
+use crate::state::identity::{Ids, Of};
 use nix::errno::Errno;
 
 #[derive(Copy, Clone)]
@@ -73,6 +74,8 @@ pub enum Call {
     Sync(SyncCall),
     Lock(LockCall),
     Machine(MachineCall),
+    /// Only a process in an image stops at such a call.
+    Identity(IdentityCall),
     /// Creates an object of System V IPC, or a message queue.
     NewIpc,
     SetDumpable(u64),
@@ -314,8 +317,12 @@ pub enum PathCall {
         to: PathAt,
     },
     Truncate(PathAt),
-    /// Changes the rights or the owner.
-    SetAttributes(PathAt),
+    SetRights(PathAt),
+    /// The argument at `owner_position` is the user, and the next one is the group.
+    SetOwner {
+        path: PathAt,
+        owner_position: usize,
+    },
     /// Changes the content of a file, but never waits.
     WriteAt {
         fd: FdNumber,
@@ -335,11 +342,12 @@ impl PathCall {
         match self {
             PathCall::Open { path, .. }
             | PathCall::OpenHow { path, .. }
+            | PathCall::SetOwner { path, .. }
             | PathCall::SetTimes { path, .. } => Some(path),
             PathCall::Create(path)
             | PathCall::Remove(path)
             | PathCall::Truncate(path)
-            | PathCall::SetAttributes(path) => Some(path),
+            | PathCall::SetRights(path) => Some(path),
             PathCall::Rename { to, .. } | PathCall::Link { to, .. } => Some(to),
             PathCall::WriteAt { .. } => None,
         }
@@ -436,6 +444,32 @@ pub enum MachineCall {
     Sysinfo(Address),
     Usage { who: i32, result: Address },
     Times(Address),
+}
+
+/// A call that reads or changes the user or the groups of its process.
+#[derive(Copy, Clone)]
+pub enum IdentityCall {
+    GetReal(Of),
+    GetEffective(Of),
+    /// Writes the real, the effective and the saved id to these addresses.
+    GetEach(Of, [Address; 3]),
+    Set(Of, u32),
+    SetRealAndEffective {
+        of: Of,
+        real: u32,
+        effective: u32,
+    },
+    SetEach(Of, Ids),
+    /// `setfsuid` or `setfsgid`, which returns the previous id.
+    SetForFiles(Of),
+    GetGroups {
+        room: i32,
+        list: Address,
+    },
+    SetGroups {
+        count: i32,
+        list: Address,
+    },
 }
 
 /// How [`PathCall::WriteAt`] changes its file.

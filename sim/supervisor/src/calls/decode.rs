@@ -4,6 +4,7 @@ use super::call::*;
 use crate::arch;
 use crate::linux::raw::{Address, Arguments, FdNumber, RawCall};
 use crate::state::clocks::{Timeout, Unit};
+use crate::state::identity::{Ids, Of};
 use nix::errno::Errno;
 
 const F_SETSIG: i32 = 10;
@@ -42,6 +43,7 @@ impl Call {
             .or_else(|| signal(number, next).map(Call::Signal))
             .or_else(|| lock(number, next).map(Call::Lock))
             .or_else(|| machine(number, next).map(Call::Machine))
+            .or_else(|| identity(number, next).map(Call::Identity))
             .or_else(|| process(number, next))
             .or_else(|| legacy(number, next))
     }
@@ -58,6 +60,10 @@ impl Arguments {
 
     fn path(&mut self) -> PathAt {
         PathAt { directory: FdNumber(libc::AT_FDCWD), name: self.take() }
+    }
+
+    fn open_file(&mut self) -> PathAt {
+        PathAt { directory: self.take(), name: Address::NULL }
     }
 
     fn given_address(&mut self) -> GivenAddress {
@@ -302,10 +308,10 @@ fn file(number: i64, next: &mut Arguments) -> Option<Call> {
                 PathCall::Rename { from: next.path_at(), to: next.path_at(), flags: next.take() }
             }
             libc::SYS_linkat => PathCall::Link { from: next.path_at(), to: next.path_at() },
-            libc::SYS_fchmodat | libc::SYS_fchownat => PathCall::SetAttributes(next.path_at()),
-            libc::SYS_fchmod | libc::SYS_fchown => {
-                PathCall::SetAttributes(PathAt { directory: next.take(), name: Address::NULL })
-            }
+            libc::SYS_fchmodat => PathCall::SetRights(next.path_at()),
+            libc::SYS_fchmod => PathCall::SetRights(next.open_file()),
+            libc::SYS_fchownat => PathCall::SetOwner { path: next.path_at(), owner_position: 2 },
+            libc::SYS_fchown => PathCall::SetOwner { path: next.open_file(), owner_position: 1 },
             libc::SYS_truncate => PathCall::Truncate(next.path()),
             libc::SYS_pwrite64 => PathCall::WriteAt {
                 fd: next.take(),
@@ -408,6 +414,37 @@ fn machine(number: i64, next: &mut Arguments) -> Option<MachineCall> {
     })
 }
 
+fn identity(number: i64, next: &mut Arguments) -> Option<IdentityCall> {
+    let of = match number {
+        libc::SYS_getuid
+        | libc::SYS_geteuid
+        | libc::SYS_getresuid
+        | libc::SYS_setuid
+        | libc::SYS_setreuid
+        | libc::SYS_setresuid
+        | libc::SYS_setfsuid => Of::User,
+        _ => Of::Group,
+    };
+    Some(match number {
+        libc::SYS_getuid | libc::SYS_getgid => IdentityCall::GetReal(of),
+        libc::SYS_geteuid | libc::SYS_getegid => IdentityCall::GetEffective(of),
+        libc::SYS_getresuid | libc::SYS_getresgid => {
+            IdentityCall::GetEach(of, [next.take(), next.take(), next.take()])
+        }
+        libc::SYS_setuid | libc::SYS_setgid => IdentityCall::Set(of, next.take()),
+        libc::SYS_setreuid | libc::SYS_setregid => {
+            IdentityCall::SetRealAndEffective { of, real: next.take(), effective: next.take() }
+        }
+        libc::SYS_setresuid | libc::SYS_setresgid => {
+            IdentityCall::SetEach(of, Ids { real: next.take(), effective: next.take(), saved: next.take() })
+        }
+        libc::SYS_setfsuid | libc::SYS_setfsgid => IdentityCall::SetForFiles(of),
+        libc::SYS_getgroups => IdentityCall::GetGroups { room: next.take(), list: next.take() },
+        libc::SYS_setgroups => IdentityCall::SetGroups { count: next.take(), list: next.take() },
+        _ => return None,
+    })
+}
+
 fn process(number: i64, next: &mut Arguments) -> Option<Call> {
     use syscalls::Sysno;
     const NEW_FUTEX_CALLS: [Sysno; 4] =
@@ -492,7 +529,8 @@ fn legacy(number: i64, next: &mut Arguments) -> Option<Call> {
                 PathCall::Open { path: next.path(), flags: libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC }
             }
             libc::SYS_mkdir | libc::SYS_mknod => PathCall::Create(next.path()),
-            libc::SYS_chmod | libc::SYS_chown => PathCall::SetAttributes(next.path()),
+            libc::SYS_chmod => PathCall::SetRights(next.path()),
+            libc::SYS_chown | libc::SYS_lchown => PathCall::SetOwner { path: next.path(), owner_position: 1 },
             libc::SYS_symlink => PathCall::Create(next.skip(1).path()),
             libc::SYS_unlink | libc::SYS_rmdir => PathCall::Remove(next.path()),
             libc::SYS_rename => PathCall::Rename { from: next.path(), to: next.path(), flags: 0 },

@@ -131,7 +131,7 @@ impl View for ThreadView<'_> {
 impl Supervisor {
     /// Shows the entries that the call needs before which a thread has stopped. The kernel reports a bad argument.
     pub(crate) fn show_entries_for(&mut self, thread: &Thread, call: Option<Call>) {
-        if !self.temporary.has_crowded_directory() {
+        if !self.temporary.has_crowded_directory() || self.groups[&thread.group].is_in_image {
             return;
         }
         let tracee = thread.tracee;

@@ -7,6 +7,7 @@ mod children;
 mod decode;
 mod fifos;
 mod futex;
+mod identity;
 mod io;
 mod locks;
 mod lookups;
@@ -145,6 +146,7 @@ impl Supervisor {
             Call::WaitForChild(wait) => self.wait_for_child(thread, wait),
             Call::Lock(call) => self.wait_for_lock(thread, call),
             Call::Machine(call) => self.describe_machine(thread, call),
+            Call::Identity(call) => self.use_identity(thread, call),
             Call::NewIpc => {
                 if !self.spawner.has_namespaces {
                     self.caveats.insert(Caveat::SharedIpc);

@@ -15,12 +15,6 @@ use nix::unistd::geteuid;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Returns whether the supervisor has no more rights to files than a thread, which may have changed to another user.
-fn has_same_user(thread: &Thread) -> bool {
-    // The last of the four ids is the one that counts for files.
-    field(&thread.tracee.procfs("status"), "Uid") == Some(&geteuid().to_string())
-}
-
 fn finish(thread: &Thread, outcome: io::Result<()>) -> Result<i64, Gone> {
     let result = outcome.map_or_else(|error| -i64::from(error.raw_os_error().unwrap_or(libc::EIO)), |()| 0);
     thread.set_result(result)?;
@@ -34,6 +28,13 @@ fn check_empty(path: &Path) -> io::Result<()> {
 }
 
 impl Supervisor {
+    /// Returns whether a thread has the supervisor's files, and no fewer rights to them. It may have another user.
+    fn may_act_for(&self, thread: &Thread) -> bool {
+        // The last of the four ids is the one that counts for files.
+        !self.groups[&thread.group].is_in_image
+            && field(&thread.tracee.procfs("status"), "Uid") == Some(&geteuid().to_string())
+    }
+
     /// Returns the real path of a mount point that shows an entry of a temporary directory of the machine.
     fn mounted_entry(&self, thread: &Thread, path: &Path) -> Option<PathBuf> {
         canonical(path).filter(|path| self.temporary.is_mounted(thread.container, path))
@@ -72,7 +73,7 @@ impl Supervisor {
         path: &Path,
         error: i64,
     ) -> Result<i64, Gone> {
-        if !is_error(error, Errno::EBUSY) || !has_same_user(thread) {
+        if !is_error(error, Errno::EBUSY) || !self.may_act_for(thread) {
             return Ok(error);
         }
         let Some(real) = self.mounted_entry(thread, path) else { return Ok(error) };
@@ -86,7 +87,7 @@ impl Supervisor {
         flags: u32,
         error: i64,
     ) -> Result<i64, Gone> {
-        if !(is_error(error, Errno::EXDEV) || is_error(error, Errno::EBUSY)) || !has_same_user(thread) {
+        if !(is_error(error, Errno::EXDEV) || is_error(error, Errno::EBUSY)) || !self.may_act_for(thread) {
             return Ok(error);
         }
         let (Some(source), Some(target)) = (self.real_path(thread, from), self.real_path(thread, to)) else {
@@ -135,7 +136,7 @@ impl Supervisor {
         [from, to]: [&Path; 2],
         error: i64,
     ) -> Result<i64, Gone> {
-        if !is_error(error, Errno::EXDEV) || !has_same_user(thread) {
+        if !is_error(error, Errno::EXDEV) || !self.may_act_for(thread) {
             return Ok(error);
         }
         let (Some(source), Some(target)) = (self.real_path(thread, from), self.real_path(thread, to)) else {

@@ -17,7 +17,7 @@ use std::mem::offset_of;
 use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
 
-const DNS_PORT: u16 = 53;
+pub const DNS_PORT: u16 = 53;
 
 /// A descriptor's entry in an epoll instance.
 struct Registration {
@@ -74,7 +74,7 @@ impl Supervisor {
         let Kind::Socket { inode, .. } = self.descriptor(thread, fd)?.kind else { return Ok(()) };
         if self.network.replaced.contains_key(&inode)
             && let Ok(peer) = address.internet(thread.tracee)
-            && self.network.has(peer)
+            && self.network.destination(&self.groups[&thread.group], peer).is_some()
             && self.copied_descriptor(thread, fd)?.is_ready(libc::POLLHUP)
         {
             let (new, _) = self.replace_socket(thread, fd, inode, libc::AF_UNIX)?;

@@ -4,13 +4,14 @@
 use super::call::{Change, PathAt, PathCall};
 use super::outcome::{Failed, Handled, Outcome};
 use crate::Supervisor;
-use crate::linux::raw::{Address, FdNumber};
+use crate::linux::raw::{Address, FdNumber, raw_call};
 use crate::linux::tracee::Tracee;
+use crate::network::HOSTS_FILE;
 use crate::state::caveat::Caveat;
 use crate::state::clocks::{Clock, Unit};
 use crate::state::descriptors::Kind;
 use crate::state::{FileId, Next, Thread};
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::ErrorKind;
 use std::os::fd::AsRawFd;
@@ -37,13 +38,15 @@ pub fn reachable(tracee: Tracee, directory: FdNumber, name: &OsStr) -> PathBuf {
 
 impl PathAt {
     /// If the name cannot be read, the kernel reports why.
+    fn name(self, tracee: Tracee) -> Result<OsString, Failed> {
+        if self.name.is_null() {
+            return Ok(OsString::new());
+        }
+        tracee.path(self.name).map_err(|_| Failed::LeftToKernel)
+    }
+
     fn reachable(self, tracee: Tracee) -> Result<PathBuf, Failed> {
-        let name = if self.name.is_null() {
-            Default::default()
-        } else {
-            tracee.path(self.name).map_err(|_| Failed::LeftToKernel)?
-        };
-        Ok(reachable(tracee, self.directory, &name))
+        Ok(reachable(tracee, self.directory, &self.name(tracee)?))
     }
 }
 
@@ -84,12 +87,17 @@ impl Supervisor {
                 }
                 EXECUTED
             }
-            PathCall::SetAttributes(path) => {
+            PathCall::SetRights(path) => {
                 let path = path.reachable(tracee)?;
-                if self.execute(thread)? == 0
-                    && let Ok(file) = path.metadata()
-                {
-                    self.file_times.on_changed(FileId::of(&file), self.reading(&Clock::Wall));
+                if self.execute(thread)? == 0 {
+                    self.on_attributes_changed(&path);
+                }
+                EXECUTED
+            }
+            PathCall::SetOwner { path, owner_position } => {
+                let path = path.reachable(tracee)?;
+                if self.execute_change_of_owner(thread, owner_position)? == 0 {
+                    self.on_attributes_changed(&path);
                 }
                 EXECUTED
             }
@@ -117,7 +125,11 @@ impl Supervisor {
         if flags & (libc::O_PATH | libc::O_DIRECTORY) != 0 && !is_unnamed {
             return Err(Failed::LeftToKernel);
         }
-        let path = path.reachable(thread.tracee)?;
+        let name = path.name(thread.tracee)?;
+        if name == HOSTS_FILE && flags & libc::O_ACCMODE == libc::O_RDONLY {
+            return self.open_hosts_file(thread, flags);
+        }
+        let path = reachable(thread.tracee, path.directory, &name);
         let existing = path.metadata();
         if let Ok(existing) = &existing
             && !is_unnamed
@@ -144,6 +156,15 @@ impl Supervisor {
             }
             _ => self.on_file_created(&path),
         }
+        EXECUTED
+    }
+
+    /// Gives a program of the machine the run's names. Unlike a mount, this works without namespaces.
+    fn open_hosts_file(&mut self, thread: &Thread, flags: i32) -> Handled {
+        let is_in_image = self.groups[&thread.group].is_in_image;
+        let file = self.network.hosts_file.as_ref().filter(|_| !is_in_image).ok_or(Failed::LeftToKernel)?;
+        thread.tracee.write(thread.scratch(), file.as_bytes_with_nul())?;
+        self.execute_as(thread, raw_call!(SYS_openat, libc::AT_FDCWD, thread.scratch(), flags))?;
         EXECUTED
     }
 
@@ -240,6 +261,12 @@ impl Supervisor {
             self.rescue.on_moved(file);
         }
         Some(file)
+    }
+
+    fn on_attributes_changed(&mut self, path: &Path) {
+        if let Ok(file) = path.metadata() {
+            self.file_times.on_changed(FileId::of(&file), self.reading(&Clock::Wall));
+        }
     }
 
     fn on_file_modified(&mut self, path: &Path) {

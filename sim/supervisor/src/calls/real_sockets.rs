@@ -5,7 +5,7 @@
 use super::addresses::{Named, PORT_OFFSET};
 use super::call::{Buffers, Direction, GivenAddress, MessageHeader, SizedResult, SocketCall, Transfer};
 use super::outcome::{Failed, Handled, Outcome, is_error};
-use super::outside::internet_address;
+use super::outside::{DNS_PORT, internet_address};
 use super::paths::reachable;
 use super::tcp::sender_of;
 use crate::Supervisor;
@@ -168,6 +168,11 @@ impl Supervisor {
         Ok(Outcome::of_executed(result))
     }
 
+    /// A name server on loopback is the machine's, also for an image.
+    fn is_of_run(&self, thread: &Thread, peer: SocketAddr) -> bool {
+        peer.port() != DNS_PORT && self.network.destination(&self.groups[&thread.group], peer).is_some()
+    }
+
     /// Returns the ports that must be translated. Fails if the run is isolated, and an address is not one of its own.
     fn check_destinations(
         &mut self,
@@ -185,6 +190,10 @@ impl Supervisor {
                         Some(real_port) => {
                             translations.push(Translation { address, real_port });
                             None
+                        }
+                        // The C library connects a UDP socket to each address of a name, only to sort them.
+                        None if self.config.is_isolated && self.is_of_run(thread, peer) => {
+                            return Err(Failed::Call(Errno::ECONNREFUSED));
                         }
                         None => Some(OutsideServer::Internet(peer)),
                     }

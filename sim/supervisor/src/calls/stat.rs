@@ -1,10 +1,11 @@
-//! Shows the virtual times of the files that have changed during the run.
+//! Shows the virtual times of the files that have changed during the run, and the owner of a file in an image.
 
 use super::outcome::{Handled, Outcome};
 use crate::Supervisor;
 use crate::files::file_times::RealState;
 use crate::linux::raw::Address;
 use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit};
+use crate::state::identity::{Identity, Of};
 use crate::state::{FileId, Next, Thread};
 use std::mem::offset_of;
 
@@ -13,6 +14,8 @@ struct Layout {
     /// The device as one number, or else its major and then its minor number.
     device: usize,
     inode: usize,
+    /// The user, whom the group follows.
+    owner: usize,
     size: usize,
     accessed: usize,
     modified: usize,
@@ -25,6 +28,7 @@ struct Layout {
 const STAT: Layout = Layout {
     device: offset_of!(libc::stat, st_dev),
     inode: offset_of!(libc::stat, st_ino),
+    owner: offset_of!(libc::stat, st_uid),
     size: offset_of!(libc::stat, st_size),
     accessed: offset_of!(libc::stat, st_atime),
     modified: offset_of!(libc::stat, st_mtime),
@@ -37,6 +41,7 @@ const STAT: Layout = Layout {
 const STATX: Layout = Layout {
     device: 136,
     inode: 32,
+    owner: 20,
     size: 40,
     accessed: 64,
     modified: 112,
@@ -55,15 +60,30 @@ fn time_at(bytes: &[u8], offset: usize) -> u128 {
         + u128::from(word_at(bytes, offset + 8) as u32)
 }
 
+/// Makes a file seem to belong to the process that examines it, as PostgreSQL requires of its directory. Returns
+/// whether that is a change.
+fn replace_owner(bytes: &mut [u8], layout: &Layout, identity: &Identity) -> bool {
+    let ids = [Of::User, Of::Group].map(|of| identity.ids(of).effective.to_ne_bytes());
+    let wanted = ids.as_flattened();
+    let shown = &mut bytes[layout.owner..][..wanted.len()];
+    let differs = shown != wanted;
+    shown.copy_from_slice(wanted);
+    differs
+}
+
 impl Supervisor {
     /// Handles a call that writes a `struct stat` or `struct statx` to `address`.
     pub(super) fn stat(&mut self, thread: &Thread, address: Address, is_statx: bool) -> Handled {
         let layout = if is_statx { &STATX } else { &STAT };
         if self.execute(thread)? == 0
             && let Ok(mut bytes) = thread.tracee.bytes(address, layout.length)
-            && self.replace_times(&mut bytes, layout, is_statx)
         {
-            thread.tracee.write(address, &bytes).ok();
+            let has_new_times = self.replace_times(&mut bytes, layout, is_statx);
+            let identity = self.process_of(thread).identity.as_ref();
+            let has_new_owner = identity.is_some_and(|identity| replace_owner(&mut bytes, layout, identity));
+            if has_new_times || has_new_owner {
+                thread.tracee.write(address, &bytes).ok();
+            }
         }
         Ok(Outcome::Free(Next::Continue))
     }

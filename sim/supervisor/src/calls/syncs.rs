@@ -23,6 +23,9 @@ fn file_at(thread: &Thread, path: &Path) -> Option<FileId> {
 impl Supervisor {
     fn is_on_disk(&self, thread: &Thread, fd: FdNumber) -> bool {
         let Some(disk) = self.disks.directory_of(thread.container) else { return false };
+        if self.groups[&thread.group].is_in_image {
+            return true;
+        }
         let Ok(path) = path_of(thread, fd).read_link() else { return false };
         path.is_absolute() && path.ancestors().any(|ancestor| file_at(thread, ancestor) == Some(disk))
     }
@@ -36,7 +39,14 @@ impl Supervisor {
         buffers: Buffers,
         position: Option<u64>,
     ) {
-        if file == self.groups[&thread.group].output || !self.is_on_disk(thread, fd) {
+        if file == self.groups[&thread.group].output {
+            return;
+        }
+        if !self.is_on_disk(thread, fd) {
+            // The file may be in a volume that a container with a disk has too. No undoing may lose this write.
+            if self.groups[&thread.group].is_in_image {
+                self.disks.sync(file);
+            }
             return;
         }
         let Ok(parts) = buffers.parts(thread.tracee) else { return };

@@ -7,7 +7,7 @@ use super::options::inherit_options;
 use super::outcome::{Failed, Handled, Outcome, error};
 use crate::linux::raw::{FdNumber, raw_call};
 use crate::linux::tracee::Gone;
-use crate::network::{Binding, Link, Route, Socket, State, is_of_this_machine};
+use crate::network::{Binding, Destination, Link, Route, Socket, State, is_of_this_machine};
 use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
 use crate::{Event, Supervisor, Time};
@@ -125,11 +125,15 @@ impl Supervisor {
         if address.port() == 0 {
             address.set_port(self.network.ports.assign()?);
         }
-        if self.network.owner_ports.contains_key(&address.port()) {
+        let group = &self.groups[&thread.group];
+        let is_reserved = self.network.owner_ports.contains_key(&Destination::on_loopback(address).address);
+        if is_reserved && !group.is_in_image {
             return Err(Failed::Call(Errno::EADDRINUSE));
         }
         let binding = Binding {
             container: thread.container,
+            host: group.host,
+            is_in_image: group.is_in_image,
             address,
             is_dual,
             reuses_address: getsockopt(descriptor.fd(), sockopt::ReuseAddr)?,
@@ -185,14 +189,16 @@ impl Supervisor {
         if peer.ip().is_unspecified() {
             peer.set_ip(loopback(peer.is_ipv6()));
         }
-        if !self.network.has(peer) {
+        let Some(destination) = self.network.destination(&self.groups[&thread.group], peer) else {
             return self.connect_outside(thread, fd, inode, peer);
-        }
-        let Some(link) = self.establish(thread, inode, &descriptor, peer)? else {
-            let port = peer.port();
-            if self.network.owner_ports.contains_key(&port) || self.network.relayed_ports.contains_key(&port)
+        };
+        let destination = self.resolve_pool(thread, destination);
+        let Some(link) = self.establish(thread, inode, &descriptor, peer, destination)? else {
+            let address = destination.address;
+            if self.network.owner_ports.contains_key(&address)
+                || self.network.relayed_ports.contains_key(&address)
             {
-                self.events.push_back(Event::Refused { port, group: thread.group });
+                self.events.push_back(Event::Refused { address, group: thread.group });
             }
             return Ok(self.refuse_connection(inode, &descriptor));
         };
@@ -202,6 +208,16 @@ impl Supervisor {
         self.apply_linger(inode);
         report_change(&descriptor);
         if is_in_progress { Ok(Outcome::Done(error(Errno::EINPROGRESS))) } else { DONE }
+    }
+
+    /// Replaces the address of the pool by that of a member.
+    fn resolve_pool(&mut self, thread: &Thread, destination: Destination) -> Destination {
+        let Some(address) = self.network.take_from_pool(destination.address) else { return destination };
+        let group = self.groups.get_mut(&thread.group).expect("a thread has its group");
+        if !std::mem::replace(&mut group.has_used_pool, true) {
+            self.events.push_back(Event::UsesPool(thread.group));
+        }
+        Destination { address, ..destination }
     }
 
     /// Ends a `connect` with ECONNREFUSED. A socket that does not wait learns of that only from its next call.
@@ -222,38 +238,40 @@ impl Supervisor {
         inode: u64,
         socket: &Descriptor,
         peer: SocketAddr,
+        destination: Destination,
     ) -> Result<Option<Link>, Errno> {
+        let address = destination.address;
         let source = if peer.ip().is_loopback() { loopback(peer.is_ipv6()) } else { peer.ip() };
         let local = match self.network.socket(inode).local {
             Some(bound) if bound.ip().is_unspecified() => SocketAddr::new(source, bound.port()),
             Some(bound) => bound,
             None => SocketAddr::new(source, self.network.ports.assign()?),
         };
-        let route = (thread.container, peer.port());
+        let route = (thread.container, address.port());
         if self.network.unreachable.contains_key(&route) {
             let connection = self.network.attach_without_answer(socket)?;
             self.network.unreachable.entry(route).or_default().push(connection);
             return Ok(Some(Link { connection, local, peer }));
         }
-        if let Some(accepts) = self.network.owner_ports.get(&peer.port()) {
+        if let Some(accepts) = self.network.owner_ports.get(&address) {
             if !accepts {
                 return Ok(None);
             }
             let end = self.network.attach(socket)?;
             let connection = self.network.connections.add_to_owner(end, 0);
-            self.events.push_back(Event::Connected { connection, port: peer.port(), group: thread.group });
+            self.events.push_back(Event::Connected { connection, address, group: thread.group });
             return Ok(Some(Link { connection, local, peer }));
         }
-        let relay_accepts = self.network.relayed_ports.get(&peer.port()).copied().filter(|_| {
-            self.groups[&thread.group].is_relayed
-                && (self.network.relays_own
-                    || !self.network.ports.is_listening(thread.container, peer.port()))
-        });
+        let caller = &self.groups[&thread.group];
+        let is_own = self.network.ports.is_listening(thread.container, address.port())
+            && (caller.host == Some(address.ip()) || address.ip() == loopback(false));
+        let is_relayed = caller.is_relayed && (self.network.relays_own || !is_own);
+        let relay_accepts = self.network.relayed_ports.get(&address).copied().filter(|_| is_relayed);
         if relay_accepts == Some(false) {
             return Ok(None);
         }
-        let Route::Listener { inode: listener, container, end } =
-            self.network.ports.connect(thread.container, peer)?
+        let Route::Listener { inode: listener, container, local: reached, end } =
+            self.network.ports.connect(caller, destination)?
         else {
             return Ok(None);
         };
@@ -271,7 +289,7 @@ impl Supervisor {
                 let [of_client, of_server] =
                     [client, end].map(|fd| self.network.connections.add_to_owner(fd, latency));
                 self.events.push_back(Event::Relayed {
-                    port: peer.port(),
+                    address,
                     client: (of_client, thread.group),
                     server: (of_server, server),
                 });
@@ -280,7 +298,14 @@ impl Supervisor {
             (client, _) => self.network.connections.add_between(client.ok(), end, latency),
         };
         if let State::Listening { backlog, .. } = &mut self.network.socket(listener).state {
-            backlog.push_back(Link { connection: of_server, local: peer, peer: local });
+            // The server may have another family of addresses than the client has used.
+            let source =
+                if reached.is_ipv6() == local.is_ipv6() { local.ip() } else { loopback(reached.is_ipv6()) };
+            backlog.push_back(Link {
+                connection: of_server,
+                local: SocketAddr::new(reached, address.port()),
+                peer: SocketAddr::new(source, local.port()),
+            });
         }
         has_failed.map_or(Ok(Some(Link { connection, local, peer })), Err)
     }

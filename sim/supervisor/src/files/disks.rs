@@ -1,9 +1,11 @@
 //! Power failures: the data that a program has written to its disk, and has not synced, can be lost.
 //!
-//! A container's disk is one real directory. Before each write to a file in it, the supervisor notes how to undo the
-//! write, and a sync of the file forgets those notes. New names, removals and truncations always survive, and stores
-//! to a mapping are lost only with a write. So a power failure here is milder than the worst real one.
+//! A container's disk is one real directory, and the layers of its image if it has one. Before each write to a file in
+//! it, the supervisor notes how to undo the write, and a sync of the file forgets those notes. New names, removals and
+//! truncations always survive, and stores to a mapping are lost only with a write. So a power failure here is milder
+//! than the worst real one.
 
+use crate::files::layers::MountedLayer;
 use crate::state::random::Seed;
 use crate::state::{ContainerId, FileId};
 use crate::{Supervisor, Time};
@@ -34,11 +36,13 @@ pub struct Disks {
 struct Disk {
     directory: PathBuf,
     id: FileId,
+    layers: Vec<MountedLayer>,
     /// The time after which the system makes a write durable by itself.
     write_back: Time,
 }
 
 struct Write {
+    container: ContainerId,
     durable_at: Time,
     position: u64,
     length: u64,
@@ -64,6 +68,13 @@ impl Disks {
         self.all.get(&container).map(|disk| disk.id)
     }
 
+    /// Adds layers to the disk of a container, if it has a disk.
+    pub fn set_layers(&mut self, container: ContainerId, layers: Vec<MountedLayer>) {
+        if let Some(disk) = self.all.get_mut(&container) {
+            disk.layers = layers;
+        }
+    }
+
     /// Notes a write of `length` bytes at `position`, or else at the end, which is about to be executed.
     pub fn before_write(
         &mut self,
@@ -80,12 +91,13 @@ impl Disks {
         if !overwritten.is_empty() {
             File::open(path)?.read_exact_at(&mut overwritten, position)?;
         }
+        // Containers can share a volume. Undoing the write of one would also undo the later ones of another.
         let writes = self.unsynced.entry(FileId::of(&metadata)).or_default();
-        while writes.front().is_some_and(|write| write.durable_at <= now) {
+        while writes.front().is_some_and(|write| write.durable_at <= now || write.container != container) {
             writes.pop_front();
         }
         let durable_at = now.saturating_add(self.all[&container].write_back);
-        writes.push_back(Write { durable_at, position, length, old_length, overwritten });
+        writes.push_back(Write { container, durable_at, position, length, old_length, overwritten });
         Ok(())
     }
 
@@ -94,23 +106,37 @@ impl Disks {
         self.unsynced.remove(&file);
     }
 
-    /// Returns the regular files of a container's disk, in the order of their paths.
-    fn files_of(&self, container: ContainerId) -> BTreeMap<PathBuf, FileId> {
-        let mut files = BTreeMap::new();
-        let mut directories = Vec::from_iter(self.all.get(&container).map(|disk| disk.directory.clone()));
-        while let Some(directory) = directories.pop() {
-            for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-                // This follows no symbolic link, which could lead out of the disk.
-                let Ok(metadata) = entry.metadata() else { continue };
-                if metadata.is_dir() {
-                    directories.push(entry.path());
-                } else if metadata.is_file() {
-                    files.insert(entry.path(), FileId::of(&metadata));
-                }
+    /// Returns the regular files of a container's disk, in an order that is the same in every run.
+    fn files_of(&self, container: ContainerId) -> Vec<(PathBuf, FileId)> {
+        let Some(disk) = self.all.get(&container) else { return Vec::new() };
+        let mut paths =
+            Vec::from_iter(files_below(&disk.directory).iter().map(|file| disk.directory.join(file)));
+        for layer in &disk.layers {
+            // The programs know a file by the inode that it has in the mounted layer.
+            paths.extend(files_below(&layer.changes).iter().map(|file| layer.reached.join(file)));
+        }
+        let with_id = |path: PathBuf| Some((path.clone(), FileId::of(&path.symlink_metadata().ok()?)));
+        paths.into_iter().filter_map(with_id).collect()
+    }
+}
+
+/// Returns the regular files below a directory, relative to it.
+fn files_below(top: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    let mut directories = vec![PathBuf::new()];
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(top.join(&directory)).into_iter().flatten().flatten() {
+            // This follows no symbolic link, which could lead out of the disk.
+            let Ok(kind) = entry.file_type() else { continue };
+            if kind.is_dir() {
+                directories.push(directory.join(entry.file_name()));
+            } else if kind.is_file() {
+                files.push(directory.join(entry.file_name()));
             }
         }
-        files
     }
+    files.sort();
+    files
 }
 
 /// Opens a file of this user for writing, even if a program has made it read-only.
@@ -130,13 +156,14 @@ impl Supervisor {
     /// If the directory does not exist.
     pub fn set_disk(&mut self, container: ContainerId, directory: &Path, write_back: Time) -> io::Result<()> {
         let id = FileId::of(&directory.metadata()?);
-        self.disks.all.insert(container, Disk { directory: directory.to_owned(), id, write_back });
+        let disk = Disk { directory: directory.to_owned(), id, layers: Vec::new(), write_back };
+        self.disks.all.insert(container, disk);
         Ok(())
     }
 
     /// Makes all writes to the disk of a container durable.
     pub fn sync_disk(&mut self, container: ContainerId) {
-        for file in self.disks.files_of(container).into_values() {
+        for (_, file) in self.disks.files_of(container) {
             self.disks.sync(file);
         }
     }
@@ -149,6 +176,11 @@ impl Supervisor {
         assert!(self.groups.values().all(|group| group.container != container), "the programs have ended");
         let mut random = Seed::of_group(self.config.seed ^ self.now, container, 0).timing();
         for (path, id) in self.disks.files_of(container) {
+            let last_writer =
+                self.disks.unsynced.get(&id).and_then(VecDeque::back).map(|last| last.container);
+            if last_writer != Some(container) {
+                continue;
+            }
             let mut writes = self.disks.unsynced.remove(&id).unwrap_or_default();
             writes.retain(|write| write.durable_at > self.now);
             let Some(last) = writes.back() else { continue };

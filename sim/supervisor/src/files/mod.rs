@@ -1,7 +1,8 @@
-//! The programs' files: private temporary directories, virtual times, and the writes that a power failure loses.
+//! The programs' files: temporary directories, writable layers, virtual times, and what a power failure loses.
 
 pub mod disks;
 pub mod file_times;
+pub mod layers;
 pub mod leftovers;
 pub mod rescue;
 pub mod temporary;

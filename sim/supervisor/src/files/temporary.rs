@@ -113,6 +113,11 @@ impl Temporary {
         self.covered.iter().any(|directory| path.starts_with(directory))
     }
 
+    /// Returns the real path of the run's directory.
+    pub fn run(&self) -> &Path {
+        &self.run
+    }
+
     pub fn alias(&self) -> Option<&Path> {
         self.alias.as_deref()
     }
@@ -170,12 +175,9 @@ impl Temporary {
             let cover = match &storage {
                 Some(storage) => {
                     create_temporary(storage)?;
-                    bind(&hold(storage), directory)
+                    Step::bind_tree(hold(storage), directory)
                 }
-                None => {
-                    let flags = libc::MS_NOSUID | libc::MS_NODEV;
-                    Step::Mount { source: c"shm".into(), target: c_path(directory), kind: c"tmpfs", flags }
-                }
+                None => Step::mount_memory(directory),
             };
             mounting.push((cover, OnFailure::End("a private temporary directory")));
             self.held.insert(directory.clone(), hold(directory));
@@ -189,7 +191,8 @@ impl Temporary {
         }
         if let Some(alias) = &self.alias {
             mounting.push((Step::MakeDirectory(c_path(alias)), OnFailure::Continue));
-            mounting.push((bind(&hold(&self.run), alias), OnFailure::End("the directory of the run")));
+            mounting
+                .push((Step::bind_tree(hold(&self.run), alias), OnFailure::End("the directory of the run")));
         }
         // Relative and absolute paths must lead through the same mount, or `rename` between them would fail.
         if let Ok(working) = std::env::current_dir()
@@ -349,15 +352,6 @@ fn create_temporary(path: &Path) -> io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o1777))
 }
 
-fn bind(source: &Path, target: &Path) -> Step {
-    Step::Mount {
-        source: c_path(source),
-        target: c_path(target),
-        kind: c"",
-        flags: libc::MS_BIND | libc::MS_REC,
-    }
-}
-
 /// Returns the steps that make an entry of a covered directory visible again, and notes it in `mounted` if they mount
 /// it. They may fail, because another process can remove the entry at any time.
 fn steps_for_entry(
@@ -372,7 +366,8 @@ fn steps_for_entry(
     }
     let mount_point =
         if kind.is_dir() { Step::MakeDirectory(c_path(&path)) } else { Step::MakeFile(c_path(&path)) };
-    let steps = vec![(mount_point, OnFailure::Continue), (bind(source, &path), OnFailure::Continue)];
+    let steps =
+        vec![(mount_point, OnFailure::Continue), (Step::bind_tree(source, &path), OnFailure::Continue)];
     mounted.insert(path);
     steps
 }

@@ -1,7 +1,8 @@
 //! Creates a process that shares this one's memory, and takes [`Step`]s.
 //!
 //! In namespaces there are two: the first sets them up and then only waits for the processes that end, and the second
-//! executes the command.
+//! executes the command. If they begin in existing namespaces, a further process enters those, creates the first, and
+//! ends.
 
 pub mod steps;
 
@@ -12,6 +13,7 @@ use crate::linux::tracee::Tracee;
 use libc::{c_int, c_void};
 use nix::errno::Errno;
 use nix::sys::signal::{SigSet, SigmaskHow};
+use nix::unistd::{getegid, geteuid};
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicI32, AtomicUsize};
@@ -22,14 +24,29 @@ const STACK: usize = 4096;
 /// The exit code of a process after a step has failed.
 const FAILED: c_int = 127;
 
+/// Root needs no user namespace, in which it could not change to another user.
+pub fn needs_user_namespace() -> bool {
+    !geteuid().is_root()
+}
+
+/// Returns the steps that give this process's user and group these ids in a new user namespace.
+pub fn user_mapping(user: u32, group: u32) -> [Step; 3] {
+    [
+        Step::WriteFile { path: c"/proc/self/setgroups", content: "deny".to_owned() },
+        Step::WriteFile { path: c"/proc/self/uid_map", content: format!("{user} {} 1", geteuid()) },
+        Step::WriteFile { path: c"/proc/self/gid_map", content: format!("{group} {} 1", getegid()) },
+    ]
+}
+
 /// Everything that new processes read and report. It must live until each has ended or executed a program.
 pub struct Launch {
     /// The flags of `clone` for the namespaces, or 0.
     namespaces: c_int,
-    /// The steps of the first process, and then those of the command.
+    /// The steps that enter namespaces, then those of the first process, and then those of the command.
     steps: Script,
+    first_of_setup: usize,
     first_of_command: usize,
-    stacks: [*mut [u128]; 2],
+    stacks: [*mut [u128]; 3],
     /// The position of the step that has ended a process, and its error. The error is 0 if none has.
     failed_step: AtomicUsize,
     error: AtomicI32,
@@ -54,14 +71,19 @@ impl Init {
 impl Launch {
     /// Without steps for a `command`, the first process exits with 0 after the `setup`.
     pub fn new(namespaces: c_int, setup: Script, command: Script) -> Box<Launch> {
-        let first_of_command = setup.len();
-        let mut steps = setup;
-        steps.extend(command);
+        Launch::after_entry(Vec::new(), namespaces, setup, command)
+    }
+
+    /// Like [`Launch::new`], in the namespaces to which the steps of `entry` lead.
+    pub fn after_entry(entry: Script, namespaces: c_int, setup: Script, command: Script) -> Box<Launch> {
+        let first_of_setup = entry.len();
+        let first_of_command = first_of_setup + setup.len();
         Box::new(Launch {
             namespaces,
-            steps,
+            steps: [entry, setup, command].into_iter().flatten().collect(),
+            first_of_setup,
             first_of_command,
-            stacks: [(); 2].map(|()| Box::into_raw(vec![0u128; STACK].into_boxed_slice())),
+            stacks: [(); 3].map(|()| Box::into_raw(vec![0u128; STACK].into_boxed_slice())),
             failed_step: AtomicUsize::new(0),
             error: AtomicI32::new(0),
             has_reported: AtomicBool::new(false),
@@ -76,9 +98,21 @@ impl Launch {
     pub unsafe fn start(&self) -> io::Result<Tracee> {
         // The child must not run this process's signal handlers.
         let mask = SigSet::all().thread_swap_mask(SigmaskHow::SIG_SETMASK)?;
-        let child = Errno::result(self.clone_process(run_first, 0, self.namespaces));
+        let child = Errno::result(if self.has_entry() {
+            self.clone_process(run_entry, 2, 0)
+        } else {
+            self.clone_process(run_first, 0, self.namespaces)
+        });
         mask.thread_set_mask().expect("the mask was valid before");
         Ok(Tracee(child?))
+    }
+
+    pub fn has_entry(&self) -> bool {
+        self.first_of_setup > 0
+    }
+
+    pub fn has_init(&self) -> bool {
+        self.namespaces != 0
     }
 
     /// Returns why a process has ended before it has executed the command.
@@ -128,10 +162,20 @@ impl Launch {
     }
 }
 
+extern "C" fn run_entry(pointer: *mut c_void) -> c_int {
+    // SAFETY: as in `run_first`.
+    let launch = unsafe { &*pointer.cast::<Launch>() };
+    if !launch.take(0..launch.first_of_setup) {
+        return FAILED;
+    }
+    // The first process becomes a child of the supervisor, which can then wait for it.
+    if launch.clone_process(run_first, 0, launch.namespaces | libc::CLONE_PARENT) < 0 { FAILED } else { 0 }
+}
+
 extern "C" fn run_first(pointer: *mut c_void) -> c_int {
     // SAFETY: `Launch::clone_process` passes a `Launch` that outlives this process's use of it.
     let launch = unsafe { &*pointer.cast::<Launch>() };
-    if !launch.take(0..launch.first_of_command) {
+    if !launch.take(launch.first_of_setup..launch.first_of_command) {
         return FAILED;
     }
     if launch.first_of_command == launch.steps.len() {

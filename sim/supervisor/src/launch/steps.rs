@@ -5,6 +5,7 @@
 
 use crate::arch::system_call;
 use crate::linux::raw::{Word, raw_call};
+use crate::linux::tracee::field;
 use libc::c_char;
 use std::ffi::{CStr, CString, OsStr};
 use std::os::fd::RawFd;
@@ -39,6 +40,25 @@ pub enum Step {
         kind: &'static CStr,
         flags: u64,
     },
+    Overlay {
+        target: CString,
+        options: CString,
+    },
+    /// Applies to a mount, and to all below it.
+    MakeReadOnly(CString),
+    /// Makes the mount `new` the root, and moves the present root to `old`.
+    PivotRoot {
+        new: CString,
+        old: CString,
+    },
+    /// Unmounts a tree, and removes its mount point.
+    Detach(CString),
+    SetHostName(String),
+    /// Creates a file in place of whatever has its path.
+    ReplaceFile {
+        path: &'static CStr,
+        content: Vec<u8>,
+    },
     MakeDirectory(CString),
     MakeFile(CString),
     MakeLink {
@@ -49,6 +69,8 @@ pub enum Step {
     NewSession,
     /// Sets the soft and the hard limit of open files.
     LimitFiles([u64; 2]),
+    /// Sets the most bytes of a file that the process writes. It then ends without a core dump.
+    LimitFileSize(u64),
     DefaultSignalActions,
     UnblockSignals,
     FixAddresses,
@@ -94,6 +116,35 @@ impl<T> Word for *const T {
 }
 
 impl Step {
+    pub fn close_others() -> Step {
+        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+        let table_size = field(&status, "FDSize").and_then(|size| size.parse().ok()).unwrap_or(1024);
+        // Other threads may still open descriptors.
+        Step::CloseOthers { bound: table_size + 256 }
+    }
+
+    /// Shows `source` at `target`, without the mounts below it.
+    pub fn bind(source: impl AsRef<OsStr>, target: impl AsRef<OsStr>) -> Step {
+        Step::Mount { source: c_path(source), target: c_path(target), kind: c"", flags: libc::MS_BIND }
+    }
+
+    /// Like [`Step::bind`], with those mounts.
+    pub fn bind_tree(source: impl AsRef<OsStr>, target: impl AsRef<OsStr>) -> Step {
+        let flags = libc::MS_BIND | libc::MS_REC;
+        Step::Mount { source: c_path(source), target: c_path(target), kind: c"", flags }
+    }
+
+    /// Mounts an empty file system in memory.
+    pub fn mount_memory(target: impl AsRef<OsStr>) -> Step {
+        let flags = libc::MS_NOSUID | libc::MS_NODEV;
+        Step::Mount { source: c"shm".into(), target: c_path(target), kind: c"tmpfs", flags }
+    }
+
+    /// Changes how a mount propagates.
+    pub fn mount_flags(target: &str, flags: u64) -> Step {
+        Step::Mount { source: c"none".into(), target: c_path(target), kind: c"", flags }
+    }
+
     /// Returns the result of the step's last system call, which is a negated error if it has failed.
     ///
     /// # Safety
@@ -104,6 +155,15 @@ impl Step {
         // SAFETY: each address below is that of a field of the step or of a local variable, which has the type that
         // the call expects. Only `read` writes to memory, and its buffer is mutable.
         let call = |call| unsafe { system_call(call) };
+        let write = |path: &CStr, flags: i32, content: &[u8]| {
+            let file = call(raw_call!(SYS_openat, here, path.as_ptr(), flags, 0o644));
+            if file < 0 {
+                return file;
+            }
+            let written = call(raw_call!(SYS_write, file, content.as_ptr(), content.len()));
+            call(raw_call!(SYS_close, file));
+            written
+        };
         match self {
             Step::Close(fd) => call(raw_call!(SYS_close, *fd)),
             Step::AwaitByte(fd) => {
@@ -121,14 +181,10 @@ impl Step {
                 }
                 0
             }
-            Step::WriteFile { path, content } => {
-                let file = call(raw_call!(SYS_openat, here, path.as_ptr(), libc::O_WRONLY));
-                if file < 0 {
-                    return file;
-                }
-                let written = call(raw_call!(SYS_write, file, content.as_ptr(), content.len()));
-                call(raw_call!(SYS_close, file));
-                written
+            Step::WriteFile { path, content } => write(path, libc::O_WRONLY, content.as_bytes()),
+            Step::ReplaceFile { path, content } => {
+                call(raw_call!(SYS_unlinkat, here, path.as_ptr(), 0));
+                write(path, libc::O_WRONLY | libc::O_CREAT | libc::O_EXCL, content)
             }
             Step::HoldDirectory { path, fd } => {
                 let opened =
@@ -152,6 +208,29 @@ impl Step {
             Step::Mount { source, target, kind, flags } => {
                 call(raw_call!(SYS_mount, source.as_ptr(), target.as_ptr(), kind.as_ptr(), *flags))
             }
+            Step::Overlay { target, options } => {
+                let kind = c"overlay".as_ptr();
+                call(raw_call!(SYS_mount, kind, target.as_ptr(), kind, 0, options.as_ptr()))
+            }
+            Step::MakeReadOnly(path) => {
+                // The kernel's struct has the attributes to set, those to clear, the propagation and a namespace.
+                let change = [libc::MOUNT_ATTR_RDONLY, 0, 0, 0];
+                let size = size_of_val(&change);
+                call(raw_call!(
+                    SYS_mount_setattr,
+                    here,
+                    path.as_ptr(),
+                    libc::AT_RECURSIVE,
+                    change.as_ptr(),
+                    size
+                ))
+            }
+            Step::PivotRoot { new, old } => call(raw_call!(SYS_pivot_root, new.as_ptr(), old.as_ptr())),
+            Step::Detach(path) => {
+                call(raw_call!(SYS_umount2, path.as_ptr(), libc::MNT_DETACH));
+                call(raw_call!(SYS_unlinkat, here, path.as_ptr(), libc::AT_REMOVEDIR))
+            }
+            Step::SetHostName(name) => call(raw_call!(SYS_sethostname, name.as_ptr(), name.len())),
             Step::MakeDirectory(path) => call(raw_call!(SYS_mkdirat, here, path.as_ptr(), 0o755)),
             Step::MakeFile(path) => call(raw_call!(SYS_mknodat, here, path.as_ptr(), libc::S_IFREG | 0o644)),
             Step::MakeLink { path, target } => {
@@ -161,6 +240,12 @@ impl Step {
             Step::NewSession => call(raw_call!(SYS_setsid)),
             Step::LimitFiles(limits) => {
                 call(raw_call!(SYS_prlimit64, 0, libc::RLIMIT_NOFILE, limits.as_ptr()))
+            }
+            Step::LimitFileSize(bytes) => {
+                let none = [0u64; 2];
+                call(raw_call!(SYS_prlimit64, 0, libc::RLIMIT_CORE, none.as_ptr()));
+                let limits = [*bytes; 2];
+                call(raw_call!(SYS_prlimit64, 0, libc::RLIMIT_FSIZE, limits.as_ptr()))
             }
             Step::DefaultSignalActions => {
                 // The kernel's struct has the handler, the flags, the restorer and the mask.

@@ -4,12 +4,14 @@
 //! the supervisor is at the other end of each of its connections. `calls::tcp` hides this from the program.
 
 mod connections;
+mod names;
 mod outside;
 mod owner;
 mod ports;
 mod udp;
 
 pub use connections::ConnectionId;
+pub use names::{Destination, HOSTS_FILE, Names};
 pub use ports::{Binding, Route, is_of_this_machine};
 
 use crate::state::descriptors::{Descriptor, Fd};
@@ -18,6 +20,7 @@ use crate::state::{ContainerId, FileId, ProcessId};
 use nix::errno::Errno;
 use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, UnixAddr, getsockopt, sockopt};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ffi::CString;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
@@ -92,9 +95,12 @@ pub struct Network {
     pub replaced: BTreeMap<u64, Socket>,
     pub unix_names: BTreeSet<UnixName>,
     /// The owner's ports, each with whether it accepts connections.
-    pub owner_ports: BTreeMap<u16, bool>,
+    pub owner_ports: BTreeMap<SocketAddr, bool>,
     /// The ports that the owner relays, each with whether it accepts the connections of relayed groups.
-    pub relayed_ports: BTreeMap<u16, bool>,
+    pub relayed_ports: BTreeMap<SocketAddr, bool>,
+    pub names: Names,
+    /// The file that the programs of the machine read in place of [`HOSTS_FILE`], by the path at which they see it.
+    pub hosts_file: Option<CString>,
     /// Whether a container's connections to its own relayed ports are relayed too.
     pub relays_own: bool,
     /// The ports that do not answer a container, each with the connections that wait for an answer.
@@ -118,6 +124,8 @@ impl Network {
             unix_names: BTreeSet::new(),
             owner_ports: BTreeMap::new(),
             relayed_ports: BTreeMap::new(),
+            names: Names::default(),
+            hosts_file: None,
             relays_own: false,
             unreachable: BTreeMap::new(),
             ports: ports::Ports::default(),
@@ -130,15 +138,6 @@ impl Network {
     /// Returns this run's name for something in the abstract namespace.
     pub fn name(&self, what: impl std::fmt::Display) -> String {
         format!("{}-{what}", self.prefix)
-    }
-
-    /// Returns whether an address belongs to the run, so that it never leads to a server of the machine.
-    pub fn has(&self, address: SocketAddr) -> bool {
-        let port = address.port();
-        let is_known = self.owner_ports.contains_key(&port)
-            || self.relayed_ports.contains_key(&port)
-            || self.ports.knows(address);
-        is_known && is_of_this_machine(address.ip())
     }
 
     pub fn socket(&mut self, inode: u64) -> &mut Socket {

@@ -1,19 +1,19 @@
 //! The ports and connections of the supervisor's owner.
 
-use super::{ConnectionId, Link, Route, State};
+use super::{ConnectionId, Destination, Link, Route, State};
 use crate::{ContainerId, Event, GroupId, Supervisor};
 use std::net::{Ipv4Addr, SocketAddr};
 
 impl Supervisor {
-    /// Reserves a port on loopback for the caller, and sets whether it accepts connections.
-    pub fn listen(&mut self, port: u16, accepts: bool) {
-        self.network.owner_ports.insert(port, accepts);
+    /// Reserves a port of 127.0.0.1 or of a named host for the caller, and sets whether it accepts connections.
+    pub fn listen(&mut self, address: SocketAddr, accepts: bool) {
+        self.network.owner_ports.insert(address, accepts);
     }
 
     /// Makes a port of the programs a part of the run, even while nothing listens on it. The connections of relayed
     /// groups to it are refused unless it `accepts` them, and are otherwise reported as [`Event::Relayed`].
-    pub fn relay(&mut self, port: u16, accepts: bool) {
-        self.network.relayed_ports.insert(port, accepts);
+    pub fn relay(&mut self, address: SocketAddr, accepts: bool) {
+        self.network.relayed_ports.insert(address, accepts);
     }
 
     /// Also relays the connections of a container to its own ports from now on.
@@ -36,9 +36,10 @@ impl Supervisor {
 
     /// Connects the caller to a port of a group, unless nothing accepts the connection there.
     pub fn connect_to(&mut self, group: GroupId, port: u16) -> Option<ConnectionId> {
-        let container = self.groups.get(&group)?.container;
+        let own = self.groups.get(&group)?;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-        let Route::Listener { inode, end, .. } = self.network.ports.connect(container, local).ok()? else {
+        let route = self.network.ports.connect(own, Destination::on_loopback(local)).ok()?;
+        let Route::Listener { inode, end, .. } = route else {
             return None;
         };
         let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, self.network.ports.assign().unwrap_or(0)));

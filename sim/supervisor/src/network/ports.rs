@@ -1,9 +1,9 @@
 //! The TCP ports of the containers. Each can bind any port. A connection reaches the container's own socket if it has
 //! one at that address, and otherwise those of the others in turn.
 
-use super::unix_socket;
-use crate::state::ContainerId;
+use super::{Destination, unix_socket};
 use crate::state::descriptors::Fd;
+use crate::state::{ContainerId, Group};
 use nix::errno::Errno;
 use nix::sys::socket::{self, UnixAddr};
 use std::collections::BTreeMap;
@@ -19,6 +19,9 @@ pub fn is_of_this_machine(ip: IpAddr) -> bool {
 /// An address to which a socket is or was bound.
 pub struct Binding {
     pub container: ContainerId,
+    /// The named host to which the container belongs.
+    pub host: Option<IpAddr>,
+    pub is_in_image: bool,
     pub address: SocketAddr,
     /// Whether the unspecified address of IPv6 stands for those of IPv4 too.
     pub is_dual: bool,
@@ -35,7 +38,7 @@ pub struct Binding {
 }
 
 impl Binding {
-    fn covers(&self, ip: IpAddr) -> bool {
+    pub fn covers(&self, ip: IpAddr) -> bool {
         let own = self.address.ip();
         own == ip || own.is_unspecified() && (self.is_dual || own.is_ipv4() == ip.is_ipv4())
     }
@@ -75,10 +78,11 @@ pub struct Ports {
 
 /// Where a connection leads.
 pub enum Route {
-    /// The listening socket with this inode has a new connection, whose other end is `end`.
+    /// The listening socket with this inode has a new connection, whose other end is `end`, at the address `local`.
     Listener {
         inode: u64,
         container: ContainerId,
+        local: IpAddr,
         end: Fd,
     },
     Refused,
@@ -125,23 +129,25 @@ impl Ports {
         Ok(())
     }
 
-    /// Returns whether any program of the run has ever bound an address.
-    pub fn knows(&self, address: SocketAddr) -> bool {
-        let port = self.all.get(&address.port());
-        port.is_some_and(|port| port.bindings.iter().any(|binding| binding.covers(address.ip())))
+    /// Returns the sockets that have ever been bound to a port.
+    pub fn bindings(&self, port: u16) -> impl Iterator<Item = &Binding> {
+        self.all.get(&port).into_iter().flat_map(|port| &port.bindings)
     }
 
-    /// Returns whether a container has a socket that listens on a port.
+    /// Returns whether a container has a socket that listens on a port, and that other containers can reach.
     pub fn is_listening(&self, container: ContainerId, port: u16) -> bool {
-        let mut bindings = self.all.get(&port).into_iter().flat_map(|port| &port.bindings);
-        bindings.any(|binding| binding.container == container && binding.is_listening && binding.is_open())
+        // The images of databases listen on their own loopback while they create their files.
+        let is_private = |own: &Binding| own.is_in_image && own.host.is_some_and(|host| !own.covers(host));
+        let mut bindings = self.bindings(port).filter(|own| own.container == container && !is_private(own));
+        bindings.any(|own| own.is_listening && own.is_open())
     }
 
-    /// Connects to the socket that a program in the container `from` reaches at an address of this machine.
-    pub fn connect(&mut self, from: ContainerId, address: SocketAddr) -> Result<Route, Errno> {
-        let Some(port) = self.all.get_mut(&address.port()) else { return Ok(Route::Refused) };
+    /// Connects to the socket that a group reaches at a destination.
+    pub fn connect(&mut self, caller: &Group, destination: Destination) -> Result<Route, Errno> {
+        let from = caller.container;
+        let Some(port) = self.all.get_mut(&destination.address.port()) else { return Ok(Route::Refused) };
         let mut candidates: Vec<&mut Binding> =
-            port.bindings.iter_mut().filter(|one| one.covers(address.ip())).collect();
+            port.bindings.iter_mut().filter(|one| destination.reaches(one, caller).is_some()).collect();
         if candidates.iter().any(|binding| binding.container == from) {
             candidates.retain(|binding| binding.container == from);
         }
@@ -158,7 +164,13 @@ impl Ports {
                 if binding.container != from {
                     port.last_reached = Some(binding.container);
                 }
-                return Ok(Route::Listener { inode: binding.inode, container: binding.container, end });
+                let local = destination.reaches(binding, caller).expect("the socket is a candidate");
+                return Ok(Route::Listener {
+                    inode: binding.inode,
+                    container: binding.container,
+                    local,
+                    end,
+                });
             }
         }
         Ok(Route::Refused)

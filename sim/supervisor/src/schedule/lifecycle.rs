@@ -21,6 +21,12 @@ impl Supervisor {
         // The group must not end by itself while its processes are removed.
         known.exit = None;
         known.first = None;
+        // A PID namespace cannot end while the supervisor traces a process in it.
+        let beside = self.groups.iter().filter(|(id, other)| other.namespaces_of == group && **id != group);
+        for other in Vec::from_iter(beside.map(|(id, _)| *id)) {
+            self.kill(other);
+            self.events.push_back(Event::Exited(other, Exit::Signal(libc::SIGKILL)));
+        }
         for process in self.processes_in(group) {
             self.end_process(process);
         }
@@ -61,8 +67,11 @@ impl Supervisor {
 
     /// Returns the processes that a thread can name by their ids.
     pub(crate) fn processes_seen_by(&self, thread: &Thread) -> impl Iterator<Item = (&ProcessId, &Process)> {
-        let sees_all = self.groups[&thread.group].init.is_none();
-        self.processes.iter().filter(move |(_, process)| sees_all || process.group == thread.group)
+        let sees_all = !self.spawner.has_namespaces;
+        let own = self.groups[&thread.group].namespaces_of;
+        self.processes
+            .iter()
+            .filter(move |(_, other)| sees_all || self.groups[&other.group].namespaces_of == own)
     }
 
     /// Returns the process that has the id `own_id` for a thread.
@@ -94,6 +103,7 @@ impl Supervisor {
             started: self.now,
             has_short_loops: false,
             seed,
+            identity: parent.and_then(|parent| self.processes[&parent].identity.clone()),
             children: 0,
             entropy: seed.entropy(),
             timing: seed.timing(),
@@ -268,7 +278,7 @@ impl Supervisor {
         if exit == Exit::Code(0) {
             self.on_coping_without_ring(id);
         }
-        if let Some(init) = &self.groups[&group].init {
+        if let Some(init) = &self.groups[&self.groups[&group].namespaces_of].init {
             init.settle();
         }
         self.wake_heirs(&ended);

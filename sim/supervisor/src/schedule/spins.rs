@@ -79,7 +79,8 @@ impl Supervisor {
         if !self.is_starting(thread, thread.pace.window_began()) {
             return used >= MOST_CPU;
         }
-        if cpu_time_of_process(thread.leader) >= SLOW_START {
+        // The advice is about a jar on the machine.
+        if !self.groups[&thread.group].is_in_image && cpu_time_of_process(thread.leader) >= SLOW_START {
             let words = thread.leader.procfs("cmdline");
             let environment = thread.leader.procfs("environ");
             self.caveats.extend(jar_without_archive(&words, &environment).map(Caveat::SlowJar));

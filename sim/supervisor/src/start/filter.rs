@@ -12,15 +12,28 @@ use std::collections::BTreeMap;
 /// No system call has a higher number.
 const HIGHEST_NUMBER: i64 = 511;
 
-/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows. If a
-/// temporary directory `is_crowded`, it also stops at each call that looks up a path. Unless the machine
+/// Whose files a command has.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum FilesOf {
+    Machine,
+    /// A temporary directory is crowded, so each call stops that looks up a path.
+    CrowdedMachine,
+    /// Each call stops that reads or changes the user.
+    Image,
+}
+
+/// Returns the filter. For a run that `is_traced`, it also stops at calls that only a trace shows. Unless the machine
 /// `hides_entropy`, it also stops at each call that maps code.
-pub fn program(is_traced: bool, is_crowded: bool, hides_entropy: bool) -> Result<BpfProgram, BackendError> {
+pub fn program(is_traced: bool, files: FilesOf, hides_entropy: bool) -> Result<BpfProgram, BackendError> {
     // A call without rules always stops.
     let mut rules = BTreeMap::new();
     for number in 0..=HIGHEST_NUMBER {
         let is_observed = is_traced && OBSERVED_CALLS.contains(&number);
-        if is_observed || is_crowded && looks_up(number) || Call::of(RawCall::new(number, &[])).is_some() {
+        let is_handled = match Call::of(RawCall::new(number, &[])) {
+            Some(Call::Identity(_)) => files == FilesOf::Image,
+            call => call.is_some(),
+        };
+        if is_observed || is_handled || files == FilesOf::CrowdedMachine && looks_up(number) {
             rules.insert(number, Vec::new());
         }
     }

@@ -2,6 +2,7 @@
 
 pub mod exec;
 pub mod filter;
+pub mod image;
 pub mod jar;
 pub mod spawn;
 pub mod unsupervised;

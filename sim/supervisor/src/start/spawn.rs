@@ -1,14 +1,17 @@
 //! Starts a command as a traced process. If the system allows it, the process has its own namespaces for process ids,
 //! mounts and IPC.
 
+use crate::files::layers::take_steps;
 use crate::files::walk::{Visited, follow, follow_program};
 use crate::launch::steps::{OnFailure, Script, Step, Strings, c_path};
-use crate::launch::{Init, Launch};
-use crate::linux::tracee::{Stop, Tracee, field};
+use crate::launch::{Init, Launch, needs_user_namespace, user_mapping};
+use crate::linux::tracee::{Stop, Tracee};
 use crate::linux::waiter::Waiter;
-use crate::start::filter;
+use crate::start::filter::{self, FilesOf};
+use crate::start::image::{drop_capabilities, make_directories};
 use crate::state::caveat::Caveat;
 use crate::state::descriptors::{FILE_LIMITS, STARTING};
+use crate::state::identity::Identity;
 use crate::state::random::Seed;
 use crate::state::stalls;
 use crate::state::{ContainerId, FileId, Group, GroupId};
@@ -29,6 +32,7 @@ const FIRST_IDS: std::ops::Range<u64> = 1_000..30_000;
 
 pub struct Spawner {
     filter: seccompiler::BpfProgram,
+    filter_of_images: seccompiler::BpfProgram,
     pub has_namespaces: bool,
     /// Whether the machine can hide the processor's instructions for random numbers.
     pub hides_entropy: bool,
@@ -40,69 +44,72 @@ impl Spawner {
     pub fn new(has_namespaces: bool, is_traced: bool, is_crowded: bool) -> io::Result<Spawner> {
         crate::start::exec::vdso_functions()?;
         let hides_entropy = arch::can_hide_entropy();
+        let filter = |files| filter::program(is_traced, files, hides_entropy).map_err(io::Error::other);
         Ok(Spawner {
             hides_entropy,
-            filter: filter::program(is_traced, is_crowded, hides_entropy).map_err(io::Error::other)?,
+            filter: filter(if is_crowded { FilesOf::CrowdedMachine } else { FilesOf::Machine })?,
+            filter_of_images: filter(FilesOf::Image)?,
             has_namespaces,
             starts: BTreeMap::new(),
         })
     }
 }
 
+/// The namespaces that every command has if the system allows it.
+const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWIPC;
+
 fn namespace_flags() -> i32 {
-    // Root needs no user namespace, in which it could not change to another user.
-    let user = if geteuid().is_root() { 0 } else { libc::CLONE_NEWUSER };
-    user | libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWIPC
+    if needs_user_namespace() { NAMESPACES | libc::CLONE_NEWUSER } else { NAMESPACES }
 }
 
-/// Returns the steps of the first process in new namespaces. Its child gets the id after `last_id`.
+fn in_namespace(step: Step) -> (Step, OnFailure) {
+    (step, OnFailure::End("a namespace"))
+}
+
+/// Returns the steps of the first process in a new PID namespace. Its child gets the id after `last_id`.
+fn process_steps(last_id: u64) -> Script {
+    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC;
+    vec![
+        in_namespace(Step::Mount { source: c"proc".into(), target: c"/proc".into(), kind: c"proc", flags }),
+        in_namespace(Step::WriteFile { path: c"/proc/sys/kernel/ns_last_pid", content: last_id.to_string() }),
+    ]
+}
+
+/// Like [`process_steps`], for a process that has all of [`namespace_flags`].
 fn namespace_steps(last_id: u64) -> Script {
     let mut steps = Vec::new();
-    if !geteuid().is_root() {
-        steps.push(Step::WriteFile { path: c"/proc/self/setgroups", content: "deny".to_owned() });
-        steps.push(Step::WriteFile { path: c"/proc/self/uid_map", content: format!("{0} {0} 1", geteuid()) });
-        steps.push(Step::WriteFile { path: c"/proc/self/gid_map", content: format!("{0} {0} 1", getegid()) });
+    if needs_user_namespace() {
+        steps.extend(user_mapping(geteuid().as_raw(), getegid().as_raw()).map(in_namespace));
     }
     // No mount of this namespace may appear in the machine's.
-    let flags = libc::MS_REC | libc::MS_SLAVE;
-    steps.push(Step::Mount { source: c"none".into(), target: c"/".into(), kind: c"", flags });
-    let flags = libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC;
-    steps.push(Step::Mount { source: c"proc".into(), target: c"/proc".into(), kind: c"proc", flags });
-    steps.push(Step::WriteFile { path: c"/proc/sys/kernel/ns_last_pid", content: last_id.to_string() });
-    steps.into_iter().map(|step| (step, OnFailure::End("a namespace"))).collect()
+    steps.push(in_namespace(Step::mount_flags("/", libc::MS_REC | libc::MS_SLAVE)));
+    steps.extend(process_steps(last_id));
+    steps
 }
 
 /// Returns whether a process can set up its namespaces, and mount a file system on `directory` in them.
 pub fn allows_namespaces(waiter: &mut Waiter, directory: &Path) -> bool {
     let mut steps = namespace_steps(FIRST_IDS.start);
-    let mount = Step::Mount { source: c"tmpfs".into(), target: c_path(directory), kind: c"tmpfs", flags: 0 };
-    steps.push((mount, OnFailure::End("a mount")));
+    steps.push((Step::mount_memory(directory), OnFailure::End("a mount")));
     let launch = Launch::new(namespace_flags(), steps, Vec::new());
     let _starting = STARTING.write().unwrap_or_else(PoisonError::into_inner);
     // SAFETY: the process has ended before `launch` is dropped.
     unsafe { launch.start() }.is_ok_and(|child| waiter.reap(child) == Some(Exit::Code(0)))
 }
 
-/// Returns the steps with which a new process waits until it is traced, and then keeps only the standard descriptors.
-fn descriptor_steps(
-    start: (&io::PipeReader, &io::PipeWriter),
-    input: &File,
-    output: &File,
-) -> io::Result<Script> {
-    let (reader, writer) = start;
-    let status = std::fs::read_to_string("/proc/self/status")?;
-    let table_size = field(&status, "FDSize").and_then(|size| size.parse().ok()).unwrap_or(1024);
-    let steps = [
-        Step::Close(writer.as_raw_fd()),
-        Step::AwaitByte(reader.as_raw_fd()),
+/// Returns the steps after which a new process has only the standard descriptors.
+fn descriptor_steps(input: &File, command: &Command) -> Script {
+    let output = command.output.as_raw_fd();
+    let mut steps = vec![
         Step::Duplicate { from: input.as_raw_fd(), to: libc::STDIN_FILENO },
-        Step::Duplicate { from: output.as_raw_fd(), to: libc::STDOUT_FILENO },
-        Step::Duplicate { from: output.as_raw_fd(), to: libc::STDERR_FILENO },
-        // Other threads may still open descriptors.
-        Step::CloseOthers { bound: table_size + 256 },
-        Step::DefaultSignalActions,
+        Step::Duplicate { from: output, to: libc::STDOUT_FILENO },
+        Step::Duplicate { from: output, to: libc::STDERR_FILENO },
     ];
-    Ok(steps.into_iter().map(|step| (step, OnFailure::End("its descriptors"))).collect())
+    if let Some(redirect) = &command.redirect {
+        steps.push(Step::Duplicate { from: redirect.file.as_raw_fd(), to: redirect.descriptor });
+    }
+    steps.extend([Step::close_others(), Step::DefaultSignalActions]);
+    steps.into_iter().map(|step| (step, OnFailure::End("its descriptors"))).collect()
 }
 
 /// Returns the steps of the process that becomes the command.
@@ -122,6 +129,13 @@ fn command_steps(command: &Command, filter: &seccompiler::BpfProgram) -> io::Res
         (Step::UnblockSignals, OnFailure::Continue),
         (Step::FixAddresses, OnFailure::Report),
     ];
+    if let Some(bytes) = command.redirect.as_ref().and_then(|redirect| redirect.most_bytes) {
+        steps.push((Step::LimitFileSize(bytes), OnFailure::Continue));
+    }
+    if command.image.is_some() {
+        steps.extend(drop_capabilities());
+        steps.extend(command.directory.iter().flat_map(|directory| make_directories(directory)));
+    }
     if let Some(directory) = &command.directory {
         steps.push((Step::ChangeDirectory(c_path(directory)), OnFailure::End("its working directory")));
     }
@@ -133,26 +147,38 @@ fn command_steps(command: &Command, filter: &seccompiler::BpfProgram) -> io::Res
         OnFailure::End("a seccomp filter"),
     ));
     steps.push((Step::Filter(filter.clone()), OnFailure::End("a seccomp filter")));
-    let execute = Step::Execute {
-        path: CString::new(locate(command)?.as_os_str().as_bytes())?,
-        arguments: Strings::new(arguments),
-        environment: Strings::new(environment),
-    };
-    steps.push((execute, OnFailure::End("execve")));
+    // Only the new process sees the files of an image, so it tries each place itself.
+    let files = if command.image.is_some() { candidates(command)? } else { vec![locate(command)?] };
+    for file in files {
+        let execute = Step::Execute {
+            path: CString::new(file.as_os_str().as_bytes())?,
+            arguments: Strings::new(arguments.clone()),
+            environment: Strings::new(environment.clone()),
+        };
+        steps.push((execute, OnFailure::Continue));
+    }
+    let (_, on_failure) = steps.last_mut().expect("a step executes the command");
+    *on_failure = OnFailure::End("execve");
     Ok(steps)
 }
 
-/// Returns the file of a program, as a shell finds it.
-fn locate(command: &Command) -> io::Result<PathBuf> {
+/// Returns the files among which a shell looks for a program. There is at least one.
+fn candidates(command: &Command) -> io::Result<Vec<PathBuf>> {
     let program = command.words.first().ok_or(Errno::ENOENT)?;
     if program.as_bytes().contains(&b'/') {
-        return Ok(program.into());
+        return Ok(vec![program.into()]);
     }
     let path = command.environment.get(OsStr::new("PATH")).map_or(OsStr::new("/usr/bin:/bin"), |path| path);
-    let mut candidates = std::env::split_paths(path).map(|directory| directory.join(program));
-    Ok(candidates
-        .find(|file| file.is_file() && access(file, AccessFlags::X_OK).is_ok())
-        .ok_or(Errno::ENOENT)?)
+    Ok(std::env::split_paths(path).map(|directory| directory.join(program)).collect())
+}
+
+/// Returns the file of a program of the machine. If there is only one place for it, the kernel reports what is wrong.
+fn locate(command: &Command) -> io::Result<PathBuf> {
+    let mut files = candidates(command)?;
+    if files.len() > 1 {
+        files.retain(|file| file.is_file() && access(file, AccessFlags::X_OK).is_ok());
+    }
+    Ok(files.into_iter().next().ok_or(Errno::ENOENT)?)
 }
 
 /// Returns the entries that are looked up before a command runs.
@@ -174,20 +200,16 @@ impl Supervisor {
         if steps.is_empty() {
             return;
         }
-        let init = self.groups[&group].init.as_ref().expect("only a group with namespaces has mounts");
-        let enter = |name| (Step::Enter(c_path(init.tracee.in_procfs(name))), OnFailure::End("a namespace"));
-        let mut script = Vec::new();
-        if namespace_flags() & libc::CLONE_NEWUSER != 0 {
-            script.push(enter("ns/user"));
-        }
-        script.push(enter("ns/mnt"));
+        let mut script = self.entry_to(group, &["ns/mnt"]);
         script.extend(steps);
-        let launch = Launch::new(0, script, Vec::new());
-        let _starting = STARTING.write().unwrap_or_else(PoisonError::into_inner);
-        // SAFETY: the process has ended before `launch` is dropped.
-        if let Ok(child) = unsafe { launch.start() } {
-            self.waiter.reap(child);
-        }
+        take_steps(&mut self.waiter, script).ok();
+    }
+
+    /// Returns the steps that enter some namespaces of a running group. Those after its mounts would not be found.
+    fn entry_to(&self, group: GroupId, namespaces: &[&str]) -> Script {
+        let init = self.groups[&group].init.as_ref().expect("the group has namespaces");
+        let all = needs_user_namespace().then_some(&"ns/user").into_iter().chain(namespaces);
+        all.map(|name| in_namespace(Step::Enter(c_path(init.tracee.in_procfs(name))))).collect()
     }
 
     /// Starts a command in a new group. It runs in the next call of [`Supervisor::run`].
@@ -203,24 +225,35 @@ impl Supervisor {
         for (name, value) in arch::NO_HARDWARE_ENTROPY {
             command.environment.entry(name.into()).or_insert_with(|| value.into());
         }
-        self.caveats.extend(self.temporary.private_paths_in(&command.words).into_iter().map(Caveat::Private));
+        if command.image.is_none() {
+            let private = self.temporary.private_paths_in(&command.words);
+            self.caveats.extend(private.into_iter().map(Caveat::Private));
+        }
+        let beside = command.image.as_ref().and_then(|image| image.beside);
+        let beside = beside.filter(|other| self.groups.contains_key(other));
         let starts = self.spawner.starts.entry(container).or_default();
         let seed = Seed::of_group(self.config.seed, container, *starts);
         *starts += 1;
         let mut timing = seed.timing();
         let output = FileId::of(&command.output.metadata()?);
-        let (tracee, init) = self.launch(&mut command, timing.within(FIRST_IDS))?;
-        if init.is_none() {
+        let (tracee, init) = self.launch(&mut command, beside, timing.within(FIRST_IDS))?;
+        if !self.spawner.has_namespaces {
             self.caveats.insert(Caveat::RealProcessIds);
         }
         self.created += 1;
         let id = GroupId(self.created);
         let process = self.add_process(tracee, id, None, seed.of_child(0));
+        self.processes.get_mut(&process).expect("the process was added").identity =
+            command.image.as_ref().map(|image| Identity::of(&image.user));
         let next_stall =
             if self.config.has_stalls { self.now + stalls::group_interval(&mut timing) } else { NEVER };
         let group = Group {
             container,
             is_relayed: command.is_relayed,
+            host: command.host,
+            is_in_image: command.image.is_some(),
+            namespaces_of: beside.unwrap_or(id),
+            has_used_pool: false,
             first: Some(process),
             exit: None,
             init,
@@ -245,55 +278,96 @@ impl Supervisor {
         Ok(id)
     }
 
-    /// Starts a command, up to the moment after `execve`.
-    fn launch(&mut self, command: &mut Command, last_id: u64) -> io::Result<(Tracee, Option<Init>)> {
-        let input = File::open("/dev/null")?;
-        let (reader, mut writer) = io::pipe()?;
-        let mut setup = descriptor_steps((&reader, &writer), &input, &command.output)?;
+    /// Returns how a command starts. `start` has the steps with which its first process waits until it is traced.
+    fn plan_launch(
+        &mut self,
+        command: &mut Command,
+        start: Script,
+        input: &File,
+        beside: Option<GroupId>,
+        last_id: u64,
+    ) -> io::Result<Box<Launch>> {
+        let mut first = start;
+        let descriptors = descriptor_steps(input, command);
+        if let Some(image) = &command.image {
+            let last = command_steps(command, &self.spawner.filter_of_images)?;
+            if let Some(other) = beside {
+                first.extend(self.entry_to(other, &["ns/pid", "ns/ipc", "ns/uts", "ns/mnt"]));
+                first.extend(descriptors);
+                return Ok(Launch::after_entry(first, 0, Vec::new(), last));
+            }
+            let steps = self.image_steps(image, command.host, process_steps(last_id))?;
+            self.disks.set_layers(command.container, steps.layers);
+            first.extend(steps.entry);
+            first.extend(descriptors);
+            return Ok(Launch::after_entry(first, NAMESPACES | libc::CLONE_NEWUTS, steps.setup, last));
+        }
+        first.extend(descriptors);
         let mut flags = 0;
         if self.spawner.has_namespaces {
             flags = namespace_flags();
-            setup.extend(namespace_steps(last_id));
+            first.extend(namespace_steps(last_id));
         }
         let needed = if self.temporary.has_crowded_directory() {
             needed_entries(command)?
         } else {
             Visited::default()
         };
-        setup.extend(self.temporary.prepare(command.container, &mut command.environment, needed)?);
-        let launch = Launch::new(flags, setup, command_steps(command, &self.spawner.filter)?);
+        first.extend(self.temporary.prepare(command.container, &mut command.environment, needed)?);
+        Ok(Launch::new(flags, first, command_steps(command, &self.spawner.filter)?))
+    }
+
+    /// Starts a command, up to the moment after `execve`.
+    fn launch(
+        &mut self,
+        command: &mut Command,
+        beside: Option<GroupId>,
+        last_id: u64,
+    ) -> io::Result<(Tracee, Option<Init>)> {
+        let input = File::open("/dev/null")?;
+        let (reader, mut writer) = io::pipe()?;
+        let start = [Step::Close(writer.as_raw_fd()), Step::AwaitByte(reader.as_raw_fd())];
+        let start = start.into_iter().map(|step| (step, OnFailure::End("its descriptors"))).collect();
+        let launch = self.plan_launch(command, start, &input, beside, last_id)?;
         let _starting = STARTING.write().unwrap_or_else(PoisonError::into_inner);
-        // SAFETY: below, the child either executes the command, or keeps `launch` as an `Init`, or is awaited.
-        let child = unsafe { launch.start() }?;
-        let seized =
-            child.seize().map_err(|error| io::Error::other(format!("the system refuses ptrace: {error}")));
-        let started = seized.and_then(|()| writer.write_all(&[0])).map(|()| self.follow_launch(child));
+        // SAFETY: below, each process either executes the command, or keeps `launch` as an `Init`, or is awaited.
+        let mut processes = vec![unsafe { launch.start() }?];
+        let seized = processes[0].seize();
+        let seized = seized.map_err(|error| io::Error::other(format!("the system refuses ptrace: {error}")));
+        let started =
+            seized.and_then(|()| writer.write_all(&[0])).map(|()| self.follow_launch(&mut processes));
         if launch.has_reported() {
             self.caveats.insert(Caveat::RandomAddresses);
         }
-        match started {
-            Ok(Some(tracee)) if tracee == child => return Ok((tracee, None)),
-            Ok(Some(tracee)) => return Ok((tracee, Some(Init { tracee: child, _launch: launch }))),
-            Ok(None) | Err(_) => {}
+        if let Ok(Some(tracee)) = started {
+            if launch.has_entry() {
+                self.waiter.reap(processes.remove(0));
+            }
+            let init = launch.has_init().then(|| Init { tracee: processes[0], _launch: launch });
+            return Ok((tracee, init));
         }
-        if child.state().is_some() {
-            child.kill(libc::SIGKILL);
-            self.waiter.reap(child);
+        for process in processes.into_iter().rev() {
+            process.kill(libc::SIGKILL);
+            self.waiter.reap(process);
         }
         started?;
         Err(launch.failure())
     }
 
-    /// Lets a new child, and its own child in a namespace, run until one has executed the command. Returns that one.
-    fn follow_launch(&mut self, mut tracee: Tracee) -> Option<Tracee> {
+    /// Lets the last of `processes` run, and adds the child of each, until one has executed the command. Returns that
+    /// one. A process that ends is removed.
+    fn follow_launch(&mut self, processes: &mut Vec<Tracee>) -> Option<Tracee> {
         loop {
+            let tracee = *processes.last().expect("a process was started");
             match self.waiter.wait(tracee, None) {
                 Stop::Executed => return Some(tracee),
-                Stop::Ended(_) => return None,
+                Stop::Ended(_) => {
+                    processes.pop();
+                    return None;
+                }
                 Stop::Created { .. } => {
-                    let child = tracee.created().ok()?;
+                    processes.push(tracee.created().ok()?);
                     tracee.resume(0).ok()?;
-                    tracee = child;
                 }
                 _ => tracee.resume(0).ok()?,
             }

@@ -3,6 +3,7 @@
 pub mod caveat;
 pub mod clocks;
 pub mod descriptors;
+pub mod identity;
 pub mod polling;
 pub mod random;
 pub mod stalls;
@@ -14,11 +15,13 @@ use crate::linux::pace::Pace;
 use crate::linux::raw::{Address, FdNumber, RawCall};
 use crate::linux::tracee::{Tracee, field};
 use crate::state::descriptors::Descriptor;
+use crate::state::identity::Identity;
 use crate::state::polling::Polling;
 use crate::state::random::{Random, Seed};
 use crate::{Exit, NEVER, Time};
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::rc::Rc;
 
 /// The beginnings of the names of a JVM's compiler threads.
@@ -70,6 +73,13 @@ impl CpuTime {
 pub struct Group {
     pub container: ContainerId,
     pub is_relayed: bool,
+    /// The address of the named host to which the group belongs.
+    pub host: Option<IpAddr>,
+    pub is_in_image: bool,
+    /// The group whose namespaces this one has. Usually that is the group itself.
+    pub namespaces_of: GroupId,
+    /// Whether it has connected to the address of the pool.
+    pub has_used_pool: bool,
     /// The process that was started, unless the group is being killed.
     pub first: Option<ProcessId>,
     /// How that process has ended.
@@ -99,6 +109,8 @@ pub struct Process {
     /// Whether one of its threads has waited in a short loop without a system call.
     pub has_short_loops: bool,
     pub seed: Seed,
+    /// Only a process in an image has one.
+    pub identity: Option<Identity>,
     /// The number of processes that it has started.
     pub children: u32,
     pub entropy: Random,

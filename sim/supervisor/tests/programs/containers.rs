@@ -39,14 +39,14 @@ fn a_relayed_port_leads_through_the_owner_and_never_to_the_machine() {
         say(own.recv(9), own.recv(9)); sleep(2); say(code_of(connected, {port}))"
     );
     let mut run = Run::start(CONFIG, &python(&client));
-    run.supervisor.relay(port, true);
+    run.supervisor.relay(crate::loopback(port), true);
     let server = format!(
         "sleep(1); listener = listening({port}); own = accept(listener)[0]; say(own.recv(9), own.recv(9))
         own.send(b'c'); own.close(); sleep(99)"
     );
     let group = run.add(2, &python(&server));
     assert!(!run.supervisor.is_listening(group, port));
-    assert!(matches!(run.next(LIMIT), Some(Event::Refused { port: refused, .. }) if refused == port));
+    assert!(matches!(run.next(LIMIT), Some(Event::Refused { address, .. }) if address.port() == port));
     let Some(Event::Relayed { client: (client, _), server: (server, callee), .. }) = run.next(LIMIT) else {
         panic!("{}", run.output)
     };
@@ -59,8 +59,8 @@ fn a_relayed_port_leads_through_the_owner_and_never_to_the_machine() {
     assert_eq!((run.next(LIMIT), run.supervisor.is_closed(server)), (Some(Event::Closed(server)), true));
     run.supervisor.send(client, [&b"d"[..]]);
     run.supervisor.close_when_sent(client);
-    run.supervisor.relay(port, false);
-    assert!(matches!(run.next(LIMIT), Some(Event::Refused { port: refused, .. }) if refused == port));
+    run.supervisor.relay(crate::loopback(port), false);
+    assert!(matches!(run.next(LIMIT), Some(Event::Refused { address, .. }) if address.port() == port));
     assert_eq!(run.finish(), Exit::Code(0));
     assert_eq!(run.lines(), "0.0 ECONNREFUSED; 2.0 b'b' b''; 2.0 b'd' b''; 4.0 ECONNREFUSED");
 }

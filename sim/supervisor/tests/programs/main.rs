@@ -124,7 +124,14 @@ fn command(words: &[String], container: u32, folder: &std::path::Path) -> Comman
         container: ContainerId(container),
         directory: None,
         is_relayed: true,
+        host: None,
+        image: None,
+        redirect: None,
     }
+}
+
+fn loopback(port: u16) -> std::net::SocketAddr {
+    (std::net::Ipv4Addr::LOCALHOST, port).into()
 }
 
 impl Run {

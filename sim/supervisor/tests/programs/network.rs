@@ -69,13 +69,11 @@ fn the_owner_listens_sends_and_closes() {
         client = socket.socket(); client.connect(('127.0.0.1', 9092)); client.send(b'ping')
         say(len(client.recv(1000000, socket.MSG_WAITALL))); client.shutdown(socket.SHUT_WR); say(client.recv(1))";
     let mut run = Run::start(CONFIG, &python(code));
-    run.supervisor.listen(9092, false);
-    assert!(matches!(run.next(SECOND), Some(Event::Refused { port: 9092, .. })));
+    run.supervisor.listen(crate::loopback(9092), false);
+    assert!(matches!(run.next(SECOND), Some(Event::Refused { address, .. }) if address.port() == 9092));
     assert_eq!(run.next(SECOND), None);
-    run.supervisor.listen(9092, true);
-    let Some(Event::Connected { connection, port: 9092, .. }) = run.next(LIMIT) else {
-        panic!("{}", run.output)
-    };
+    run.supervisor.listen(crate::loopback(9092), true);
+    let Some(Event::Connected { connection, .. }) = run.next(LIMIT) else { panic!("{}", run.output) };
     assert_eq!(run.next(LIMIT), Some(Event::Received(connection, b"ping".into())));
     assert_eq!(run.next(5 * SECOND), None);
     run.supervisor.send(connection, [&[0; 500_000][..]; 2]);
@@ -117,7 +115,7 @@ fn a_connection_to_an_unreachable_port_waits_until_it_is_reset() {
         say(len(select.select([], [client], [], 5)[1]))
         select.select([], [client], []); say(failure(client.recv, 1))";
     let mut run = Run::start(CONFIG, &python(code));
-    run.supervisor.relay(7000, true);
+    run.supervisor.relay(crate::loopback(7000), true);
     run.supervisor.set_reachable(ContainerId(1), 7000, false);
     assert_eq!(run.next(9 * SECOND), None);
     run.supervisor.set_reachable(ContainerId(1), 7000, true);

@@ -6,6 +6,7 @@ use super::releases::{
     can_alter_quotas, can_list_transactions, can_update_features, has_admin_client, has_share_consumer,
 };
 use super::tools::{Jdk, of_file, run};
+use crate::host::cache_directory;
 use kafka::era::Release;
 use simulator::scenarios::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,15 +86,6 @@ pub(crate) struct Installation {
     jars: Vec<PathBuf>,
     /// The directory of what depends on Kafka's jars and on the JDK.
     directory: PathBuf,
-}
-
-fn cache_directory() -> Result<PathBuf, Problem> {
-    let chosen = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    let usual = || std::env::home_dir().map(|home| home.join(".cache"));
-    let cache = chosen
-        .or_else(usual)
-        .ok_or_else(|| Problem::new("there is no cache directory: set XDG_CACHE_HOME"))?;
-    Ok(cache.join("trial"))
 }
 
 /// Creates a directory, and waits until no other process or thread has locked it.

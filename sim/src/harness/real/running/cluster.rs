@@ -112,7 +112,7 @@ impl<'a> RealCluster<'a> {
         for node in layout.processes() {
             host.set_disk(node.container(), &launcher.disk(node), write_back)?;
             for port in layout.ports(node) {
-                host.declare(port)?;
+                host.declare((Ipv4Addr::LOCALHOST, port).into())?;
             }
         }
         let directory = |node| launcher.log_directories(node).remove(0);
@@ -376,11 +376,11 @@ impl<'a> RealCluster<'a> {
                 let unsent = std::mem::take(&mut driver.unsent);
                 self.host.send(connection, unsent);
             }
-            Event::Relayed { port, client, server } => {
+            Event::Relayed { address, client, server } => {
                 let [client, server] =
                     [client, server].map(|(connection, process)| (connection, self.node_of(process)));
                 self.process(server.1).has_listened = true;
-                self.network.connect(client, server, port != ZOOKEEPER_PORT, now);
+                self.network.connect(client, server, address.port() != ZOOKEEPER_PORT, now);
             }
             Event::Received(connection, bytes) => {
                 self.hash.update(&now.0.to_le_bytes());

@@ -110,7 +110,8 @@ impl Installed {
         let require = |names: &[&str], directories: &[PathBuf]| {
             first_of(names, directories).ok_or_else(|| {
                 let what = format!("{} is not installed: there is no `{}` in PATH", wanted.name(), names[0]);
-                Problem::new(what).help(format!("install it with one of: {}", wanted.how_to_install()))
+                Problem::new(what)
+                    .help(format!("use its `image`, or install it with one of: {}", wanted.how_to_install()))
             })
         };
         let first = match wanted {
@@ -144,6 +145,13 @@ impl Installed {
         };
         // The client of PostgreSQL also shows when its server is ready.
         let client = match require(clients, &directories) {
+            // The package that has MongoDB's server often lacks its shell.
+            Err(_) if needs_client && product == Product::MongoDb => {
+                let problem = Problem::new("`init` needs MongoDB's shell, but there is no `mongosh` in PATH");
+                return Err(
+                    problem.help("install MongoDB's own package mongodb-mongosh, or use `image: mongo`")
+                );
+            }
             Err(problem) if needs_client || product == Product::PostgreSql => return Err(problem),
             client => client.ok(),
         };

@@ -78,7 +78,12 @@ impl Databases {
             };
             node.allow(
                 product.name(),
-                &[&[key], own_keys, &["options", "env", "env_file", "killable"]].concat(),
+                &[
+                    &[key],
+                    own_keys,
+                    &["options", "env", "env_file", "interpolate", "killable", "names", "publish"],
+                ]
+                .concat(),
             )?;
             let scripts = scripts(entry, product, node.at("init"))?;
             let installed = Installed::find(product, !scripts.is_empty(), node.environment);
@@ -89,7 +94,7 @@ impl Databases {
                 installed: installed.map_err(|problem| node.locate(problem))?,
                 databases: entry.database.clone(),
                 root_password: entry.root_password.as_ref().map(|password| password.0.clone()),
-                user: entry.user.clone(),
+                user: node.yaml.text_at(&["user"]).map(str::to_owned),
                 password: entry.password.as_ref().map(|password| password.0.clone()),
                 scripts,
                 options: entry.options.clone().unwrap_or_default(),

@@ -1,0 +1,156 @@
+//! Reads the image of an entry, with its user, its working directory and its volumes.
+
+use super::node::Node;
+use super::ports::host_name;
+use crate::host::images::{Contained, Image, RUN_DIRECTORY, Reference, User, Volume, VolumeSource, user_of};
+use crate::host::{Clock, supervised};
+use simulator::scenarios::problem::Problem;
+use std::io::ErrorKind;
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+/// The most volumes of an entry.
+const MOST_VOLUMES: usize = 100;
+
+/// The most bytes of a host name in Linux.
+const LONGEST_HOST_NAME: usize = 64;
+
+/// The options of a volume that change nothing here.
+const IGNORED_OPTIONS: [&str; 6] = ["rw", "z", "Z", "cached", "delegated", "consistent"];
+
+const FOR_NAMESPACES: &str = "allow user namespaces: `sysctl user.max_user_namespaces` must be above 0, and on Ubuntu \
+    `sysctl kernel.apparmor_restrict_unprivileged_userns` must be 0. Or run Trial as root; in a container, that needs \
+    `--privileged`";
+
+/// Checks that a program can run in an image here.
+fn check_machine(node: Node<'_>) -> Result<(), Problem> {
+    if node.context.clock == Clock::Real {
+        let problem = node.problem("an image needs the virtual clock");
+        return Err(problem
+            .help("that needs Linux; on another system, run Trial in a Linux container or virtual machine"));
+    }
+    supervised::check_images().map_err(|error| {
+        let problem = node.problem(format!("an image cannot run here: {error}"));
+        if error.kind() == ErrorKind::PermissionDenied { problem.help(FOR_NAMESPACES) } else { problem }
+    })
+}
+
+/// `node` is the value of `image`.
+fn image_of(node: Node<'_>) -> Result<Arc<Image>, Problem> {
+    let context = node.context;
+    let reference = Reference::parse(node.text()?, context.directory).map_err(|what| node.problem(what))?;
+    let mut images = context.images.borrow_mut();
+    if let Some(image) = images.get(&reference) {
+        return Ok(Arc::clone(image));
+    }
+    if images.is_empty() {
+        check_machine(node)?;
+    }
+    let image = Arc::new(Image::load(&reference, context.loading).map_err(|problem| node.locate(problem))?);
+    images.insert(reference, Arc::clone(&image));
+    Ok(image)
+}
+
+/// Returns the user that an entry names, or else that of its image.
+pub(super) fn user_in(image: &Image, entry: Node<'_>) -> Result<User, Problem> {
+    let name = entry.text_at("user")?.or(image.config.user.as_deref()).unwrap_or_default();
+    user_of(&image.root, name).map_err(|what| entry.at("user").problem(what))
+}
+
+/// Reads a path within an image, which `node` has.
+pub(super) fn absolute_path(node: Node<'_>, text: &str) -> Result<PathBuf, Problem> {
+    let path = Path::new(text);
+    if !path.has_root() || path.components().any(|part| part == Component::ParentDir) {
+        return Err(node.problem("expected a path in the image that begins with `/`, and has no `..`"));
+    }
+    Ok(path.components().collect())
+}
+
+fn target_of(node: Node<'_>, text: &str) -> Result<PathBuf, Problem> {
+    let target = absolute_path(node, text)?;
+    if target.parent().is_none()
+        || target == Path::new("/dev")
+        || ["/proc", "/sys", RUN_DIRECTORY].iter().any(|own| target.starts_with(own))
+    {
+        return Err(node.problem(format!("nothing can be mounted at {}", target.display())));
+    }
+    Ok(target)
+}
+
+fn source_of(node: Node<'_>, text: &str) -> Result<VolumeSource, Problem> {
+    if !text.starts_with(['.', '/', '~']) {
+        if text.is_empty()
+            || !text.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+        {
+            return Err(
+                node.problem("expected the name of a volume, or a path that begins with `.`, `/` or `~`")
+            );
+        }
+        return Ok(VolumeSource::Named(text.to_owned()));
+    }
+    let in_home = text.strip_prefix("~/").and_then(|rest| Some(std::env::home_dir()?.join(rest)));
+    let path = in_home.unwrap_or_else(|| node.path(text));
+    let shown = path.display();
+    match path.canonicalize() {
+        Ok(real) if real.is_file() || real.is_dir() => Ok(VolumeSource::OfUser(real)),
+        Ok(_) => {
+            Err(node.problem(format!("{shown} is neither a file nor a directory")).help("remove this volume"))
+        }
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            let warning =
+                format!("warning: {}: {shown} does not exist, so the volume begins empty", node.yaml.place);
+            node.context.warnings.borrow_mut().push(warning);
+            Ok(VolumeSource::OfUser(std::path::absolute(&path).map_err(|error| node.problem(error))?))
+        }
+        Err(error) => Err(node.problem(format!("{shown} cannot be read: {error}"))),
+    }
+}
+
+fn volume_of(node: Node<'_>) -> Result<Volume, Problem> {
+    let (source, target, options) = match Vec::from_iter(node.text()?.split(':'))[..] {
+        [target] => (VolumeSource::Anonymous, target, "rw"),
+        [source, target] => (source_of(node, source)?, target, "rw"),
+        [source, target, options] => (source_of(node, source)?, target, options),
+        _ => return Err(node.problem("expected SOURCE:TARGET, SOURCE:TARGET:ro or TARGET")),
+    };
+    if let Some(option) =
+        options.split(',').find(|option| *option != "ro" && !IGNORED_OPTIONS.contains(option))
+    {
+        return Err(node.problem(format!("a volume has no option `{option}`")).help("expected `ro` or `rw`"));
+    }
+    let is_read_only = options.split(',').any(|option| option == "ro");
+    Ok(Volume { source, target: target_of(node, target)?, is_read_only })
+}
+
+fn volumes_of(entry: Node<'_>) -> Result<Vec<Volume>, Problem> {
+    if entry.items("volumes").chain(entry.items("tmpfs")).count() > MOST_VOLUMES {
+        return Err(entry.at("volumes").problem(format!("an entry can have {MOST_VOLUMES} volumes")));
+    }
+    let mut volumes = entry.items("volumes").map(volume_of).collect::<Result<Vec<_>, _>>()?;
+    for node in entry.items("tmpfs") {
+        volumes.push(Volume {
+            source: VolumeSource::Memory,
+            target: target_of(node, node.text()?)?,
+            is_read_only: false,
+        });
+    }
+    Ok(volumes)
+}
+
+/// Reads an entry that has `image`. This unpacks the image unless the cache has it, so all else is checked first.
+pub(super) fn container_of(entry: Node<'_>, owner: PathBuf) -> Result<Contained, Problem> {
+    let volumes = volumes_of(entry)?;
+    let directory =
+        entry.text_at("directory")?.map(|text| absolute_path(entry.at("directory"), text)).transpose()?;
+    let host_name = entry.has("hostname").then(|| host_name(entry.at("hostname"))).transpose()?;
+    if host_name.as_ref().is_some_and(|name| name.len() > LONGEST_HOST_NAME) {
+        return Err(entry.at("hostname").problem(format!("expected at most {LONGEST_HOST_NAME} letters")));
+    }
+    let image = image_of(entry.at("image"))?;
+    let of_image = Path::new("/").join(image.config.working_dir.as_deref().unwrap_or_default());
+    if of_image.as_os_str().as_encoded_bytes().contains(&0) {
+        return Err(entry.at("image").problem("the working directory of this image has a zero byte"));
+    }
+    let user = user_in(&image, entry)?;
+    Ok(Contained { image, owner, host_name, user, directory: directory.unwrap_or(of_image), volumes })
+}
