@@ -1,6 +1,6 @@
 //! Copies the files of a run.
 
-use super::supervised::spawn_unsupervised;
+use super::unsupervised::spawn_unsupervised;
 use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};

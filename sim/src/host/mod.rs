@@ -16,6 +16,8 @@ pub(crate) mod images;
 )]
 mod interface;
 pub(crate) mod memory;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod mounts;
 pub(crate) mod other_thread;
 pub(crate) mod real;
 pub(crate) mod signals;
@@ -24,6 +26,7 @@ pub(crate) mod signals;
     path = "unsupported.rs"
 )]
 pub(crate) mod supervised;
+mod unsupervised;
 
 pub(crate) use cache::cache_directory;
 pub(crate) use copy::copy_into;

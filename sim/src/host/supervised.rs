@@ -2,11 +2,11 @@
 //!
 //! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
 
-use super::images::mounts::image_of;
 use super::interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, InImage, Names,
     ProcessEvent, ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
 };
+use super::mounts::image_of;
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
@@ -18,7 +18,7 @@ use std::process::Command;
 use std::time::Duration;
 use supervisor::{Config, ContainerId, GroupId, Redirect, Supervisor};
 
-pub(crate) use supervisor::{check, check_images, spawn_unsupervised};
+pub(crate) use supervisor::{check, check_images};
 
 /// The variables in which a shell keeps its own history. They would make a run depend on what the user did before.
 const OF_THE_SHELL: [&str; 3] = ["_", "OLDPWD", "SHLVL"];
@@ -350,7 +350,10 @@ impl Host for SupervisedHost<'_> {
         command.environment.entry("HOSTNAME".into()).or_insert_with(|| image.host_name.clone().into());
         command.image = Some(image);
         if let Some(capture) = start.capture {
-            let file = File::create(self.directory.join(&capture.entry))?;
+            let path = self.directory.join(&capture.entry);
+            File::create(&path)?;
+            // The program may open its stream again, and write through both descriptors.
+            let file = File::options().append(true).open(path)?;
             command.redirect =
                 Some(Redirect { descriptor: capture.stream as i32, file, most_bytes: capture.most_bytes });
         }

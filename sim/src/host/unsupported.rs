@@ -3,7 +3,6 @@
 use super::interface::{CallDifference, Host, VirtualTime};
 use std::io;
 use std::path::Path;
-use std::process::{Child, Command};
 
 /// Returns why programs cannot run in virtual time here.
 pub(crate) fn check() -> io::Result<()> {
@@ -16,10 +15,6 @@ pub(crate) fn check_images() -> io::Result<()> {
 
 pub(crate) fn start(_: VirtualTime<'_>) -> io::Result<Box<dyn Host + '_>> {
     Err(unsupported())
-}
-
-pub(crate) fn spawn_unsupervised(command: &mut Command) -> io::Result<Child> {
-    command.spawn()
 }
 
 pub(crate) fn first_differing_call(_: [&Path; 2]) -> Option<CallDifference> {

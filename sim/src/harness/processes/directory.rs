@@ -62,7 +62,8 @@ impl Drop for RunDirectory {
     }
 }
 
-/// What the commands with `once` have left in the shared directory and in the layers of images. It is removed with this value.
+/// What the commands with `once` have left in the shared directory and in the layers of images. It is removed
+/// with this value.
 pub(crate) struct Template(PathBuf);
 
 impl Template {

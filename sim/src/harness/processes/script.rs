@@ -26,11 +26,13 @@ pub(super) fn redirection(capture: &Capture) -> String {
     let limit = capture
         .most_bytes
         .map(|bytes| format!("ulimit -c 0; ulimit -f {} 2>/dev/null; ", bytes.div_ceil(BLOCK)));
-    let operator = match capture.stream {
-        Stream::Output => ">",
-        Stream::Errors => "2>",
+    // The command may open its stream again, and write through both descriptors.
+    let appending = match capture.stream {
+        Stream::Output => ">>",
+        Stream::Errors => "2>>",
     };
-    format!("{}exec {operator}\"${}\"; ", limit.unwrap_or_default(), variable_of(CAPTURE))
+    let file = format!("\"${}\"", variable_of(CAPTURE));
+    format!("{}: >{file}; exec {appending}{file}; ", limit.unwrap_or_default())
 }
 
 /// Gives a command the variables of its image, which take precedence over those with which Trial helps it connect.

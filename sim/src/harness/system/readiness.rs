@@ -35,7 +35,8 @@ impl Readiness {
         Readiness { name, since: now, limit, next_attempt: now, last_failure: None, job: None }
     }
 
-    /// `is_listening` is true for a daemon without a port. In an image, the `ready` command sees the daemon's `process`.
+    /// `is_listening` is true for a daemon without a port. In an image, the `ready` command sees the daemon's
+    /// `process`.
     pub fn proceed(
         &mut self,
         is_listening: bool,

@@ -161,8 +161,8 @@ with_command! {
         #[serde(default, rename = "names")]
         #[schemars(schema_with = "one_or_more")]
         pub _names: Vec<String>,
-        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have the
-        /// same `port`.
+        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have
+        /// the same `port`.
         #[serde(default, rename = "publish")]
         #[schemars(schema_with = "ports")]
         pub _publish: Vec<String>,
@@ -249,8 +249,8 @@ with_command! {
         #[serde(default, rename = "names")]
         #[schemars(schema_with = "one_or_more")]
         pub _names: Vec<String>,
-        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have the
-        /// same `port`.
+        /// The ports of `localhost` that lead to it, as `OUTER:INNER`. With this key or `image`, another entry may have
+        /// the same `port`.
         #[serde(default, rename = "publish")]
         #[schemars(schema_with = "ports")]
         pub _publish: Vec<String>,

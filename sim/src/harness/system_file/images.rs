@@ -2,7 +2,10 @@
 
 use super::node::Node;
 use super::ports::host_name;
-use crate::host::images::{Contained, Image, RUN_DIRECTORY, Reference, User, Volume, VolumeSource, user_of};
+use crate::formats::shell::quoted;
+use crate::host::images::{
+    Contained, Engine, Image, RUN_DIRECTORY, Reference, Source, User, Volume, VolumeSource, user_of,
+};
 use crate::host::{Clock, supervised};
 use simulator::scenarios::problem::Problem;
 use std::io::ErrorKind;
@@ -35,6 +38,38 @@ fn check_machine(node: Node<'_>) -> Result<(), Problem> {
     })
 }
 
+/// Returns the error for an image that does not exist, with the commands that get it.
+fn missing(reference: &Reference) -> Problem {
+    let name = match reference {
+        Reference::OfEngine(name) => name,
+        Reference::Saved { path, .. } => {
+            let command = format!("docker save -o {} NAME", quoted(&path.to_string_lossy()));
+            return Problem::new(format!("there is no image {}", path.display()))
+                .help(format!("create it with `{command}`"));
+        }
+    };
+    let mut reasons = Vec::new();
+    for engine in Engine::ALL {
+        let program = engine.program();
+        match engine.check() {
+            Ok(()) => {
+                let problem = Problem::new(format!("{program} does not have the image {name}"));
+                let pull = format!("{program} pull {}", quoted(name));
+                return problem
+                    .help(format!("if it is yours, run `{program} compose build`, and otherwise `{pull}`"));
+            }
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                reasons.push(format!("{program} is not installed"))
+            }
+            Err(error) => reasons.push(format!("{program} does not answer ({error})")),
+        }
+    }
+    Problem::new(format!("the image {name} cannot be found: {}", reasons.join(", and "))).help(format!(
+        "start an engine; or run `docker save -o image.tar {}` on another machine, and write `image: ./image.tar`",
+        quoted(name)
+    ))
+}
+
 /// `node` is the value of `image`.
 fn image_of(node: Node<'_>) -> Result<Arc<Image>, Problem> {
     let context = node.context;
@@ -46,7 +81,11 @@ fn image_of(node: Node<'_>) -> Result<Arc<Image>, Problem> {
     if images.is_empty() {
         check_machine(node)?;
     }
-    let image = Arc::new(Image::load(&reference, context.loading).map_err(|problem| node.locate(problem))?);
+    let source = Source::find(&reference).ok_or_else(|| node.locate(missing(&reference)))?;
+    let image = Image::load(&reference, &source, context.loading);
+    let image = Arc::new(
+        image.map_err(|error| node.problem(format!("the image {reference} cannot be unpacked: {error}")))?,
+    );
     images.insert(reference, Arc::clone(&image));
     Ok(image)
 }
@@ -86,7 +125,8 @@ fn source_of(node: Node<'_>, text: &str) -> Result<VolumeSource, Problem> {
                 node.problem("expected the name of a volume, or a path that begins with `.`, `/` or `~`")
             );
         }
-        return Ok(VolumeSource::Named(text.to_owned()));
+        let content = Arc::clone(node.context.volumes.borrow_mut().entry(text.to_owned()).or_default());
+        return Ok(VolumeSource::Named { name: text.to_owned(), content });
     }
     let in_home = text.strip_prefix("~/").and_then(|rest| Some(std::env::home_dir()?.join(rest)));
     let path = in_home.unwrap_or_else(|| node.path(text));
@@ -106,6 +146,21 @@ fn source_of(node: Node<'_>, text: &str) -> Result<VolumeSource, Problem> {
     }
 }
 
+/// Returns whether a directory has an id that a user namespace lacks, so that overlayfs cannot copy it.
+#[cfg(unix)]
+fn has_other_owner(directory: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt;
+    let ids_of =
+        |path: &Path| path.metadata().ok().filter(|file| file.is_dir()).map(|file| (file.uid(), file.gid()));
+    let both = ids_of(Path::new("/proc/self")).zip(ids_of(directory));
+    both.is_some_and(|(own, other)| own.0 != 0 && own != other)
+}
+
+#[cfg(not(unix))]
+fn has_other_owner(_: &Path) -> bool {
+    false
+}
+
 fn volume_of(node: Node<'_>) -> Result<Volume, Problem> {
     let (source, target, options) = match Vec::from_iter(node.text()?.split(':'))[..] {
         [target] => (VolumeSource::Anonymous, target, "rw"),
@@ -119,6 +174,17 @@ fn volume_of(node: Node<'_>) -> Result<Volume, Problem> {
         return Err(node.problem(format!("a volume has no option `{option}`")).help("expected `ro` or `rw`"));
     }
     let is_read_only = options.split(',').any(|option| option == "ro");
+    if let VolumeSource::OfUser(path) = &source
+        && !is_read_only
+        && has_other_owner(path)
+    {
+        node.context.warnings.borrow_mut().push(format!(
+            "warning: {}: {} has another owner or group than you, so only root could let a program write there; \
+             add `:ro`, or mount a copy",
+            node.yaml.place,
+            path.display()
+        ));
+    }
     Ok(Volume { source, target: target_of(node, target)?, is_read_only })
 }
 
@@ -150,6 +216,14 @@ pub(super) fn container_of(entry: Node<'_>, owner: PathBuf) -> Result<Contained,
     let of_image = Path::new("/").join(image.config.working_dir.as_deref().unwrap_or_default());
     if of_image.as_os_str().as_encoded_bytes().contains(&0) {
         return Err(entry.at("image").problem("the working directory of this image has a zero byte"));
+    }
+    for volume in &volumes {
+        if let VolumeSource::Named { content, .. } = &volume.source
+            && let Some(directory) = image.directory(&volume.target)
+            && directory.read_dir().is_ok_and(|mut files| files.next().is_some())
+        {
+            content.get_or_init(|| directory);
+        }
     }
     let user = user_in(&image, entry)?;
     Ok(Contained { image, owner, host_name, user, directory: directory.unwrap_or(of_image), volumes })

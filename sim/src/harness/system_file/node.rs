@@ -10,7 +10,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// The most bytes of a command or a variable. Linux takes no longer argument.
 const LONGEST_TEXT: usize = 100_000;
@@ -23,6 +23,8 @@ pub(super) struct Context<'a> {
     pub loading: Loading<'a>,
     pub budget: Budget,
     pub images: RefCell<BTreeMap<Reference, Arc<Image>>>,
+    /// The directory with which each named volume begins.
+    pub volumes: RefCell<BTreeMap<String, Arc<OnceLock<PathBuf>>>>,
     pub warnings: RefCell<Vec<String>>,
 }
 
@@ -44,6 +46,7 @@ impl<'a> Context<'a> {
             loading,
             budget: Budget::default(),
             images: RefCell::default(),
+            volumes: RefCell::default(),
             warnings: RefCell::default(),
         }
     }

@@ -111,6 +111,12 @@ impl Ports {
         if name.text() != "localhost" && self.check_free(name.text(), entry).is_ok() {
             names.insert(0, name.to_string());
         }
+        if entry.has("hostname") {
+            let own = host_name(entry.at("hostname"))?;
+            if !names.contains(&own) && self.check_free(&own, entry).is_ok() {
+                names.push(own);
+            }
+        }
         self.names.of_parts.push((name, names));
         self.read_published(entry, |inner| Target::Part(name, inner))?;
         let Some(port) = port else { return Ok(()) };

@@ -303,6 +303,17 @@ impl ReadSystem {
             self.outline.stores.push(name);
             let script = self.judged_script(entry, Path::new("stores").join(key), node)?;
             self.system.stores.push((name, script));
+            let host = node.text_at("in")?;
+            for (service, _) in
+                file.services.0.iter().filter(|(service, TextOr(own))| {
+                    Some(service.as_str()) == host && own.instances > Some(1)
+                })
+            {
+                node.context.warnings.borrow_mut().push(format!(
+                    "warning: the store `{key}` runs only in the first instance of `{service}`; the files of the \
+                     others must be in a volume with a name"
+                ));
+            }
         }
         for (key, entry) in &file.select.0 {
             let node = root.at("select").at(key);

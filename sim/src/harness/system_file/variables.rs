@@ -14,7 +14,7 @@ const SECTIONS: [&str; 4] = ["with", "services", "feed", "stores"];
 /// What an env file can refer to besides its own lines.
 struct Outer<'a> {
     context: &'a Context<'a>,
-    /// The values of `interpolate`, and those of the entry's earlier files.
+    /// The values of `interpolate` and `env`, and those of the entry's earlier files.
     interpolated: &'a Values,
     earlier: &'a Values,
 }
@@ -103,7 +103,11 @@ impl Node<'_> {
     pub fn own_variables(self, own: &Environment) -> Result<Vec<(String, String)>, Problem> {
         let mut all = Vec::new();
         if self.has("env_file") {
-            all = read_files(self.items("env_file"), &self.interpolated_values()?)?;
+            // As in Compose, a file can refer to the entry's own variables. One that extends itself has no value yet.
+            let complete = own.0.iter().filter(|(_, value)| !value.0.contains('$'));
+            let mut values = Values::from_iter(complete.map(|(name, value)| (name.clone(), value.0.clone())));
+            values.extend(self.interpolated_values()?);
+            all = read_files(self.items("env_file"), &values)?;
         }
         for (name, value) in &own.0 {
             // Finding a key takes a pass over all of them, so that is done only for an error.

@@ -8,13 +8,11 @@ use super::config::{Config, Description, Platform};
 use super::engine::{Engine, Inspected};
 use super::reference::Reference;
 use super::unpack::Unpacker;
-use crate::formats::shell::quoted;
-use crate::host::cache_directory;
+use crate::host::cache::cache_directory;
 use fs4::FileExt;
 use indicatif::{ProgressBar, ProgressStyle};
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
-use simulator::scenarios::problem::Problem;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -46,7 +44,8 @@ pub(crate) struct Loading<'a> {
     pub is_cancelled: &'a dyn Fn() -> bool,
 }
 
-enum Source<'a> {
+/// Where an image is.
+pub(crate) enum Source<'a> {
     Engine(Engine, Box<Inspected>),
     Saved { path: &'a Path, name: Option<&'a str> },
 }
@@ -88,31 +87,19 @@ fn description_in(bytes: &[u8]) -> io::Result<Description> {
     serde_json::from_slice(bytes).map_err(|error| invalid(format!("its configuration is not valid: {error}")))
 }
 
-/// Returns the error for an image that no engine has, with the commands that get it.
-fn missing(name: &str) -> Problem {
-    let mut reasons = Vec::new();
-    for engine in Engine::ALL {
-        let program = engine.program();
-        match engine.check() {
-            Ok(()) => {
-                let problem = Problem::new(format!("{program} does not have the image {name}"));
-                let pull = format!("{program} pull {}", quoted(name));
-                return problem
-                    .help(format!("if it is yours, run `{program} compose build`, and otherwise `{pull}`"));
+impl<'a> Source<'a> {
+    /// Returns `None` if no engine has the image, or its path does not exist.
+    pub fn find(reference: &'a Reference) -> Option<Source<'a>> {
+        match reference {
+            Reference::OfEngine(name) => Engine::ALL
+                .into_iter()
+                .find_map(|engine| Some(Source::Engine(engine, Box::new(engine.inspect(name)?)))),
+            Reference::Saved { path, name } => {
+                path.exists().then(|| Source::Saved { path, name: name.as_deref() })
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                reasons.push(format!("{program} is not installed"))
-            }
-            Err(error) => reasons.push(format!("{program} does not answer ({error})")),
         }
     }
-    Problem::new(format!("the image {name} cannot be found: {}", reasons.join(", and "))).help(format!(
-        "start an engine; or run `docker save -o image.tar {}` on another machine, and write `image: ./image.tar`",
-        quoted(name)
-    ))
-}
 
-impl Source<'_> {
     /// Returns a text that changes whenever the image does.
     fn version(&self) -> io::Result<String> {
         match self {
@@ -264,29 +251,13 @@ impl Image {
     /// Unpacks an image, unless the cache has it.
     ///
     /// # Errors
-    /// If the image does not exist, is damaged or too large, or is for another processor.
-    pub fn load(reference: &Reference, loading: Loading<'_>) -> Result<Image, Problem> {
-        let source = match reference {
-            Reference::OfEngine(name) => Engine::ALL
-                .into_iter()
-                .find_map(|engine| Some(Source::Engine(engine, Box::new(engine.inspect(name)?))))
-                .ok_or_else(|| missing(name))?,
-            Reference::Saved { path, .. } if !path.exists() => {
-                let problem = Problem::new(format!("there is no image {}", path.display()));
-                return Err(problem.help(format!(
-                    "create it with `docker save -o {} NAME`",
-                    quoted(&path.to_string_lossy())
-                )));
-            }
-            Reference::Saved { path, name } => Source::Saved { path, name: name.as_deref() },
-        };
+    /// If the image is damaged or too large, or is for another processor, or if the cache cannot be used.
+    pub fn load(reference: &Reference, source: &Source<'_>, loading: Loading<'_>) -> io::Result<Image> {
         let directory = cache_directory()?.join("images");
         let cache = Cache::open(&directory).map_err(|error| {
-            Problem::new(format!("{} cannot be used: {error}", directory.display()))
-                .help("set XDG_CACHE_HOME")
+            io::Error::other(format!("{} cannot be used: {error}; set XDG_CACHE_HOME", directory.display()))
         })?;
-        let image = cache.load(reference, &source, loading);
-        image.map_err(|error| Problem::new(format!("the image {reference} cannot be unpacked: {error}")))
+        cache.load(reference, source, loading)
     }
 
     /// Returns the real path of a directory of the image, if it has one there.

@@ -3,7 +3,7 @@
 use super::cache::Image;
 use super::users::User;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// The entry of a run's directory that has the changes of all layers.
 pub(crate) const LAYERS: &str = "layers";
@@ -36,8 +36,12 @@ pub(crate) struct Volume {
 #[derive(Clone, Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only virtual time has images"))]
 pub(crate) enum VolumeSource {
-    /// All containers that name it share it.
-    Named(String),
+    /// All containers that name it share it. `content` is the directory of the first image that has files at its
+    /// target, and is known when the whole system has been read.
+    Named {
+        name: String,
+        content: Arc<OnceLock<PathBuf>>,
+    },
     Anonymous,
     /// The absolute path of a file or a directory of the user. Containers share their changes, and it stays as it is.
     /// One that does not exist is an empty directory.

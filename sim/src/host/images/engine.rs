@@ -1,7 +1,7 @@
 //! Asks Docker or Podman about the images that it has.
 
 use super::config::Config;
-use crate::host::supervised::spawn_unsupervised;
+use crate::host::unsupervised::spawn_unsupervised;
 use serde::Deserialize;
 use std::io::{self, Read, Seek};
 use std::path::Path;

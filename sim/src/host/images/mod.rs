@@ -2,22 +2,20 @@
 //!
 //! `reference` reads how a user names an image. `engine` asks Docker or Podman for it, and `archive` reads a saved one,
 //! with its `config`. `cache` has each image once, as `unpack` has made it. `container` is an image with its user and
-//! volumes, and `mounts` tells the supervisor about those. Nothing here pulls or builds an image.
+//! volumes. Nothing here pulls or builds an image.
 
 mod archive;
 mod cache;
 mod config;
 mod container;
 mod engine;
-#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-pub(super) mod mounts;
 mod reference;
 #[cfg_attr(not(unix), path = "no_unpack.rs")]
 mod unpack;
 mod users;
 
 pub(crate) use archive::Archive;
-pub(crate) use cache::{Image, Loading};
+pub(crate) use cache::{Image, Loading, Source};
 pub(crate) use config::Config;
 pub(crate) use container::{Contained, LAYERS, RUN_DIRECTORY, Volume, VolumeSource};
 pub(crate) use engine::{Engine, answer_of};

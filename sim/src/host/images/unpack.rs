@@ -125,7 +125,12 @@ impl Unpacker {
     fn place_of(&self, path: &Path) -> io::Result<PathBuf> {
         let (parent, name) = path.parent().zip(path.file_name()).ok_or_else(|| invalid("it is the root"))?;
         let parent = self.root.join(parent);
-        fs::create_dir_all(&parent)?;
+        fs::create_dir_all(&parent).map_err(|error| match error.kind() {
+            ErrorKind::AlreadyExists => {
+                invalid("it is below a file, or below a link that leads to no directory")
+            }
+            _ => error,
+        })?;
         let parent = parent.canonicalize()?;
         assert!(parent.starts_with(&self.root), "no link leads out of the root");
         Ok(parent.join(name))
@@ -190,6 +195,9 @@ impl Unpacker {
             Ok(target) => {
                 let absolute = Path::new("/").join(self.directory_of(original)).join(target);
                 symlink(confined(self.directory_of(place), &absolute), place)
+            }
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                Err(invalid("it is a hard link to a file that the image does not have"))
             }
             Err(_) => fs::hard_link(original, place),
         }

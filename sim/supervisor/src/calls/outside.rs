@@ -7,7 +7,7 @@ use super::tables::move_onto;
 use crate::linux::raw::{FdNumber, raw_call};
 use crate::linux::tracee::Tracee;
 use crate::network::is_of_this_machine;
-use crate::state::caveat::{Caveat, OutsideServer};
+use crate::state::caveat::{Caveat, DNS_PORT, OutsideServer};
 use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
 use crate::{Event, Supervisor};
@@ -16,8 +16,6 @@ use nix::sys::socket::{self, SockType, SockaddrStorage, getsockopt, sockopt};
 use std::mem::offset_of;
 use std::net::SocketAddr;
 use std::rc::{Rc, Weak};
-
-pub const DNS_PORT: u16 = 53;
 
 /// A descriptor's entry in an epoll instance.
 struct Registration {

@@ -36,6 +36,16 @@ pub fn reachable(tracee: Tracee, directory: FdNumber, name: &OsStr) -> PathBuf {
     path.into()
 }
 
+/// Returns whether a name is that of a thread's standard output or standard error, and that is a regular file.
+fn is_output_in_file(tracee: Tracee, name: &OsStr) -> bool {
+    let fd = match name.to_str() {
+        Some("/dev/stdout" | "/dev/fd/1" | "/proc/self/fd/1" | "/proc/1/fd/1") => libc::STDOUT_FILENO,
+        Some("/dev/stderr" | "/dev/fd/2" | "/proc/self/fd/2" | "/proc/1/fd/2") => libc::STDERR_FILENO,
+        _ => return false,
+    };
+    tracee.in_procfs(format_args!("fd/{fd}")).is_file()
+}
+
 impl PathAt {
     /// If the name cannot be read, the kernel reports why.
     fn name(self, tracee: Tracee) -> Result<OsString, Failed> {
@@ -128,6 +138,12 @@ impl Supervisor {
         let name = path.name(thread.tracee)?;
         if name == HOSTS_FILE && flags & libc::O_ACCMODE == libc::O_RDONLY {
             return self.open_hosts_file(thread, flags);
+        }
+        if flags & libc::O_ACCMODE == libc::O_WRONLY && is_output_in_file(thread.tracee, &name) {
+            // The program takes its output for a pipe or a terminal, of which nothing can be overwritten.
+            let flags = flags & !(libc::O_TRUNC | libc::O_CREAT) | libc::O_APPEND;
+            self.execute_as(thread, raw_call!(SYS_openat, libc::AT_FDCWD, path.name, flags))?;
+            return EXECUTED;
         }
         let path = reachable(thread.tracee, path.directory, &name);
         let existing = path.metadata();

@@ -5,14 +5,14 @@
 use super::addresses::{Named, PORT_OFFSET};
 use super::call::{Buffers, Direction, GivenAddress, MessageHeader, SizedResult, SocketCall, Transfer};
 use super::outcome::{Failed, Handled, Outcome, is_error};
-use super::outside::{DNS_PORT, internet_address};
+use super::outside::internet_address;
 use super::paths::reachable;
 use super::tcp::sender_of;
 use crate::Supervisor;
 use crate::linux::raw::FdNumber;
 use crate::linux::tracee::Gone;
 use crate::network::{UnixName, is_of_this_machine};
-use crate::state::caveat::{Caveat, OutsideServer};
+use crate::state::caveat::{Caveat, DNS_PORT, OutsideServer};
 use crate::state::descriptors::Descriptor;
 use crate::state::{FileId, Next, Thread};
 use nix::errno::Errno;
@@ -22,6 +22,9 @@ use std::net::{SocketAddr, UdpSocket};
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 use std::rc::Rc;
+
+/// To learn which address families exist, musl connects a UDP socket to this port. A refusal fails its lookup.
+const PROBED_PORT: u16 = 65535;
 
 /// A port in a program's memory that the kernel must see as another.
 struct Translation {
@@ -189,6 +192,14 @@ impl Supervisor {
                     {
                         Some(real_port) => {
                             translations.push(Translation { address, real_port });
+                            None
+                        }
+                        // No server can have the port 0, so the run stays isolated.
+                        None if self.config.is_isolated
+                            && peer.ip().is_loopback()
+                            && peer.port() == PROBED_PORT =>
+                        {
+                            translations.push(Translation { address, real_port: 0 });
                             None
                         }
                         // The C library connects a UDP socket to each address of a name, only to sort them.

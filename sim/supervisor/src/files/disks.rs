@@ -33,10 +33,18 @@ pub struct Disks {
     unsynced: BTreeMap<FileId, VecDeque<Write>>,
 }
 
+/// What a command in an image can write to.
+#[derive(Default)]
+pub struct Writable {
+    pub layers: Vec<MountedLayer>,
+    /// The single files that are mounted.
+    pub files: Vec<PathBuf>,
+}
+
 struct Disk {
     directory: PathBuf,
     id: FileId,
-    layers: Vec<MountedLayer>,
+    of_image: Writable,
     /// The time after which the system makes a write durable by itself.
     write_back: Time,
 }
@@ -68,10 +76,10 @@ impl Disks {
         self.all.get(&container).map(|disk| disk.id)
     }
 
-    /// Adds layers to the disk of a container, if it has a disk.
-    pub fn set_layers(&mut self, container: ContainerId, layers: Vec<MountedLayer>) {
+    /// Adds the files of an image to the disk of a container, if it has a disk.
+    pub fn set_image(&mut self, container: ContainerId, writable: Writable) {
         if let Some(disk) = self.all.get_mut(&container) {
-            disk.layers = layers;
+            disk.of_image = writable;
         }
     }
 
@@ -111,7 +119,8 @@ impl Disks {
         let Some(disk) = self.all.get(&container) else { return Vec::new() };
         let mut paths =
             Vec::from_iter(files_below(&disk.directory).iter().map(|file| disk.directory.join(file)));
-        for layer in &disk.layers {
+        paths.extend(disk.of_image.files.iter().cloned());
+        for layer in &disk.of_image.layers {
             // The programs know a file by the inode that it has in the mounted layer.
             paths.extend(files_below(&layer.changes).iter().map(|file| layer.reached.join(file)));
         }
@@ -156,7 +165,7 @@ impl Supervisor {
     /// If the directory does not exist.
     pub fn set_disk(&mut self, container: ContainerId, directory: &Path, write_back: Time) -> io::Result<()> {
         let id = FileId::of(&directory.metadata()?);
-        let disk = Disk { directory: directory.to_owned(), id, layers: Vec::new(), write_back };
+        let disk = Disk { directory: directory.to_owned(), id, of_image: Writable::default(), write_back };
         self.disks.all.insert(container, disk);
         Ok(())
     }

@@ -112,8 +112,10 @@ impl Layers {
         let mut script = self.entry();
         script.extend(overlay_steps([base, &layer.changes, &work], &mount_point));
         take_steps(waiter, script)?;
-        // overlayfs takes all rights from this directory, so that its owner could not remove the run's files.
-        fs::set_permissions(work.join("work"), Permissions::from_mode(0o700))?;
+        // overlayfs takes all rights from these directories, so that their owner could not remove the run's files.
+        for name in ["work", "work/incompat", "work/incompat/volatile"] {
+            fs::set_permissions(work.join(name), Permissions::from_mode(0o700)).ok();
+        }
         let reached = path_of(&self.root).join(mount_point.strip_prefix("/").expect("the path is absolute"));
         let mounted = MountedLayer { changes: layer.changes.clone(), mount_point, reached };
         self.mounted.insert(layer.changes.clone(), mounted.clone());

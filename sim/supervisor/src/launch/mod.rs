@@ -123,6 +123,10 @@ impl Launch {
         };
         match &self.steps[self.failed_step.load(Relaxed)] {
             (Step::Execute { .. }, _) => error,
+            (Step::Mount { target, .. }, OnFailure::End(what)) => io::Error::other(format!(
+                "the system refuses {what} at {}: {error}",
+                target.to_string_lossy()
+            )),
             (_, OnFailure::End(what)) => io::Error::other(format!("the system refuses {what}: {error}")),
             (_, OnFailure::Continue | OnFailure::Report) => unreachable!("such a step ends no process"),
         }

@@ -61,6 +61,10 @@ pub enum Step {
     },
     MakeDirectory(CString),
     MakeFile(CString),
+    SetRights {
+        path: &'static CStr,
+        mode: u32,
+    },
     MakeLink {
         path: CString,
         target: CString,
@@ -233,6 +237,7 @@ impl Step {
             Step::SetHostName(name) => call(raw_call!(SYS_sethostname, name.as_ptr(), name.len())),
             Step::MakeDirectory(path) => call(raw_call!(SYS_mkdirat, here, path.as_ptr(), 0o755)),
             Step::MakeFile(path) => call(raw_call!(SYS_mknodat, here, path.as_ptr(), libc::S_IFREG | 0o644)),
+            Step::SetRights { path, mode } => call(raw_call!(SYS_fchmodat, here, path.as_ptr(), *mode)),
             Step::MakeLink { path, target } => {
                 call(raw_call!(SYS_symlinkat, target.as_ptr(), here, path.as_ptr()))
             }

@@ -1,5 +1,6 @@
 //! The steps that give a command the files of its image in place of the machine's.
 
+use crate::files::disks::Writable;
 use crate::files::layers::{Layers, MountedLayer};
 use crate::launch::steps::{OnFailure, Script, Step, c_path};
 use crate::{Image, Layer, Mount, Source, Supervisor};
@@ -29,8 +30,7 @@ pub struct ImageSteps {
     /// They lead to the namespaces that have the layers.
     pub entry: Script,
     pub setup: Script,
-    /// The layers to which the command can write.
-    pub layers: Vec<MountedLayer>,
+    pub writable: Writable,
 }
 
 fn in_old_root(path: &Path) -> PathBuf {
@@ -64,7 +64,10 @@ fn root_steps(root: &Path) -> Script {
         Step::MakeDirectory(c_path(&old_root)),
         Step::PivotRoot { new: c_path(root), old: c_path(old_root) },
         Step::ChangeDirectory(c"/".into()),
+        // In a directory with the sticky bit, the kernel refuses `> /dev/null` unless the user owns that device.
+        Step::SetRights { path: c"/dev", mode: 0o755 },
         Step::MakeDirectory(c"/dev/shm".into()),
+        Step::SetRights { path: c"/dev/shm", mode: 0o1777 },
     ];
     for (path, target) in DEVICE_LINKS {
         required.push(Step::MakeLink { path: c_path(path), target: c_path(target) });
@@ -145,7 +148,7 @@ impl Supervisor {
                 ));
             }
         }
-        let mut writable = vec![root];
+        let mut writable = Writable { layers: vec![root], files: Vec::new() };
         let mut mounts = Vec::from_iter(&image.mounts);
         // A mount hides the earlier ones below its target.
         mounts.sort_by_key(|mount| mount.target.components().count());
@@ -153,16 +156,21 @@ impl Supervisor {
             let source = match &mount.source {
                 Source::Layer(layer) => {
                     let mounted = self.mount_layer(layer)?;
-                    writable.push(mounted.clone());
+                    writable.layers.push(mounted.clone());
                     Some(mounted.mount_point)
                 }
-                Source::Real(path) => Some(path.canonicalize()?),
+                Source::Real(path) => {
+                    if !mount.is_read_only && path.is_file() {
+                        writable.files.push(path.clone());
+                    }
+                    Some(path.canonicalize()?)
+                }
                 Source::Memory => None,
             };
             setup.extend(mount_steps(mount, source.as_deref()));
         }
         setup.push((Step::Detach(c_path(OLD_ROOT)), OnFailure::End("the root of an image")));
         let entry = self.layers.as_ref().expect("a layer is mounted").entry();
-        Ok(ImageSteps { entry, setup, layers: writable })
+        Ok(ImageSteps { entry, setup, writable })
     }
 }

@@ -297,7 +297,7 @@ impl Supervisor {
                 return Ok(Launch::after_entry(first, 0, Vec::new(), last));
             }
             let steps = self.image_steps(image, command.host, process_steps(last_id))?;
-            self.disks.set_layers(command.container, steps.layers);
+            self.disks.set_image(command.container, steps.writable);
             first.extend(steps.entry);
             first.extend(descriptors);
             return Ok(Launch::after_entry(first, NAMESPACES | libc::CLONE_NEWUTS, steps.setup, last));

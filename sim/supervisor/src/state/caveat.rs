@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+pub(crate) const DNS_PORT: u16 = 53;
+
 /// A server that the supervisor has not started.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum OutsideServer {
@@ -62,6 +64,9 @@ pub enum Caveat {
 impl fmt::Display for OutsideServer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            OutsideServer::Internet(address) if address.port() == DNS_PORT => {
+                write!(f, "the server at {address}, which looks up the names that are not in /etc/hosts")
+            }
             OutsideServer::Internet(address) => write!(f, "the server at {address}"),
             OutsideServer::Unix(name) => write!(f, "the server at the Unix socket {name}"),
         }

@@ -68,7 +68,7 @@ fn service() {
             continue;
         }
         let fetched = client.fetch("orders", position);
-        if mode == "copies" && end > position {
+        if mode.ends_with("copies") && end > position {
             let path = Path::new(&std::env::var("TRIAL_DIR").unwrap()).join("rows");
             let mut rows = std::fs::File::options().append(true).open(path).unwrap();
             std::io::Write::write_all(&mut rows, &fetched).unwrap();
@@ -115,10 +115,14 @@ impl Ran {
 }
 
 pub fn trial(folder: &Path, mode: &str, arguments: &[&str]) -> Ran {
+    trial_with(folder, ("MODE", mode), arguments)
+}
+
+pub fn trial_with(folder: &Path, (variable, value): (&str, &str), arguments: &[&str]) -> Ran {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
     // The test service panics at some faults, and a backtrace would take longer than the rest of its run.
     command.env_remove("RUST_BACKTRACE");
-    let output = command.args(arguments).current_dir(folder).env("MODE", mode).output().unwrap();
+    let output = command.args(arguments).current_dir(folder).env(variable, value).output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
     Ran { code: output.status.code().unwrap(), output: text.into_owned() }
 }

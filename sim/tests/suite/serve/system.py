@@ -22,7 +22,7 @@ def call(port: int, request: str) -> str:
     """Returns the reply, which is empty after a failure."""
     with suppress(OSError), socket.socket() as connection:
         connection.settimeout(2)
-        connection.connect(("127.0.0.1", port))
+        connection.connect((os.environ.get(f"HOST_OF_{port}", "127.0.0.1"), port))
         connection.sendall(request.encode())
         return connection.recv(4096).decode()
     return ""

@@ -87,6 +87,17 @@ fn a_correct_system_passes_each_fault_of_a_port_and_repeats() {
 }
 
 #[test]
+fn programs_of_the_host_find_each_part_by_its_names_and_published_ports() {
+    let system = SYSTEM
+        .replace("port: 21001,", "port: 21001, names: [database],")
+        .replace("port: 21003 }", "port: 21003, publish: ['8080:21003'], env: { HOST_OF_21001: database } }")
+        .replace("rate: 1 }", "rate: 1, env: { HOST_OF_21003: api } }");
+    let check = "check: $PYTHON -c \"import socket; [socket.create_connection(to) for to in [('kafka', 1), ('localhost', 8080)]]\"";
+    tested(&format!("{system}{check}"), "right", "").has(0, &["5 of 5 accepted", "the check passed"]);
+    tested(&system, "swallows", r#", {"lose_request": {"server": "db"}}"#).has(1, &["the request is LOST"]);
+}
+
+#[test]
 fn a_failure_names_the_exchange_that_mattered() {
     let cases = [
         (
@@ -120,6 +131,12 @@ fn a_failure_names_the_exchange_that_mattered() {
         "api 1 is KILLED",
     ];
     tested(&dual_write, "right", r#", {"kill_caller": {"server": "db", "after_id": 0}}"#).has(1, &parts);
+}
+
+#[test]
+fn a_store_that_opens_its_output_again_loses_no_line() {
+    let store = "while read id; do echo $id > /dev/stdout; echo; done < {dir}/rows";
+    tested(&DIRECT.replace("cat {dir}/rows", store), "right", "").has(0, &["exactly-once kept"]);
 }
 
 #[test]

@@ -108,7 +108,9 @@ impl Installation {
         progress: &dyn Fn(&str),
     ) -> Result<Installation, Problem> {
         let jdk = Jdk::find(release)?;
-        let cache = cache_directory()?.join(format!("kafka-{release}"));
+        let cache = cache_directory()
+            .map_err(|error| Problem::new(error.to_string()))?
+            .join(format!("kafka-{release}"));
         let _lock = lock(&cache)?;
         let mut jars = match build {
             Some(build) => build.jars.clone(),

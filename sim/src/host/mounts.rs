@@ -1,7 +1,7 @@
 //! Describes the files of a container for the supervisor.
 
-use super::container::{LAYERS, RUN_DIRECTORY, Volume, VolumeSource};
-use crate::host::interface::InImage;
+use super::images::{LAYERS, RUN_DIRECTORY, Volume, VolumeSource};
+use super::interface::InImage;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -20,9 +20,10 @@ fn key_of(path: &Path) -> String {
 fn source_of(volume: &Volume, start: &InImage<'_>, layers: &Path, own: &Path) -> io::Result<Source> {
     let of_image = || start.contained.image.directory(&volume.target);
     Ok(match &volume.source {
-        VolumeSource::Named(name) => {
-            Source::Layer(Layer { base: of_image(), changes: layers.join("volumes").join(name) })
-        }
+        VolumeSource::Named { name, content } => Source::Layer(Layer {
+            base: content.get().cloned().or_else(of_image),
+            changes: layers.join("volumes").join(name),
+        }),
         VolumeSource::Anonymous => {
             Source::Layer(Layer { base: of_image(), changes: own.join(key_of(&volume.target)) })
         }
@@ -43,11 +44,7 @@ fn source_of(volume: &Volume, start: &InImage<'_>, layers: &Path, own: &Path) ->
 }
 
 /// `run` is the canonical path of the run's directory.
-pub(in crate::host) fn image_of(
-    start: &InImage<'_>,
-    beside: Option<GroupId>,
-    run: &Path,
-) -> io::Result<Image> {
+pub(super) fn image_of(start: &InImage<'_>, beside: Option<GroupId>, run: &Path) -> io::Result<Image> {
     let contained = start.contained;
     let layers = run.join(LAYERS);
     let own = layers.join(&contained.owner).join(start.instance.to_string());
