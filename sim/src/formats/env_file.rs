@@ -222,7 +222,7 @@ mod tests {
             ("A=-Xmx1g KAFKA_OPTS=x # comment", "-Xmx1g KAFKA_OPTS=x"),
             (r"export A='it\'s $SET\n' # comment", r"it's $SET\n"),
             ("A: a#b $$ $1", "a#b $ $1"),
-            ("A=\"two\r\nlines\"", "two\nlines"),
+            ("export\tA=\"two\nlines\"", "two\nlines"),
             ("A=$SET${X:-${Y-2}}${X:+3}${SET:+4}$X${X:?no}", "124<X><X>"),
             ("SET\nUNSET", "1"),
         ];

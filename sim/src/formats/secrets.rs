@@ -4,8 +4,9 @@ use regex_lite::Regex;
 use std::sync::LazyLock;
 
 /// A variable has a secret if its name contains one of these, as `PGPASSWORD` and `DB_PASSWORD_PROD` do.
-const SECRET_PARTS: [&str; 12] = [
+const SECRET_PARTS: [&str; 13] = [
     "PASSWORD",
+    "PASSCODE",
     "PASSWD",
     "PASSPHRASE",
     "SECRET",

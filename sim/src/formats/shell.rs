@@ -37,6 +37,19 @@ pub fn words_of(command: &str) -> Vec<String> {
     words
 }
 
+/// Returns each value of an option, which follows it after a space or `=`.
+pub fn values_of_option<'a>(words: &'a [String], names: &'a [&str]) -> impl Iterator<Item = &'a str> {
+    words.iter().enumerate().filter_map(|(index, word)| match word.split_once('=') {
+        Some((name, value)) => names.contains(&name).then_some(value),
+        None => words.get(index + 1).filter(|_| names.contains(&word.as_str())).map(String::as_str),
+    })
+}
+
+/// Returns whether a command ends within quotes, so that a further word would be a part of its last one.
+pub fn has_open_quote(command: &str) -> bool {
+    words_of(&format!("{command}  next")).last().is_none_or(|last| last != "next")
+}
+
 #[cfg(test)]
 mod tests {
     use super::quoted;

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What can precede an assignment: in a shell script, a Dockerfile, a YAML list, `docker run` and a systemd unit.
-pub(super) const PREFIXES: [&str; 8] =
-    ["export ", "declare -x ", "ENV ", "- ", "-e ", "--env ", "--env=", "Environment="];
+pub(super) const PREFIXES: [&str; 9] =
+    ["export ", "export\t", "declare -x ", "ENV ", "- ", "-e ", "--env ", "--env=", "Environment="];
 /// The longest value that is substituted, in bytes. Each line of a file could otherwise double a value.
 const LONGEST: usize = 10_000;
 /// The deepest nesting of defaults, as in `${A:-${B:-1}}`.

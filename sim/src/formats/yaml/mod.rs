@@ -7,8 +7,8 @@ mod typed;
 
 use super::budget::Budget;
 use super::properties::{Place, plain_text};
-use super::yaml::tree::{BYTES_PER_MAP, Value, Yaml, replaces};
-use saphyr_parser::{Event, Parser, ScalarStyle};
+use super::yaml::tree::{BYTES_PER_MAP, Value, Yaml};
+use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::borrow::Cow;
@@ -57,7 +57,7 @@ fn map(children: Vec<Yaml>, repeated: Repeated) -> Result<Value, Problem> {
 struct Open {
     place: Place,
     anchor: usize,
-    replaces: bool,
+    tag: Option<Tag>,
     children: Vec<Yaml>,
 }
 
@@ -113,29 +113,21 @@ pub fn parse(source: &Source, repeated: Repeated, budget: &Budget) -> Result<Vec
                 open.push(Open {
                     place: place.clone(),
                     anchor,
-                    replaces: replaces(tag.as_ref()),
+                    tag: tag.map(Cow::into_owned),
                     children: Vec::new(),
                 });
                 continue;
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                let Open { place, anchor, replaces, children } =
-                    open.pop().expect("each end follows a start");
+                let Open { place, anchor, tag, children } = open.pop().expect("each end follows a start");
                 let is_map = matches!(event, Event::MappingEnd);
-                (
-                    Yaml {
-                        place,
-                        rank: 0,
-                        replaces,
-                        value: if is_map { map(children, repeated)? } else { Value::List(children) },
-                    },
-                    anchor,
-                )
+                let value = if is_map { map(children, repeated)? } else { Value::List(children) };
+                (Yaml::tagged(value, tag.as_ref(), place), anchor)
             }
             Event::Scalar(text, style, anchor, tag) => {
                 let is_null = style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null");
                 let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
-                (Yaml { place: place.clone(), rank: 0, replaces: replaces(tag.as_ref()), value }, anchor)
+                (Yaml::tagged(value, tag.as_deref(), place.clone()), anchor)
             }
             Event::Alias(anchor) => {
                 let original = anchors.get(&anchor);

@@ -2,7 +2,6 @@
 
 use crate::formats::properties::Place;
 use saphyr_parser::Tag;
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// About the bytes that a map takes even if it has few entries.
@@ -107,8 +106,11 @@ impl Yaml {
             Value::Map(entries) => entries.values_mut().try_for_each(|value| value.change_texts(change)),
         }
     }
-}
 
-pub fn replaces(tag: Option<&Cow<'_, Tag>>) -> bool {
-    tag.is_some_and(|tag| tag.handle == "!" && ["override", "reset"].contains(&tag.suffix.as_str()))
+    /// Returns a value that was read with a tag. With `!reset`, what follows the tag does not count.
+    pub(super) fn tagged(value: Value, tag: Option<&Tag>, place: Place) -> Yaml {
+        let has_tag = |name: &str| tag.is_some_and(|tag| tag.handle == "!" && tag.suffix == name);
+        let value = if has_tag("reset") { Value::Null } else { value };
+        Yaml { place, rank: 0, replaces: has_tag("reset") || has_tag("override"), value }
+    }
 }

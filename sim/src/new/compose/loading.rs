@@ -1,9 +1,9 @@
 //! Reads the files of a Compose project, with those that they include and the services that they extend.
 
-use super::Project;
 use super::long_syntax::{Base, add_context, entry, lengthen_service, resolve_files};
 use super::merge::{merge, remove_resets};
-use super::variables::{Secrets, Variables, has_reference, reference};
+use super::project::Project;
+use super::variables::{Secrets, Variables, add_in_secrets, has_reference, reference};
 use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};
 use crate::formats::yaml::tree::{Value, Yaml};
@@ -20,6 +20,8 @@ const LONGEST_CHAIN: usize = 10;
 
 /// The most services of one file.
 const MOST_SERVICES: usize = 300;
+
+const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 /// The files that Compose reads without being told, and those of which it merges the first that exists into them.
 pub const DEFAULT_FILES: [&str; 4] =
@@ -42,17 +44,20 @@ pub struct Loader<'a> {
     secrets: Secrets,
     of_included: BTreeMap<String, Rc<Variables>>,
     missing: BTreeSet<String>,
+    in_secrets: BTreeSet<String>,
     substituted: BTreeSet<(Arc<str>, usize)>,
 }
 
 struct Interpolation<'a> {
     variables: &'a Variables,
+    in_secrets: &'a BTreeSet<String>,
     missing: &'a mut BTreeSet<String>,
 }
 
 impl Scope for Interpolation<'_> {
     fn get(&self, name: &str) -> Option<String> {
-        self.variables.text_for(name)
+        let text = self.variables.text_for(name)?;
+        Some(if self.in_secrets.contains(name) && !text.is_empty() { reference(name) } else { text })
     }
 
     fn missing(&mut self, name: &str) -> String {
@@ -63,6 +68,22 @@ impl Scope for Interpolation<'_> {
 
 fn directory_of(document: &Yaml) -> PathBuf {
     Path::new(&*document.place.file).with_file_name("")
+}
+
+/// Returns the name that Compose gives a project.
+fn project_name(documents: &[Yaml], variables: &Variables, directory: &Path) -> String {
+    let in_file = || {
+        let text = documents.iter().rev().find_map(|document| document.text_at(&["name"]))?;
+        let mut scope =
+            Interpolation { variables, in_secrets: &BTreeSet::new(), missing: &mut BTreeSet::new() };
+        Some(variables.resolved(&interpolated(text, &mut scope).ok()?))
+    };
+    let of_directory =
+        || Some(directory.join(".").canonicalize().ok()?.file_name()?.to_string_lossy().into_owned());
+    let given = variables.value_of(PROJECT_NAME).map(str::to_owned);
+    let mut name = given.or_else(in_file).or_else(of_directory).unwrap_or_default().to_ascii_lowercase();
+    name.retain(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter));
+    name.trim_start_matches(['_', '-']).to_owned()
 }
 
 fn services_of(document: &mut Yaml) -> impl Iterator<Item = (&String, &mut Yaml)> {
@@ -80,6 +101,7 @@ impl<'a> Loader<'a> {
             secrets,
             of_included: BTreeMap::new(),
             missing: BTreeSet::new(),
+            in_secrets: BTreeSet::new(),
             substituted: BTreeSet::new(),
         }
     }
@@ -101,17 +123,22 @@ impl<'a> Loader<'a> {
     }
 
     /// Returns the project of some documents. All paths in them begin at the directory of the first.
-    pub fn load(mut self, documents: Vec<Yaml>, variables: Variables) -> Result<Project, Problem> {
-        let variables = Rc::new(variables);
+    pub fn load(mut self, documents: Vec<Yaml>, mut variables: Variables) -> Result<Project, Problem> {
         let directory = directory_of(documents.first().expect("a project has a document"));
-        let mut document =
-            self.merged(documents, Base { directory: &directory, variables: &variables }, 0)?;
+        let name = project_name(&documents, &variables, &directory);
+        variables.set(PROJECT_NAME, &name);
+        let variables = Rc::new(variables);
+        let mut document = self.merged(
+            documents,
+            Base { directory: &directory, root: &directory, variables: &variables },
+            0,
+        )?;
         remove_resets(&mut document);
         if services_of(&mut document).count() > MOST_SERVICES {
             return Err(document.place.problem(format!("there are more than {MOST_SERVICES} services")));
         }
-        let Loader { of_included, missing, substituted, .. } = self;
-        Ok(Project { document, variables, of_included, missing, substituted })
+        let Loader { of_included, missing, in_secrets, substituted, .. } = self;
+        Ok(Project { name, document, variables, of_included, missing, in_secrets, substituted })
     }
 
     /// `depth` is the number of `include`s that have led to the documents.
@@ -144,11 +171,21 @@ impl<'a> Loader<'a> {
         if let Value::Map(keys) = &mut document.value {
             keys.retain(|key, _| !key.starts_with("x-"));
         }
+        if let Some(other) = document.get("services").filter(|own| !matches!(own.value, Value::Map(_))) {
+            return Err(other.place.problem("expected a map with the name of each service"));
+        }
+        if self.secrets == Secrets::Kept {
+            add_in_secrets("", document, base.variables, &mut self.in_secrets);
+        }
         document.change_texts(&mut |text, place| {
             if !text.contains('$') {
                 return Ok(());
             }
-            let mut scope = Interpolation { variables: base.variables, missing: &mut self.missing };
+            let mut scope = Interpolation {
+                variables: base.variables,
+                in_secrets: &self.in_secrets,
+                missing: &mut self.missing,
+            };
             *text = interpolated(text, &mut scope).map_err(|what| place.problem(what))?;
             if !has_reference(text) && !text.contains('$') {
                 self.substituted.insert((Arc::clone(&place.file), place.line));
@@ -222,7 +259,7 @@ impl<'a> Loader<'a> {
         let variables = Rc::new(Variables::read(&files, base.variables, self.secrets, self.budget)?);
         self.budget.spend(variables.size(), &include.place)?;
         let mut project =
-            self.merged(documents, Base { directory: &directory, variables: &variables }, depth + 1)?;
+            self.merged(documents, Base { directory: &directory, variables: &variables, ..base }, depth + 1)?;
         for (name, _) in services_of(&mut project) {
             self.of_included.entry(name.clone()).or_insert_with(|| Rc::clone(&variables));
         }

@@ -1,6 +1,7 @@
 //! Gives the keys of a service the long syntax of the Compose specification, and resolves their paths.
 
 use super::variables::Variables;
+use crate::formats::shell::has_open_quote;
 use crate::formats::yaml::tree::{Value, Yaml};
 use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
@@ -10,13 +11,17 @@ use std::path::Path;
 #[derive(Copy, Clone)]
 pub(super) struct Base<'a> {
     pub directory: &'a Path,
+    /// The directory of the project's first file, in which Compose usually runs.
+    pub root: &'a Path,
     pub variables: &'a Variables,
 }
 
 impl Base<'_> {
     pub fn path(self, text: &str) -> String {
-        // The directory in which Compose runs is usually that of its file.
-        let text = self.variables.resolved(text).replace("${PWD}", ".");
+        let text = self.variables.resolved(text);
+        if let Some(rest) = text.strip_prefix("${PWD}") {
+            return self.root.join(format!(".{rest}")).to_string_lossy().into_owned();
+        }
         if text.starts_with(['~', '$']) || text.contains("://") || text.starts_with("git@") {
             return text;
         }
@@ -131,6 +136,10 @@ pub(super) fn lengthen_service(service: &mut Yaml, base: Base<'_>) -> Result<(),
         match key.as_str() {
             "environment" => as_variables(value, base.variables)?,
             "depends_on" | "networks" => as_map(value)?,
+            "image" | "user" | "working_dir" | "hostname" | "container_name" => _ = text_of(value)?,
+            "command" | "entrypoint" if value.text().is_some_and(has_open_quote) => {
+                return Err(value.place.problem("a quote is not closed"));
+            }
             "build" => lengthen_build(value, base)?,
             "env_file" => {
                 for file in lengthen(value, |item, path| Ok(map_of(item, &[("path", path)])))? {

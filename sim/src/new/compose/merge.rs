@@ -1,16 +1,27 @@
 //! Applies one definition of a Compose project or service to an earlier one. Both have the long syntax.
 
 use crate::formats::yaml::tree::{Value, Yaml};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 /// The lists that replace an earlier one.
 const REPLACED: [&str; 3] = ["command", "entrypoint", "test"];
 
-/// The lists in which an item replaces the earlier one with the same `target`.
-const BY_TARGET: [&str; 3] = ["volumes", "secrets", "configs"];
+/// Returns what an item of the list `key` has in common with the earlier item that it replaces.
+fn identity_of(key: &str, item: &Yaml) -> Option<Vec<PathBuf>> {
+    let parts: &[&str] = match key {
+        "volumes" | "secrets" | "configs" => &["target"],
+        "env_file" => &["path"],
+        "ports" | "expose" => &["published", "target", "protocol"],
+        _ => return None,
+    };
+    // Two paths are equal whether or not one ends with a slash.
+    Some(parts.iter().map(|part| item.text_at(&[part]).unwrap_or_default().into()).collect())
+}
 
 /// `key` is that of both values. A value with `!reset` is removed.
 pub(super) fn merge(key: &str, earlier: &mut Yaml, later: Yaml) {
-    if later.replaces || REPLACED.contains(&key) && matches!(later.value, Value::List(_)) {
+    if later.replaces || REPLACED.contains(&key) && !matches!(later.value, Value::Map(_)) {
         *earlier = later;
         return;
     }
@@ -24,20 +35,23 @@ pub(super) fn merge(key: &str, earlier: &mut Yaml, later: Yaml) {
             }
         }
         (Value::List(items), Value::List(further)) => {
-            if BY_TARGET.contains(&key) {
-                let targets = std::collections::BTreeSet::from_iter(
-                    further.iter().map(|item| item.text_at(&["target"])),
-                );
-                items.retain(|item| !targets.contains(&item.text_at(&["target"])));
+            let mut positions = BTreeMap::new();
+            for (position, item) in items.iter().enumerate() {
+                positions.extend(identity_of(key, item).map(|identity| (identity, position)));
             }
-            items.extend(further);
+            for item in further {
+                match identity_of(key, &item).and_then(|identity| positions.get(&identity)) {
+                    Some(position) => items[*position] = item,
+                    None => items.push(item),
+                }
+            }
         }
         (Value::Map(_) | Value::List(_), Value::Null) => {}
         (_, value) => *earlier = Yaml { value, ..later },
     }
 }
 
-/// Removes each key whose value is `!reset null`.
+/// Removes each key whose value has `!reset`.
 pub(super) fn remove_resets(value: &mut Yaml) {
     if let Value::Map(entries) = &mut value.value {
         entries.retain(|_, own| !(own.replaces && own.is_null()));

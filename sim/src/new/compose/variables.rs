@@ -3,12 +3,13 @@
 //! A text keeps a *reference* in place of a variable that is not set, and of one that may be a secret. A reference is
 //! the variable's name between two characters for private use, so Compose itself passes it on unchanged.
 
-use super::EnvFile;
 use crate::formats::budget::Budget;
 use crate::formats::env_file::{self, Surroundings};
+use crate::formats::interpolation::{Scope, interpolated};
 use crate::formats::properties::Property;
 use crate::formats::secrets::{secrets_in, secrets_in_command};
 use crate::formats::variables::Values;
+use crate::formats::yaml::tree::{Value, Yaml};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use std::cell::Cell;
@@ -38,6 +39,14 @@ pub struct Variables {
     values: Values,
     /// The names of those that stay references.
     kept: BTreeSet<String>,
+}
+
+/// What one file of `env_file` has.
+#[derive(Default)]
+pub struct EnvFile {
+    pub variables: Vec<Property>,
+    /// Whether it refers to the project's variables.
+    pub has_references: bool,
 }
 
 pub fn reference(name: &str) -> String {
@@ -90,6 +99,44 @@ pub fn is_secret_in_file(variable: &Property) -> bool {
     value.split(|letter: char| !letter.is_alphanumeric()).any(is_token)
         || !secrets_in_command(value).is_empty()
         || is_private(Path::new(&*place.file))
+}
+
+/// Puts a reference in place of each variable of a project.
+struct Marking<'a>(&'a Variables);
+
+impl Scope for Marking<'_> {
+    fn get(&self, name: &str) -> Option<String> {
+        self.0.values.contains_key(name).then(|| reference(name))
+    }
+
+    fn missing(&mut self, _: &str) -> String {
+        String::new()
+    }
+}
+
+/// Adds the names of the variables that a part of a Compose file uses as a secret, whatever they are called. `key` is
+/// that of the part.
+pub(super) fn add_in_secrets(key: &str, part: &Yaml, variables: &Variables, names: &mut BTreeSet<String>) {
+    let text = match &part.value {
+        Value::Map(entries) => {
+            return entries.iter().for_each(|(key, own)| add_in_secrets(key, own, variables, names));
+        }
+        // An option and its value are two items.
+        Value::List(items) => Vec::from_iter(items.iter().filter_map(Yaml::text)).join(" "),
+        Value::Text(text) => text.clone(),
+        Value::Null => return,
+    };
+    if !text.contains('$') {
+        return;
+    }
+    let marked = interpolated(&text, &mut Marking(variables)).unwrap_or_default();
+    let key = if part.text().is_some() { key } else { "" };
+    for secret in secrets_in(key, &marked).into_iter().chain(secrets_in_command(&marked)) {
+        with_references(secret, |name| {
+            names.insert(name.to_owned());
+            String::new()
+        });
+    }
 }
 
 /// Gives the values of a project to an env file.
@@ -157,6 +204,12 @@ impl Variables {
         let mut outer = Outer { values: &self.values, is_used: Cell::new(false) };
         let variables = env_file::parse(source, &mut outer, budget)?;
         Ok(EnvFile { variables, has_references: outer.is_used.get() })
+    }
+
+    /// Sets a variable that is no secret.
+    pub(super) fn set(&mut self, name: &str, value: &str) {
+        self.values.insert(name.to_owned(), value.to_owned());
+        self.kept.remove(name);
     }
 
     /// Returns about the bytes that a copy takes.

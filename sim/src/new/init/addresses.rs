@@ -2,7 +2,7 @@
 
 use super::members::Member;
 use super::projects::{directories_down_to, entries_of, name_of, text_of};
-use super::roles::Role;
+use super::roles::{Role, names_brokers};
 use super::words::normalized;
 use crate::formats::budget::Budget;
 use crate::formats::properties::Property;
@@ -54,14 +54,6 @@ struct Address {
     /// The first part of the path, if the address is in a URL.
     path: Option<String>,
     is_in_url: bool,
-}
-
-/// Returns whether the name of a variable or a property says that it has the addresses of Kafka's brokers.
-pub(super) fn names_brokers(name: &str) -> bool {
-    let name = name.to_ascii_uppercase();
-    let is_of_kafka = name.contains("KAFKA") && !name.contains("REGISTRY") && !name.contains("CONNECT");
-    name.contains("BOOTSTRAP")
-        || is_of_kafka && ["BROKER", "SERVER", "HOSTS"].iter().any(|word| name.contains(word))
 }
 
 /// Returns the addresses in the value of a variable or a property.

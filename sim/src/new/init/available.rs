@@ -1,27 +1,18 @@
 //! Finds the image of each container: in Docker or Podman, or among the saved ones.
 
-use super::Request;
 use super::files::Compose;
-use super::members::Member;
+use super::members::{Found, Member};
 use super::projects::{entries_of, name_of};
+use super::request::Request;
 use super::roles::{Role, product_of};
 use super::words::relative;
 use crate::formats::shell::quoted;
-use crate::host::images::{Archive, Config, Engine, Reference};
+use crate::host::images::{Archive, Engine, Reference};
 use simulator::scenarios::problem::Problem;
 use std::path::{Path, PathBuf};
 
 /// The most archives and layouts of a project that are opened.
 const MOST_SAVED: usize = 100;
-
-/// The image of a member.
-#[derive(Clone)]
-pub(super) struct Found {
-    /// The value of `image`.
-    pub reference: String,
-    /// `None` if the image must still be built or pulled.
-    pub config: Option<Config>,
-}
 
 pub(super) struct Available {
     engines: Vec<Engine>,
@@ -128,7 +119,7 @@ impl Available {
             member.is_in_compose && member.role.has_entry() && member.role != Role::Registry
         };
         for member in members.iter_mut().filter(needs_image) {
-            let names = names_of(member, &compose.name);
+            let names = names_of(member, &compose.project.name);
             // An engine has the newest build.
             member.image = self.in_engines(&names).or_else(|| self.among_saved(member, &names, home));
             let Some(engine) = self.engines.first().filter(|_| member.image.is_none()) else { continue };

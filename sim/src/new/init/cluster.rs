@@ -80,7 +80,9 @@ fn import(member: &mut Member, count: usize, era: Era) -> Settings {
         member
             .note("its TLS, logins and ACLs are not carried over; see `--tls` and `--user` of `trial test`");
     }
-    settings.retain(|own| !has_any(own, &OF_NODE) && !has_any(own, &OF_SECURITY));
+    // `topics` reads KAFKA_CREATE_TOPICS.
+    settings
+        .retain(|own| !has_any(own, &OF_NODE) && !has_any(own, &OF_SECURITY) && own.name != "create.topics");
     let fits =
         |own: &Property| count >= BROKERS && own.value.parse().is_ok_and(|value: usize| value <= BROKERS);
     let of_replication =
@@ -166,6 +168,12 @@ impl Cluster {
         if self.era.is_none() {
             first.note(
                 "its image names no release that Trial has, so the draft has the newest; set `era` to yours",
+            );
+        }
+        if first.container.broker.is_none() {
+            first.note(
+                "Kafka replaces it, without the settings of its command, and without its Schema Registry; for that, \
+                 add `registry: { registry: 8081 }` to `with`, and give your services http://registry:8081",
             );
         }
         if !are_equal {

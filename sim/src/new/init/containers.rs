@@ -8,7 +8,9 @@ use crate::formats::budget::Budget;
 use crate::formats::properties::{Property, last_of_each_name};
 use crate::formats::shell::words_of;
 use crate::formats::yaml::tree::Yaml;
-use crate::new::compose::{EnvFile, Service, Variables, has_reference, is_secret_in_file, reference};
+use crate::new::compose::{
+    EnvFile, Service, Variables, has_reference, is_secret_in_file, reference, with_references,
+};
 use crate::new::notes::{Notes, joined};
 use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
@@ -202,6 +204,12 @@ impl Reader<'_> {
             match self.text(entry, "target").and_then(|text| ports_in(&text)) {
                 _ if entry.text_at(&["protocol"]) == Some("udp") => {}
                 Some(inner) => {
+                    if inner.len() == LONGEST_RANGE {
+                        self.note(&format!(
+                            "the draft has at most {LONGEST_RANGE} ports of the range at {}",
+                            entry.place
+                        ));
+                    }
                     let port = |(index, inner): (usize, u16)| Port {
                         published: published.get(index).copied(),
                         inner,
@@ -252,25 +260,35 @@ impl Reader<'_> {
             let target =
                 Path::new(directory).join(self.text(entry, "target").unwrap_or_else(|| name.clone()));
             let target = target.to_string_lossy().into_owned();
-            match self.document.text_at(&[key, &name, "file"]) {
+            match self.document.text_at(&[key, &name, "file"]).filter(|path| !path.contains('$')) {
                 Some(path) => self.container.mounts.push(Mount {
                     source: MountSource::Path(path.into()),
                     target,
                     is_read_only: true,
                 }),
-                None => self.note(&format!("{target} is missing, because `{name}` in `{key}` is not a file")),
+                None => self
+                    .note(&format!("{target} is missing, because `{name}` in `{key}` is not a known file")),
             }
         }
     }
 
-    fn read_relations(&mut self) {
+    fn read_relations(&mut self) -> Result<(), Problem> {
         let service = self.service;
         for (name, dependency) in service.items("depends_on").flat_map(Yaml::entries) {
             let condition = match dependency.text_at(&["condition"]) {
                 Some("service_healthy") => Condition::Healthy,
                 Some("service_completed_successfully") => Condition::Completed,
-                _ => Condition::Started,
+                Some("service_started") | None => Condition::Started,
+                Some(other) => {
+                    let problem = dependency.place.problem(format!("there is no condition `{other}`"));
+                    return Err(problem.help(
+                        "expected service_started, service_healthy or service_completed_successfully",
+                    ));
+                }
             };
+            if self.document.get("services").is_some_and(|all| all.entries().all(|(own, _)| own != name)) {
+                self.note(&format!("it depends on {name}, which the Compose files do not have"));
+            }
             self.container.dependencies.insert(name.to_owned(), condition);
         }
         for link in service.items("links").map(Yaml::as_setting) {
@@ -285,6 +303,7 @@ impl Reader<'_> {
         let own = ["hostname", "container_name"].into_iter().filter_map(|key| service.yaml.text_at(&[key]));
         let all = own.chain(aliases.filter_map(Yaml::text)).chain(of_links);
         self.container.aliases = all.map(|name| service.variables.resolved(name)).collect();
+        Ok(())
     }
 
     fn read(mut self, is_validated: bool) -> Result<Container, Problem> {
@@ -303,7 +322,7 @@ impl Reader<'_> {
             entrypoint: self.words("entrypoint"),
             command: self.words("command"),
             user: service.yaml.text_at(&["user"]).map(str::to_owned),
-            directory: service.text_at(&["working_dir"]),
+            directory: service.yaml.text_at(&["working_dir"]).map(str::to_owned),
             values: Rc::clone(service.variables),
             replicas: replicas.map_or(Ok(1), count)?,
             health_check: self.health_check(),
@@ -313,13 +332,13 @@ impl Reader<'_> {
         if !left_out.is_empty() {
             self.note(&format!("these keys are not carried over: {}", joined(left_out)));
         }
-        self.read_env_files()?;
         self.read_environment();
+        self.read_env_files()?;
         self.read_ports();
         self.read_volumes();
         self.read_files("secrets", "/run/secrets");
         self.read_files("configs", "/");
-        self.read_relations();
+        self.read_relations()?;
         let mut container = self.container;
         container.broker = service.settings_of_server(
             container.image.as_deref(),
@@ -338,7 +357,15 @@ impl Reader<'_> {
 }
 
 impl Container {
-    pub fn add_env_file(&mut self, file: EnvFile) {
+    /// An env file can refer to the container's `environment`, so that must have been read.
+    pub fn add_env_file(&mut self, mut file: EnvFile) {
+        let in_environment = |name: &str| {
+            let own = self.environment.iter().find(|own| own.name == name);
+            own.map_or_else(|| reference(name), |own| self.values.resolved(&own.value))
+        };
+        for variable in &mut file.variables {
+            variable.value = with_references(&variable.value, in_environment);
+        }
         if let Some(unset) = file.variables.iter().find(|variable| has_reference(&variable.value)) {
             self.notes.at(
                 &unset.place,

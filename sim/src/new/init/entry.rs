@@ -1,16 +1,20 @@
 //! One entry of a draft, with the keys that all kinds have. Its texts may still have references.
 
-use super::addresses::{LOCAL_HOSTS, names_brokers};
+use super::addresses::LOCAL_HOSTS;
 use super::containers::NamedFile;
 use super::members::Member;
-use super::roles::Role;
+use super::roles::{Role, names_brokers};
 use super::words::{gap, in_comment, relative, scalar};
+use crate::formats::properties::Property;
 use crate::formats::shell::command_of;
 use crate::new::compose::{Variables, has_reference, with_references};
 use crate::new::notes::joined;
 use std::net::IpAddr;
 use std::path::Path;
 use std::rc::Rc;
+
+/// The texts that `trial test` replaces in a variable.
+const PLACEHOLDERS: [&str; 4] = ["{dir}", "{instance}", "{instance-dir}", "{bootstrap}"];
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Section {
@@ -111,6 +115,11 @@ impl Entry {
 
     /// Adds `env_file`, and `env` with `variables`.
     pub fn add_variables(&mut self, member: &mut Member, mut variables: Vec<(String, String)>, home: &Path) {
+        let has_placeholder = |own: &&Property| PLACEHOLDERS.iter().any(|text| own.value.contains(text));
+        let changed = joined(member.variables().iter().filter(has_placeholder).map(|own| &own.name));
+        if !changed.is_empty() {
+            member.note(&format!("Trial will replace the text between braces in these variables: {changed}"));
+        }
         for variable in member.variables().into_iter().filter(|own| needs_bootstrap(&own.name, &own.value)) {
             member.note(&format!(
                 "{} becomes {{bootstrap}}, because it has no name that could lead to Trial's cluster",

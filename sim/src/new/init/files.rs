@@ -1,12 +1,11 @@
 //! Finds the Compose files of a project, and reads them: through `docker compose config` if that works, and otherwise
 //! with Trial's own reader.
 
-use super::Request;
 use super::projects::{entries_of, name_of, text_of};
+use super::request::Request;
 use super::words::normalized;
 use crate::formats::budget::Budget;
 use crate::formats::shell::quoted;
-use crate::formats::yaml::tree::Yaml;
 use crate::host::images::answer_of;
 use crate::new::compose::{
     DEFAULT_FILES, Loader, Project, Secrets, Service, Variables, override_of, reference,
@@ -36,8 +35,6 @@ const ANSWER: &str = "docker compose config";
 
 pub(super) struct Compose {
     pub project: Project,
-    /// The name with which the names of the project's images begin.
-    pub name: String,
     pub profiles: Vec<String>,
     /// Whether Compose itself has accepted the files, so that an unknown key is only a newer one.
     pub is_validated: bool,
@@ -181,7 +178,11 @@ fn read_by_compose(
     let of_included = own.map(|own| own.of_included.clone()).unwrap_or_default();
     let kept = of_included.values().flat_map(|own| own.kept()).chain(variables.kept());
     let mut references = Vec::from_iter(kept.map(|(name, text)| (name.to_owned(), text)));
-    references.extend(own.iter().flat_map(|own| &own.missing).map(|name| (name.clone(), reference(name))));
+    if let Some(own) = own {
+        let has_value = |name: &&String| variables.value_of(name) != Some("");
+        let others = own.missing.iter().chain(own.in_secrets.iter().filter(has_value));
+        references.extend(others.map(|name| (name.clone(), reference(name))));
+    }
     let Some(answer) = ask(files, &references, notes) else { return Ok(None) };
     let loader = Loader::new(budget, Secrets::Kept);
     let documents = loader.documents(&Source::of(ANSWER, &answer))?;
@@ -189,16 +190,6 @@ fn read_by_compose(
         return Ok(None);
     }
     Ok(Some(Project { of_included, ..loader.load(documents, variables)? }))
-}
-
-/// Returns a name as Compose makes it of a directory's.
-fn project_name(project: &Project, directory: &Path) -> String {
-    let given = project.variables.value_of("COMPOSE_PROJECT_NAME").map(str::to_owned);
-    let in_file =
-        || project.document.get("name").and_then(Yaml::text).map(|name| project.variables.resolved(name));
-    let mut name = given.or_else(in_file).unwrap_or_else(|| name_of(directory)).to_ascii_lowercase();
-    name.retain(|letter| letter.is_ascii_alphanumeric() || "_-".contains(letter));
-    name.trim_start_matches(['_', '-']).to_owned()
 }
 
 /// Returns `None` for a project without a Compose file.
@@ -232,6 +223,5 @@ pub(super) fn read(
     let is_usual = request.compose.is_empty()
         && DEFAULT_FILES.iter().any(|name| normalized(Path::new(name)) == normalized(&files[0]));
     let options = of_files.filter(|_| !is_usual).chain(of_profiles).collect();
-    let name = project_name(&project, &directory_of(&files[0]));
-    Ok(Some(Compose { project, name, profiles, is_validated, options }))
+    Ok(Some(Compose { project, profiles, is_validated, options }))
 }

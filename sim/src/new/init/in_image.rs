@@ -1,9 +1,8 @@
 //! Makes the entry of a member that runs from its image. That is the service of Compose, with the keys of Trial.
 
-use super::available::Found;
 use super::containers::{Mount, MountSource};
 use super::entry::{Entry, Field};
-use super::members::Member;
+use super::members::{Found, Member};
 use super::roles::Role;
 use super::words::{gap, is_host_name, relative};
 use std::path::Path;

@@ -1,8 +1,8 @@
 //! Programs for the JVM: the options in their command, Spring's configuration, and a start from a class archive.
 
-use super::launch::Launch;
 use super::members::Member;
 use super::projects::{Language, Project, entries_of, name_of};
+use super::start::Launch;
 use super::words::relative;
 use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};

@@ -101,6 +101,8 @@ const AT_THE_TOP: [&str; 9] =
 
 /// For each key that has a map: the keys in it that a draft has, or that change nothing.
 const OF_DEPLOY: [&str; 5] = ["labels", "mode", "replicas", "restart_policy", "update_config"];
+const OF_HEALTH_CHECK: [&str; 7] =
+    ["test", "disable", "interval", "timeout", "retries", "start_period", "start_interval"];
 const OF_NETWORK: [&str; 2] = ["aliases", "priority"];
 
 fn unknown(key: &str, value: &Yaml, known: &[&str]) -> Problem {
@@ -143,6 +145,7 @@ pub(super) fn left_out(service: Service<'_>, has_accepted: bool) -> Result<Vec<S
         keys.extend(others.map(|(key, _)| format!("{name}.{key}")));
     };
     service.items("deploy").for_each(|deploy| add_others("deploy", deploy, &OF_DEPLOY));
+    service.items("healthcheck").for_each(|check| add_others("healthcheck", check, &OF_HEALTH_CHECK));
     for (_, network) in service.items("networks").flat_map(Yaml::entries) {
         add_others("networks", network, &OF_NETWORK);
     }

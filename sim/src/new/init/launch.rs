@@ -5,6 +5,7 @@ use super::members::Member;
 use super::paths::{Files, Located};
 use super::projects::{Language, Project, dotnet_projects, entries_of, name_of, text_of};
 use super::roles::Role;
+use super::start::Launch;
 use super::words::{gap, relative};
 use crate::formats::budget::Budget;
 use crate::formats::shell::{command_of, quoted};
@@ -23,16 +24,6 @@ const PROGRAM_DIRECTORIES: [&str; 4] = ["/usr/local/bin", "/usr/bin", "/bin", "/
 /// The endings of the files that a command runs, and the options with which a program watches its files.
 const SCRIPTS: [&str; 6] = [".py", ".js", ".mjs", ".ts", ".sh", ".rb"];
 const WATCHING: [&str; 2] = [" --reload", " --watch"];
-
-pub(super) struct Launch {
-    pub run: String,
-    /// The working directory, unless it is that of the system file.
-    pub directory: Option<String>,
-    /// What the owner must run before Trial, and where.
-    pub build: Option<(PathBuf, String)>,
-    /// The lines of a set-up command that runs once, with the variables of the service.
-    pub set_up: Vec<String>,
-}
 
 /// Turns the paths of a container into those of the machine.
 pub(super) struct Translator<'a> {
@@ -74,7 +65,7 @@ impl<'a> Translator<'a> {
         let translated = WORD.replace_all(command, |found: &Captures<'_>| {
             let word = &found[2];
             let is_absolute = word.starts_with('/');
-            let is_script = SCRIPTS.iter().any(|ending| word.ends_with(ending));
+            let is_script = word.starts_with("./") || SCRIPTS.iter().any(|ending| word.ends_with(ending));
             let is_in_place = !is_absolute && self.outer.as_ref().is_some_and(|own| own.join(word).exists());
             if is_in_place || !is_absolute && !is_script {
                 return found[0].to_owned();
@@ -189,6 +180,19 @@ fn of_dotnet(member: &Member, project: &Project, command: &str, home: &Path) -> 
     })
 }
 
+fn node_build(directory: &Path) -> &'static str {
+    let builds = [
+        ("bun.lock", "bun install"),
+        ("bun.lockb", "bun install"),
+        ("pnpm-lock.yaml", "pnpm install"),
+        ("yarn.lock", "yarn install"),
+    ];
+    builds
+        .into_iter()
+        .find(|(name, _)| directory.join(name).is_file())
+        .map_or("npm install", |(_, build)| build)
+}
+
 fn python_build(directory: &Path) -> Option<&'static str> {
     let builds =
         [("requirements.txt", "pip install -r requirements.txt"), ("pyproject.toml", "pip install .")];
@@ -214,7 +218,7 @@ fn of_program(member: &Member, command: &str, home: &Path, budget: &Budget) -> (
         Some(Language::Go) => of_go(member, command, &translator, &directory),
         Some(Language::Node) => script_of(written.as_deref().unwrap_or("npm start"), source, budget)
             .or(written)
-            .map(|own| Start::as_written(own, source, Some("npm install"))),
+            .map(|own| Start::as_written(own, source, Some(node_build(source)))),
         Some(Language::Other) => written.map(|own| Start::as_written(own, source, python_build(source))),
         None if member.container.build.is_some() => written.map(|own| Start::as_written(own, source, None)),
         Some(Language::Maven | Language::Gradle | Language::DotNet) | None => None,

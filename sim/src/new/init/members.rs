@@ -1,14 +1,13 @@
 //! Joins each container with its Dockerfile and its project. A program that runs outside Compose is a member too.
 
-use super::available::Found;
 use super::containers::{Build, Condition, Container, NamedFile};
 use super::dockerfile::{Dockerfile, Origin};
-use super::jvm;
 use super::projects::{Project, name_of};
 use super::roles::{self, Evidence, Role, product_of};
 use super::words::{normalized, part_name};
 use crate::formats::budget::Budget;
 use crate::formats::properties::{Place, Property, last_of_each_name};
+use crate::host::images::Config;
 use crate::new::compose::Variables;
 use crate::new::input::spring::Configuration;
 use crate::new::notes::Notes;
@@ -35,6 +34,15 @@ pub(super) struct Member {
     /// `selection` fills these.
     pub place: Placement,
     pub notes: Notes,
+}
+
+/// The image of a member.
+#[derive(Clone)]
+pub(super) struct Found {
+    /// The value of `image`.
+    pub reference: String,
+    /// `None` if the image must still be built or pulled.
+    pub config: Option<Config>,
 }
 
 /// Whom a member calls, and how it is called.
@@ -223,9 +231,14 @@ fn add_projects(members: &mut Vec<Member>, directories: &[PathBuf], budget: &Bud
     if members.iter().any(|own| own.role == Role::Service) || projects.iter().any(Project::has_kafka_client) {
         projects.retain(Project::has_kafka_client);
     }
+    let all = Vec::from_iter(projects.iter().map(|own| normalized(&own.directory)));
     for project in projects {
-        let name = name_of(&project.directory);
-        members.push(of_project(project, name, budget)?);
+        let directory = normalized(&project.directory);
+        let mut member = of_project(project, name_of(&directory), budget)?;
+        if all.iter().any(|other| *other != directory && other.starts_with(&directory)) {
+            member.note("its directory contains other services; remove it if it only starts one of those");
+        }
+        members.push(member);
     }
     Ok(())
 }
@@ -245,7 +258,7 @@ pub(super) fn make_names_unique(members: &mut [Member]) {
 }
 
 /// # Errors
-/// If a file with variables or with Spring's configuration cannot be read.
+/// If a file with variables cannot be read.
 pub(super) fn find(
     containers: Vec<Container>,
     directories: &[PathBuf],
@@ -264,8 +277,5 @@ pub(super) fn find(
         add_projects(&mut members, directories, budget)?;
     }
     make_names_unique(&mut members);
-    for member in &mut members {
-        member.spring = jvm::spring_configuration(member, budget)?;
-    }
     Ok(members)
 }

@@ -24,32 +24,21 @@ mod members;
 mod on_host;
 mod paths;
 mod projects;
+mod request;
 mod roles;
 mod selection;
+mod start;
 mod text;
 mod topics;
 mod words;
 
+pub use request::Request;
 pub use words::TO_FILL_IN;
 
 use super::notes::Notes;
 use crate::formats::budget::Budget;
 use available::Available;
 use simulator::scenarios::problem::Problem;
-use std::path::{Path, PathBuf};
-
-/// What the user has asked for.
-pub struct Request<'a> {
-    /// The directory of the project, and that of the system file.
-    pub root: &'a Path,
-    pub home: &'a Path,
-    /// Without any, the Compose files are looked for.
-    pub compose: &'a [PathBuf],
-    pub profiles: &'a [String],
-    /// Archives, OCI layouts, and directories with those, besides the project's.
-    pub images: &'a [PathBuf],
-    pub is_for_host: bool,
-}
 
 /// A system file that its owner must complete.
 pub struct Draft {
@@ -78,6 +67,9 @@ pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
     if members.is_empty() {
         return Err(Problem::new(format!("{} has neither a Compose file nor a project", root.display()))
             .help(format!("expected a compose.yaml, or one of {}", projects::MANIFESTS.join(", "))));
+    }
+    for member in &mut members {
+        member.spring = jvm::spring_configuration(member, &budget)?;
     }
     addresses::connect(&mut members, &budget);
     let left_out = selection::keep_needed(&mut members);

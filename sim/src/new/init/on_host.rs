@@ -1,13 +1,13 @@
 //! Makes the entries of a member that runs on the owner's machine, and notes what its container has besides.
 
-use super::addresses::names_brokers;
 use super::containers::MountSource;
 use super::databases;
 use super::entry::{Entry, Field, Section};
-use super::launch::{self, Launch, Translator};
+use super::launch::{self, Translator};
 use super::members::Member;
-use super::roles::Role;
+use super::roles::{Role, names_brokers};
 use super::selection::OF_CLUSTER;
+use super::start::Launch;
 use super::words::{gap, relative};
 use crate::formats::budget::Budget;
 use crate::formats::secrets::secrets_in;

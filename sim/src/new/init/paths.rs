@@ -143,10 +143,10 @@ impl<'a> Files<'a> {
                     Origin::Other => None,
                 };
                 match located {
+                    // No build can create something below a file.
+                    Some(Located::File(file)) if file.ancestors().skip(1).any(Path::is_file) => {}
                     Some(Located::File(file)) if !file.exists() => {
-                        if !file.ancestors().any(Path::is_file) {
-                            unbuilt.get_or_insert(Located::File(file));
-                        }
+                        unbuilt.get_or_insert(Located::File(file));
                     }
                     Some(located) => return Some(located),
                     None => {}

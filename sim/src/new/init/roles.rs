@@ -27,29 +27,40 @@ const CLIENTS: [&str; 10] = [
 ];
 
 /// Parts of the names of images that only show or export what the others have.
-const VIEWERS: [&str; 22] = [
-    "-ui",
-    "admin",
+const VIEWERS: [&str; 33] = [
+    "adminer",
     "akhq",
-    "commander",
+    "cmak",
     "conduktor",
-    "console",
+    "connect-ui",
     "control-center",
     "dozzle",
-    "exporter",
-    "express",
     "grafana",
-    "insight",
     "kafdrop",
+    "kafka-exporter",
+    "kafka-magic",
     "kafka-manager",
+    "kafka-ui",
     "kibana",
     "kouncil",
     "kowl",
     "kpow",
-    "cmak",
-    "magic",
+    "lag-exporter",
+    "mongo-express",
+    "mongodb-exporter",
+    "mongodb_exporter",
+    "mysqld-exporter",
+    "node-exporter",
+    "pgadmin",
+    "phpmyadmin",
     "portainer",
+    "postgres-exporter",
     "prometheus",
+    "redis-commander",
+    "redis_exporter",
+    "redisinsight",
+    "registry-ui",
+    "topics-ui",
 ];
 
 const REGISTRIES: [&str; 3] = ["schema-registry", "karapace", "apicurio"];
@@ -126,6 +137,14 @@ pub(super) fn product_of(image: &str) -> &str {
     last.split(':').next().unwrap_or_default()
 }
 
+/// Returns whether the name of a variable or a property says that it has the addresses of Kafka's brokers.
+pub(super) fn names_brokers(name: &str) -> bool {
+    let name = name.to_ascii_uppercase();
+    let is_of_kafka = name.contains("KAFKA") && !name.contains("REGISTRY") && !name.contains("CONNECT");
+    name.contains("BOOTSTRAP")
+        || is_of_kafka && ["BROKER", "SERVER", "HOSTS"].iter().any(|word| name.contains(word))
+}
+
 /// Returns whether only its name suggests that a container is a job.
 pub(super) fn has_name_of_job(container: &Container) -> bool {
     let mut words = container.name.split(['-', '_', '.']);
@@ -162,11 +181,13 @@ pub(super) fn role_of(container: &Container, evidence: &Evidence<'_>) -> Role {
     }
     let has_image =
         |names: &[&str]| names.iter().any(|name| product.starts_with(name) || product.ends_with(name));
-    let database =
-        DATABASES.into_iter().find(|(_, _, images, _)| has_image(images) && product != "postgrest");
+    // The image of a service may be named after the database to which it writes.
+    let is_client =
+        product == "postgrest" || container.variables().iter().any(|own| names_brokers(&own.name));
+    let database = DATABASES.into_iter().find(|(_, _, images, _)| has_image(images) && !is_client);
     match database {
         _ if product.contains("zookeeper") => Role::ZooKeeper,
-        _ if has_any(&VIEWERS) => Role::Viewer,
+        _ if has_any(&VIEWERS) || product == "console" => Role::Viewer,
         _ if has_any(&REGISTRIES) => Role::Registry,
         _ if is_job || JOB_IMAGES.contains(&product) => Role::Job,
         Some((database, ..)) => {

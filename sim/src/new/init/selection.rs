@@ -4,11 +4,19 @@ use super::containers::{Condition, MountSource};
 use super::members::Member;
 use super::roles::{Database, Role};
 use super::words::is_host_name;
+use crate::formats::shell::{values_of_option, words_of};
 use crate::new::notes::joined;
 use std::collections::BTreeSet;
 
 /// The ports of the debuggers of Java, Node, Python and Go.
 const DEBUGGERS: [u16; 4] = [5005, 9229, 5678, 2345];
+
+/// The variables from which the images of databases take their port.
+const PORT_VARIABLES: [&str; 5] =
+    ["PGPORT", "MYSQL_TCP_PORT", "POSTGRESQL_PORT_NUMBER", "MYSQL_PORT_NUMBER", "REDIS_PORT_NUMBER"];
+
+/// The ports of a broker's container that are not Kafka's: those of Redpanda's registry, proxy and admin API.
+const BESIDE_KAFKA: [u16; 5] = [8081, 8082, 9644, 18081, 18082];
 
 const SPRING_PORT: u16 = 8080;
 const REGISTRY_PORT: u16 = 8081;
@@ -77,13 +85,30 @@ fn sort(members: &mut Vec<Member>) {
     *members = sorted;
 }
 
+/// Returns the `usual` port, unless only other ones are `known`. A file that Trial has not read may have set those.
+fn unless_other(usual: u16, known: impl Iterator<Item = u16>) -> u16 {
+    let known = Vec::from_iter(known);
+    known.first().copied().filter(|_| !known.contains(&usual)).unwrap_or(usual)
+}
+
+/// Returns the port that the command or a variable gives a database.
+fn port_of_database(member: &Member) -> Option<u16> {
+    let words = words_of(&member.container.values.resolved(&member.command().join(" ")));
+    let in_command =
+        values_of_option(&words, &["-p", "-P", "--port", "port"]).find_map(|own| own.parse().ok());
+    let variable = member.variables().into_iter().find(|own| PORT_VARIABLES.contains(&own.name.as_str()));
+    in_command.or_else(|| variable?.value.parse().ok()).filter(|port| *port > 0)
+}
+
 /// Returns the port of a Spring application's web server.
-fn port_of_spring(member: &Member) -> Option<u16> {
+fn port_of_spring(member: &Member, known: impl Iterator<Item = u16>) -> Option<u16> {
     let is_off = member
         .spring_value("spring.main.web-application-type")
         .is_some_and(|kind| kind.eq_ignore_ascii_case("none"));
     let has_server = ["starter-web", "starter-data-rest"].iter().any(|starter| member.mentions(starter));
-    let port = member.spring_value("server.port").map_or(Some(SPRING_PORT), |port| port.parse().ok());
+    let port = member
+        .spring_value("server.port")
+        .map_or_else(|| Some(unless_other(SPRING_PORT, known)), |port| port.parse().ok());
     port.filter(|port| has_server && !is_off && *port > 0)
 }
 
@@ -97,13 +122,9 @@ fn port_of(member: &Member) -> Option<u16> {
         Role::Broker | Role::ZooKeeper | Role::KafkaTool | Role::Job => None,
         Role::Registry => known.next().or(Some(REGISTRY_PORT)),
         Role::Database(database) => {
-            let own = Vec::from_iter(known);
-            own.first()
-                .copied()
-                .filter(|_| !own.contains(&database.usual_port()))
-                .or(Some(database.usual_port()))
+            Some(port_of_database(member).unwrap_or_else(|| unless_other(database.usual_port(), known)))
         }
-        Role::Service if member.spring.is_some() => port_of_spring(member),
+        Role::Service if member.spring.is_some() => port_of_spring(member, known),
         Role::Service => known.next(),
         Role::Server | Role::Viewer => {
             let of_image = member
@@ -139,6 +160,9 @@ fn assign_addresses(members: &mut [Member]) {
         let mut published = Vec::new();
         for port in &member.container.ports {
             let Some(outer) = port.published else { continue };
+            if member.role == Role::Broker && BESIDE_KAFKA.contains(&port.inner) {
+                continue;
+            }
             if !taken.insert(outer) {
                 lost.extend((member.role != Role::Broker).then(|| format!("the port {outer} of localhost")));
             } else if member.role == Role::Broker {

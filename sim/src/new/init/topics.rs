@@ -6,7 +6,7 @@ use super::paths::Files;
 use super::projects::text_of;
 use super::roles::Role;
 use crate::formats::budget::Budget;
-use crate::formats::shell::words_of;
+use crate::formats::shell::{values_of_option, words_of};
 use crate::new::compose::is_secret_in_file;
 use simulator::scenarios::verbs::expectation::topic_named;
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,14 +25,6 @@ pub(super) type Created = BTreeMap<String, Option<u64>>;
 fn is_topic(name: &str) -> bool {
     let is_other_value = name.parse::<f64>().is_ok() || matches!(name, "true" | "false");
     topic_named(name).is_ok() && !is_other_value
-}
-
-/// Returns the value of an option, which follows it after a space or `=`.
-fn option<'a>(words: &'a [String], names: &[&str]) -> Option<&'a str> {
-    words.iter().enumerate().find_map(|(index, word)| match word.split_once('=') {
-        Some((name, value)) => names.contains(&name).then_some(value),
-        None => words.get(index + 1).filter(|_| names.contains(&word.as_str())).map(String::as_str),
-    })
 }
 
 /// Returns the command of a member, and the scripts of the repository that it names.
@@ -63,11 +55,12 @@ fn scripts_of(member: &Member, budget: &Budget) -> String {
 /// Adds the topics that one command of a shell creates. Returns whether it is understood.
 fn add_of_command(command: &str, created: &mut Created) -> bool {
     let words = words_of(command);
+    let option = |names: &'static [&str]| values_of_option(&words, names).next();
     let (names, partitions) = if let Some((_, rest)) = command.split_once("topic create ") {
         let names = words_of(rest).into_iter().take_while(|word| !word.starts_with('-'));
-        (names.collect(), option(&words, &["-p", "--partitions"]))
+        (names.collect(), option(&["-p", "--partitions"]))
     } else if words.iter().any(|word| word == "--create") {
-        (Vec::from_iter(option(&words, &["--topic"]).map(str::to_owned)), option(&words, &["--partitions"]))
+        (Vec::from_iter(option(&["--topic"]).map(str::to_owned)), option(&["--partitions"]))
     } else {
         return !OTHER_TOOLS.iter().any(|tool| command.contains(tool));
     };
@@ -75,8 +68,8 @@ fn add_of_command(command: &str, created: &mut Created) -> bool {
     let is_understood = !names.is_empty() && names.iter().all(|name| is_topic(name));
     created.extend(names.into_iter().filter(|name| is_topic(name)).map(|name| (name, partitions)));
     is_understood
-        && option(&words, &["--config", "-c", "--topic-config", "--replica-assignment"])
-            .is_none_or(|value| !value.contains(['=', ':']))
+        && values_of_option(&words, &["--config", "-c", "--topic-config", "--replica-assignment"])
+            .all(|value| !value.contains(['=', ':']))
 }
 
 /// Returns the topics that the containers create which Trial replaces. A job creates its own when it runs.

@@ -114,6 +114,7 @@ impl Service<'_> {
         let has_id = has("node.id") || has("broker.id");
         let is_reachable = has("listeners") || has("advertised.listeners");
         let is_server = has("process.roles")
+            || has("advertised.listeners")
             || (has("zookeeper.connect") && (has_id || is_reachable))
             || (is_kafka && (command.is_empty() || has_id || is_reachable || runs(&STARTERS)));
         match is_server {
