@@ -358,39 +358,44 @@ fn test_with_postgresql() {
     follow_with("systems", "docs/topics/systems.md");
 }
 
-#[test]
-#[ignore = "needs PostgreSQL, curl, and Python with psycopg and confluent-kafka; .ci/examples --all runs it"]
-fn test_an_outbox() {
-    follow_with("systems", "sim/examples/systems/README.md");
-}
-
-#[test]
-#[ignore = "needs PostgreSQL, a JDK and Maven; .ci/examples --all runs it"]
-fn test_spring_boot() {
-    let page = "sim/examples/spring/README.md";
+/// Follows a guide that begins with `trial init`, and whose first YAML block is the end of the system file. CI has no
+/// registry for the base images, so the draft is that for the host.
+fn follow_from_init(example: &str, page: &str) {
     let directory = tempfile::tempdir().expect("a directory");
-    let example = pages::root().join("sim/examples/spring/.");
+    let example = pages::root().join("sim/examples").join(example).join(".");
     assert!(
         Command::new("cp").arg("-r").arg(example).arg(directory.path()).status().expect("cp runs").success()
     );
     let ending =
         blocks(page).into_iter().find(|block| block.language == "yaml").expect("the page has YAML").code;
     for Example { command, quoted } in examples(page) {
-        let output = output_of(&command, directory.path());
+        let is_init = command.starts_with("trial init");
+        let output = output_of(if is_init { "trial init --host" } else { &command }, directory.path());
         assert_quotes(page, &command, &on_any_machine(&quoted), &on_any_machine(&output));
-        if command == "trial init" {
+        if is_init {
             let path = directory.path().join("system.yaml");
             let draft = std::fs::read_to_string(&path).expect("the draft was written");
             let (beginning, _) = draft.split_once("feed:").expect("the draft has a feed");
-            std::fs::write(path, format!("{beginning}{ending}")).expect("it can be changed");
+            std::fs::write(path, format!("{beginning}{}", ending.replace("in: db, ", "")))
+                .expect("it can be changed");
         }
     }
 }
 
 #[test]
-fn the_guides_quote_the_system_files_that_are_run() {
-    let shop = pages::read("sim/examples/systems/shop.yaml");
-    assert!(pages::read("sim/examples/systems/README.md").contains(&shop));
+#[ignore = "needs PostgreSQL, curl, and Python with psycopg and confluent-kafka; .ci/examples --all runs it"]
+fn test_a_compose_project() {
+    follow_from_init("compose", "docs/guides/compose.md");
+}
+
+#[test]
+#[ignore = "needs PostgreSQL, a JDK and Maven; .ci/examples --all runs it"]
+fn test_spring_boot() {
+    follow_from_init("spring", "sim/examples/spring/README.md");
+}
+
+#[test]
+fn the_manual_quotes_the_system_file_that_is_run() {
     let ledger = pages::read("sim/examples/systems/ledger.yaml");
     assert!(pages::read("docs/topics/systems.md").contains(&ledger));
 }

@@ -77,7 +77,7 @@ fn a_task_finds_its_guide_first() {
         ("replace Testcontainers", "test-suites"),
         ("report on my cluster", "report"),
         ("teach a failover", "teach-a-failover"),
-        ("test an outbox", "systems/README"),
+        ("test an outbox", "guides/compose"),
         ("test with Postgres", "topics/systems"),
     ] {
         let first = answers(&STORIES, task).first().copied();

@@ -17,7 +17,7 @@ import psycopg
 from confluent_kafka import KafkaError, Producer
 
 FIXED = os.environ.get("FIXED") == "1"
-database = psycopg.connect(autocommit=True)
+database = psycopg.connect(os.environ["DATABASE_URL"], autocommit=True)
 producer = Producer({"bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"], "enable.idempotence": True})
 
 
@@ -59,4 +59,4 @@ if sys.argv[1] == "relay":
     relay()
 else:
     TCPServer.allow_reuse_address = True
-    TCPServer(("127.0.0.1", 18080), Api).serve_forever()
+    TCPServer(("", 8080), Api).serve_forever()
