@@ -158,6 +158,19 @@ services:
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_container_that_shares_the_env_file_of_kafka_is_no_broker() {
+    let compose = "services:\n  kafka: { image: apache/kafka, env_file: .env }\n  app: { image: app, env_file: .env }\n  \
+        cache: { image: redis, env_file: .env }";
+    let variables = "KAFKA_PROCESS_ROLES=broker\nKAFKA_BOOTSTRAP_SERVERS=kafka:9092";
+    let draft = draft_of(&[("compose.yaml", compose), (".env", variables), ENGINE]);
+    assert_has(
+        &draft,
+        &["Replaced by Trial's own: kafka.", "with:\n  cache:", "services:\n  app:\n    image: app"],
+    );
+}
+
+#[test]
 fn what_the_specification_does_not_allow_is_refused_with_its_line() {
     let cases = [
         ("a: { image: a, comand: b }", "did you mean `command`?"),

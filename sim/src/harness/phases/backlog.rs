@@ -38,6 +38,8 @@ pub(super) struct Backlog {
     partitions: BTreeMap<TopicPartition, Partition>,
     /// When any partition has last advanced.
     pub advanced_at: Time,
+    /// The same for the advances towards a record that is judged. A part of a system may write others without end.
+    pub gained_at: Time,
     /// When a fault has last kept the service from working.
     pub hindered_at: Time,
     /// The longest wait that an advance has ended.
@@ -53,6 +55,8 @@ pub(super) struct Backlog {
 struct Partition {
     /// The offset below which the service has shown that it has handled records.
     frontier: i64,
+    /// The offset after the last record that is judged.
+    end_of_judged: i64,
     /// The offsets from the frontier on that the service must handle, each with the time of its commit.
     waiting: BTreeMap<Offset, Time>,
     /// The time since the last advance in which records have waited, and the cluster could serve them.
@@ -185,6 +189,9 @@ impl Backlog {
                 let own = self.partitions.entry(partition).or_default();
                 let progress = self.progress.entry(topic).or_default();
                 progress.written += 1;
+                if !service.is_system() || entry.is_fed || entry.id.is_some() {
+                    own.end_of_judged = offset.0 + 1;
+                }
                 if is_owed(entry, service, observed) {
                     progress.owed += 1;
                     own.waiting.extend((offset.0 >= own.frontier).then_some((offset, entry.at)));
@@ -233,6 +240,9 @@ impl Backlog {
     fn advance(&mut self, partition: TopicPartition, frontier: Offset, now: Time) {
         self.advanced_at = now;
         let own = self.partitions.get_mut(&partition).expect("the partition has had a record");
+        if own.frontier < own.end_of_judged || frontier.0 <= own.end_of_judged {
+            self.gained_at = now;
+        }
         own.frontier = own.frontier.max(frontier.0);
         let left = own.waiting.split_off(&Offset(own.frontier));
         let handled = std::mem::replace(&mut own.waiting, left).len();
@@ -307,6 +317,17 @@ impl Backlog {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_service_gains_nothing_on_the_records_that_its_own_system_keeps_writing() {
+        let partition = TopicPartition { topic: Topic::new("orders"), partition: 0 };
+        let mut backlog = Backlog::default();
+        backlog.partitions.entry(partition).or_default().end_of_judged = 10;
+        for (frontier, gained_at) in [(5, 5), (12, 12), (20, 12)] {
+            backlog.advance(partition, Offset(frontier as i64), Time(frontier));
+            assert_eq!((backlog.advanced_at, backlog.gained_at), (Time(frontier), Time(gained_at)));
+        }
+    }
 
     #[test]
     fn the_wait_for_an_ended_process_stalls_only_a_service_that_stops_advancing() {

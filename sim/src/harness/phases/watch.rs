@@ -160,7 +160,7 @@ impl Watch {
 
     /// Returns when the service has last gained on its input.
     pub fn advanced_at(&self) -> Time {
-        self.backlog.advanced_at.max(self.forwarded_at)
+        self.backlog.gained_at.max(self.forwarded_at)
     }
 
     /// Returns whether a fault has hit a message since the last call.

@@ -31,6 +31,7 @@ pub struct Service<'a> {
     pub name: &'a str,
     pub yaml: &'a Yaml,
     pub variables: &'a Rc<Variables>,
+    pub project: &'a Project,
 }
 
 impl Project {
@@ -39,6 +40,7 @@ impl Project {
             name,
             yaml,
             variables: self.of_included.get(name).unwrap_or(&self.variables),
+            project: self,
         })
     }
 }

@@ -8,7 +8,7 @@ use crate::formats::budget::Budget;
 use crate::formats::shell::quoted;
 use crate::host::images::answer_of;
 use crate::new::compose::{
-    DEFAULT_FILES, Loader, Project, Secrets, Service, Variables, override_of, reference,
+    DEFAULT_FILES, Loader, Project, Secrets, Service, Variables, has_reference, override_of, reference,
 };
 use crate::new::notes::{Notes, joined};
 use simulator::scenarios::problem::Problem;
@@ -152,6 +152,8 @@ fn ask(files: &[PathBuf], references: &[(String, String)], notes: &mut Notes) ->
         match answer_of(&mut command, TIME_TO_ANSWER) {
             Ok(answer) => return Some(answer),
             Err(error) if error.kind() == ErrorKind::NotFound => {}
+            // Compose refuses a reference where it expects a number or a path, although the user's files are right.
+            Err(error) if has_reference(&error.to_string()) => return None,
             Err(error) => {
                 notes.add(format!(
                     "Trial reads the files itself, because `{} config` fails: {error}",

@@ -183,7 +183,7 @@ pub(super) fn role_of(container: &Container, evidence: &Evidence<'_>) -> Role {
         |names: &[&str]| names.iter().any(|name| product.starts_with(name) || product.ends_with(name));
     // The image of a service may be named after the database to which it writes.
     let is_client =
-        product == "postgrest" || container.variables().iter().any(|own| names_brokers(&own.name));
+        product == "postgrest" || container.environment.iter().any(|own| names_brokers(&own.name));
     let database = DATABASES.into_iter().find(|(_, _, images, _)| has_image(images) && !is_client);
     match database {
         _ if product.contains("zookeeper") => Role::ZooKeeper,

@@ -11,6 +11,7 @@ use crate::new::notes::Notes;
 use simulator::scenarios::eras;
 use simulator::scenarios::limits::BROKERS;
 use simulator::scenarios::problem::Problem;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -106,10 +107,26 @@ impl Service<'_> {
         Image::parse(image).release().filter(|release| eras::read(release).is_ok())
     }
 
+    /// Returns the settings that are not in an env file of another service with Kafka's image. Many projects give one
+    /// file to all their services.
+    fn without_shared(&self, settings: &[Property]) -> Vec<Property> {
+        let has_kafka =
+            |other: &Service<'_>| other.text_at(&["image"]).is_some_and(|own| Service::has_kafka(&own));
+        let files = self.project.services().filter(has_kafka).flat_map(|other| other.items("env_file"));
+        let paths = BTreeSet::from_iter(files.filter_map(|file| file.text_at(&["path"])));
+        // The example of a file that is missing has its name with an ending.
+        let is_shared = |file: &str| {
+            paths.contains(file) || file.rsplit_once('.').is_some_and(|(path, _)| paths.contains(path))
+        };
+        settings.iter().filter(|own| !is_shared(&own.place.file)).cloned().collect()
+    }
+
     fn evidence(&self, image: Option<Image<'_>>, settings: &[Property]) -> Evidence {
+        let is_kafka = image.is_some_and(Image::is_kafka);
+        let settings = if is_kafka { settings } else { &self.without_shared(settings) };
         // Confluent's examples set the mandatory variables to `ignored` in services that only run a tool.
         let has = |name: &str| settings.iter().any(|it| it.name == name && it.value != "ignored");
-        let (command, is_kafka) = (self.command(), image.is_some_and(Image::is_kafka));
+        let command = self.command();
         let runs = |programs: &[&str]| programs.iter().any(|program| command.contains(program));
         let has_id = has("node.id") || has("broker.id");
         let is_reachable = has("listeners") || has("advertised.listeners");
