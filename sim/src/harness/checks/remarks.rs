@@ -123,14 +123,17 @@ impl Remarks<'_> {
             self.add(RemarkKind::Missing, None, message);
         }
         if flow.unfed > 0 {
-            let ids: Vec<String> =
-                flow.other_ids.iter().map(|id| id.as_deref().map_or("no id".to_owned(), named)).collect();
-            let message = format!(
-                "{outputs} has {records} with ids that {input} never had, such as {ids}",
-                records = counted(flow.unfed, "record", "records"),
-                input = flow.expectation.input,
-                ids = few(&ids, ", ")
-            );
+            let ids = Vec::from_iter(flow.other_ids.iter().flatten().map(|id| named(id)));
+            let records = counted(flow.unfed, "record", "records");
+            let input = flow.expectation.input;
+            let message = if ids.is_empty() {
+                format!("{outputs} has {records} with no id of {input}")
+            } else {
+                format!(
+                    "{outputs} has {records} with ids that {input} never had, such as {}",
+                    few(&ids, ", ")
+                )
+            };
             self.add(RemarkKind::Unfed, None, message);
         }
         let allows_repeats = !matches!(guarantee, Guarantee::ExactlyOnce | Guarantee::SameAsWithoutFaults);

@@ -122,6 +122,9 @@ impl Available {
             let names = names_of(member, &compose.project.name);
             // An engine has the newest build.
             member.image = self.in_engines(&names).or_else(|| self.among_saved(member, &names, home));
+            if member.image.is_none() && self.engines.is_empty() && !self.saved.is_empty() {
+                member.note(&format!("no saved image has the name {}", names[0]));
+            }
             let Some(engine) = self.engines.first().filter(|_| member.image.is_none()) else { continue };
             member.image = Some(Found { reference: names[0].clone(), config: None });
             let command = match member.container.build {
