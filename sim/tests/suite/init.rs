@@ -138,23 +138,30 @@ fn an_override_file_is_merged_as_compose_does() {
 name: Shop
 services:
   kafka: { image: acme/broker, environment: { KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" } }
-  cache: { image: redis, command: redis-server --port 6380 }
+  cache: { image: redis, command: redis-server --port 6380, healthcheck: { test: ping } }
   app:
     image: acme/redis-admin
     entrypoint: [a]
     command: [b]
     user: app
+    depends_on: { cache: { condition: service_healthy } }
     volumes: ["one:/data/"]
     environment: { KAFKA_BROKERS: "kafka:9092", GROUP: $COMPOSE_PROJECT_NAME, OLD: 1 }
 "#;
     let second = r#"
 services:
-  app: { entrypoint: !reset [], command: null, user: !reset x, volumes: ["two:/data"], environment: { OLD: !reset 2 } }
+  app:
+    entrypoint: !reset []
+    command: null
+    user: !reset x
+    depends_on: [cache]
+    volumes: ["two:/data"]
+    environment: { OLD: !reset 2 }
 "#;
     let draft = draft_of(&[("compose.yaml", first), ("compose.override.yaml", second), ENGINE]);
     let app = "services:\n  app:\n    image: acme/redis-admin\n    volumes: [two:/data]\n    env:\n      \
         KAFKA_BROKERS: kafka:9092\n      GROUP: shop\nfeed:";
-    assert_has(&draft, &["Replaced by Trial's own: kafka.", "    port: 6380", app]);
+    assert_has(&draft, &["Replaced by Trial's own: kafka.", "    port: 6380\n    # ready: ping", app]);
 }
 
 #[test]

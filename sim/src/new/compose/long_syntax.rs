@@ -80,6 +80,16 @@ fn as_variables(list: &mut Yaml, variables: &Variables) -> Result<(), Problem> {
     Ok(())
 }
 
+/// Like [`as_map`], for `depends_on`. A name alone has a condition too, which replaces that of an earlier file.
+fn as_dependencies(list: &mut Yaml) -> Result<(), Problem> {
+    as_map(list)?;
+    let Value::Map(entries) = &mut list.value else { unreachable!("the list has become a map") };
+    for own in entries.values_mut().filter(|own| own.is_null() && !own.replaces) {
+        *own = map_of(own, &[("condition", "service_started")]);
+    }
+    Ok(())
+}
+
 /// Turns a value into a list, and replaces each text in that by what `long` returns.
 fn lengthen(
     list: &mut Yaml,
@@ -135,7 +145,8 @@ pub(super) fn lengthen_service(service: &mut Yaml, base: Base<'_>) -> Result<(),
     for (key, value) in keys.iter_mut().filter(|(_, value)| !value.is_null()) {
         match key.as_str() {
             "environment" => as_variables(value, base.variables)?,
-            "depends_on" | "networks" => as_map(value)?,
+            "depends_on" => as_dependencies(value)?,
+            "networks" => as_map(value)?,
             "image" | "user" | "working_dir" | "hostname" | "container_name" => _ = text_of(value)?,
             "command" | "entrypoint" if value.text().is_some_and(has_open_quote) => {
                 return Err(value.place.problem("a quote is not closed"));
