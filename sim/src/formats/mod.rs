@@ -2,6 +2,7 @@
 
 pub mod budget;
 pub mod env_file;
+pub mod host_names;
 pub mod interpolation;
 pub mod numbers;
 pub mod properties;

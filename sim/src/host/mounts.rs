@@ -2,14 +2,12 @@
 
 use super::images::{LAYERS, RUN_DIRECTORY, Volume, VolumeSource};
 use super::interface::InImage;
+use crate::formats::host_names::LONGEST_HOST_NAME;
 use std::io;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use supervisor::{GroupId, Image, Layer, Mount, Source, User};
 use xxhash_rust::xxh3::xxh3_64;
-
-/// The most bytes of a host name in Linux.
-const LONGEST_HOST_NAME: usize = 64;
 
 /// Returns a name for an entry that stands for a path.
 fn key_of(path: &Path) -> String {

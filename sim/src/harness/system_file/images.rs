@@ -2,6 +2,7 @@
 
 use super::node::Node;
 use super::ports::host_name;
+use crate::formats::host_names::LONGEST_HOST_NAME;
 use crate::formats::shell::quoted;
 use crate::host::images::{
     Contained, Engine, Image, RUN_DIRECTORY, Reference, Source, User, Volume, VolumeSource, user_of,
@@ -14,9 +15,6 @@ use std::sync::Arc;
 
 /// The most volumes of an entry.
 const MOST_VOLUMES: usize = 100;
-
-/// The most bytes of a host name in Linux.
-const LONGEST_HOST_NAME: usize = 64;
 
 /// The options of a volume that change nothing here.
 const IGNORED_OPTIONS: [&str; 6] = ["rw", "z", "Z", "cached", "delegated", "consistent"];

@@ -1,6 +1,7 @@
 //! Reads how the parts of a system are reached: their `port`, their `names`, and the ports that they `publish`.
 
 use super::node::Node;
+use crate::formats::host_names::is_in_host_name;
 use crate::formats::properties::Place;
 use crate::gateway::is_virtual_port_of_cluster;
 use crate::harness::plan::names::{KAFKA, PartNames, Target};
@@ -29,8 +30,11 @@ pub(super) struct Ports {
 
 pub(super) fn host_name(node: Node<'_>) -> Result<String, Problem> {
     let name = node.text()?;
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
-    if name.is_empty() || name.len() > LONGEST_NAME || !name.chars().all(is_allowed) || name == "localhost" {
+    if name.is_empty()
+        || name.len() > LONGEST_NAME
+        || !name.chars().all(is_in_host_name)
+        || name == "localhost"
+    {
         return Err(
             node.problem("expected a host name of letters, digits, `.`, `-` and `_`, other than localhost")
         );
@@ -46,7 +50,7 @@ fn port_in(text: &str, node: Node<'_>) -> Result<u16, Problem> {
 /// Returns whether a text has an address such as `kafka:9092` with this host.
 fn has_address_of(host: &str, text: &str) -> bool {
     text.match_indices(&format!("{host}:")).any(|(start, found)| {
-        !text[..start].ends_with(|letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter))
+        !text[..start].ends_with(is_in_host_name)
             && text[start + found.len()..].starts_with(|letter: char| letter.is_ascii_digit())
     })
 }

@@ -5,6 +5,7 @@ use super::projects::{directories_down_to, entries_of, name_of, text_of};
 use super::roles::{Role, names_brokers};
 use super::words::normalized;
 use crate::formats::budget::Budget;
+use crate::formats::host_names::is_in_host_name;
 use crate::formats::properties::Property;
 use regex_lite::Regex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -83,16 +84,15 @@ fn in_setting(name: &str, value: &str) -> Vec<Address> {
 
 /// Adds each `HOST:PORT` and `://HOST` of a file whose host is one of `hosts`.
 fn add_in_source(text: &str, hosts: &BTreeMap<String, usize>, all: &mut BTreeSet<Address>) {
-    let is_in_host = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
     for (colon, _) in text.match_indices(':') {
         let before = &text[..colon];
         let after = &text[colon + 1..];
         let (host, port) = match after.strip_prefix("//") {
-            Some(url) => (&url[..url.find(|letter| !is_in_host(letter)).unwrap_or(url.len())], None),
+            Some(url) => (&url[..url.find(|letter| !is_in_host_name(letter)).unwrap_or(url.len())], None),
             None if after.starts_with(|first: char| first.is_ascii_digit()) => {
                 let digits =
                     &after[..after.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(after.len())];
-                (&before[before.trim_end_matches(is_in_host).len()..], digits.parse().ok())
+                (&before[before.trim_end_matches(is_in_host_name).len()..], digits.parse().ok())
             }
             None => continue,
         };

@@ -1,11 +1,10 @@
 //! Writes the user's names, values and paths so that YAML reads them as they are.
 
+use crate::formats::host_names::{LONGEST_HOST_NAME, is_in_host_name};
 use std::path::{Component, Path, PathBuf};
 
 /// How a text begins that the owner must replace. `trial test` refuses a file that still has one.
 pub const TO_FILL_IN: &str = "<fill in";
-
-const LONGEST_HOST_NAME: usize = 64;
 
 pub(super) fn gap(what: &str) -> String {
     format!("{TO_FILL_IN}: {what}>")
@@ -43,8 +42,7 @@ pub(super) fn part_name(text: &str) -> String {
 
 /// Returns whether a system file can have a text among its `names`.
 pub(super) fn is_host_name(text: &str) -> bool {
-    let is_allowed = |letter: char| letter.is_ascii_alphanumeric() || "._-".contains(letter);
-    (1..=LONGEST_HOST_NAME).contains(&text.len()) && text.chars().all(is_allowed) && text != "localhost"
+    (1..=LONGEST_HOST_NAME).contains(&text.len()) && text.chars().all(is_in_host_name) && text != "localhost"
 }
 
 /// Returns an absolute path without `.` and `..`.
