@@ -192,6 +192,34 @@ fn broker_settings_about_producers_change_dynamically() {
     assert_eq!((producers("1000"), producers("86400000")), (0, 1));
 }
 
+#[test]
+fn producers_expire_at_their_own_check_interval() {
+    let known_after = |wait: &str| {
+        let scenario = json!({
+            "cluster": {
+                "brokers": 1,
+                "settings": {
+                    "producer.id.expiration.ms": 1000,
+                    "producer.id.expiration.check.interval.ms": 200,
+                    "replica.high.watermark.checkpoint.interval.ms": 600_000
+                },
+                "topics": { "orders": {} }
+            },
+            "steps": [
+                { "produce": { "to": "orders-0", "value": "m1" } },
+                { "run_until": { "acked": "m1" } },
+                { "run_for": wait }
+            ],
+        });
+        let result = run_in(&scenario, "kraft", "4.4").0;
+        let (_, broker) = result.world.nodes.brokers().next().expect("one broker");
+        let replica = broker.replica(TopicPartition::new("orders", 0)).expect("the broker has the replica");
+        replica.log.producers().known().len()
+    };
+    assert_eq!(known_after("700ms"), 1);
+    assert_eq!(known_after("1200ms"), 0);
+}
+
 /// Runs two brokers with these `cluster` keys and steps, and returns the log config of `orders-0` on each broker.
 fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str) -> Vec<TopicConfig> {
     let mut scenario = json!({

@@ -8,10 +8,11 @@
 //! | `log-start-offset-checkpoint`      | `log.flush.start.offset.checkpoint.interval.ms` (60 s; from 0.11 on)       |
 //! | flush of logs dirty for `flush.ms` | `log.flush.scheduler.interval.ms` (never)                                  |
 //! | retention (`retention.rs`)         | `log.retention.check.interval.ms` (5 min); not for compacted topics        |
-//! | expiry of inactive producers       | `producer.id.expiration.check.interval.ms` (10 min), at a checkpoint       |
+//! | expiry of inactive producers       | `producer.id.expiration.check.interval.ms` (10 min)                        |
 //!
 //! The high watermark checkpoint starts with the first LeaderAndIsr. The next four tasks first run
-//! `log.initial.task.delay.ms` (30 s) after start-up.
+//! `log.initial.task.delay.ms` (30 s) after start-up. Kafka has one timer for the producers of each log, which starts
+//! when the log is opened. Here, all logs share one timer, which starts with the broker.
 //!
 //! Each log directory has its own checkpoint files and its own clean shutdown file.
 //!
@@ -32,7 +33,7 @@ use std::sync::Arc;
 
 impl ReplicaManager {
     pub(in crate::broker) fn start_log_timers(&mut self, now: Time) {
-        self.producers_checked = now;
+        self.timers.set(TimerKey::ProducerExpiry, now + self.log_period(TimerKey::ProducerExpiry));
         let first_run = now + self.config.log_initial_task_delay;
         for key in [TimerKey::FlushLogs, TimerKey::RecoveryPointCheckpoint, TimerKey::Retention] {
             self.timers.set(key, first_run);
@@ -97,6 +98,7 @@ impl ReplicaManager {
             TimerKey::HighWatermarkCheckpoint => config.high_watermark_checkpoint_interval,
             TimerKey::FlushLogs => config.log_flush_scheduler_interval,
             TimerKey::Retention => config.log_retention_check_interval,
+            TimerKey::ProducerExpiry => config.transactions.producer_expiration_check_interval,
             TimerKey::RecoveryPointCheckpoint => config.log_flush_offset_checkpoint_interval,
             _ => config.log_flush_start_offset_checkpoint_interval,
         };
@@ -107,8 +109,12 @@ impl ReplicaManager {
         self.timers.set(key, env.now + self.log_period(key));
         let done = match key {
             TimerKey::HighWatermarkCheckpoint => {
-                self.expire_producers(env);
+                self.clean_producer_state(None, env);
                 self.in_each_directory(Self::write_high_watermarks, env)
+            }
+            TimerKey::ProducerExpiry => {
+                self.expire_producers(env);
+                Ok(())
             }
             TimerKey::FlushLogs => self.in_each_directory(Self::flush_dirty_logs, env),
             TimerKey::Retention => self.apply_retention(false, env),
@@ -150,17 +156,18 @@ impl ReplicaManager {
         self.manager(directory).mark_clean_shutdown(&mut *env.disk)
     }
 
-    /// Cleans up the producer state of each log: drops the transactions whose marker is below the high watermark. Also
-    /// expires inactive producers, if the expiration check is due (`ProducerStateManager.removeExpiredProducers`).
+    /// Removes the state of inactive producers (`ProducerStateManager.removeExpiredProducers`).
     fn expire_producers(&mut self, env: &mut Env<'_>) {
-        let is_due = env.now.since(self.producers_checked)
-            >= self.config.transactions.producer_expiration_check_interval;
-        if is_due {
-            self.producers_checked = env.now;
-        }
         let expiration = self.config.transactions.producer_expiration;
-        let is_due = is_due && expiration > Micros::ZERO;
-        let silent_since = is_due.then(|| Timestamp(env.wall.0 - expiration.millis() as i64));
+        // The value is zero in releases without idempotent producers.
+        if expiration > Micros::ZERO {
+            self.clean_producer_state(Some(Timestamp(env.wall.0 - expiration.millis() as i64)), env);
+        }
+    }
+
+    /// Drops the transactions whose marker is below the high watermark from each log's producer state. If
+    /// `silent_since` is given, also drops the producers that have not written after that time.
+    fn clean_producer_state(&mut self, silent_since: Option<Timestamp>, env: &mut Env<'_>) {
         for (tp, partition) in self.partitions.iter_mut() {
             let high_watermark = partition.high_watermark;
             if partition.log.has_forgettable(high_watermark, silent_since) {

@@ -62,8 +62,6 @@ pub struct ReplicaManager {
     pub logs: Option<LogManager>,
     pub(in crate::broker) directories: LogDirectories,
     pub(in crate::broker) moves: ReplicaMoves,
-    /// The time of the last check for expired producers.
-    pub(in crate::broker) producers_checked: Time,
     /// The broker's metadata cache. The control plane must keep it up to date.
     pub metadata: MetadataCache,
     pub(in crate::broker) config: Arc<BrokerConfig>,
@@ -123,6 +121,7 @@ pub(in crate::broker) enum TimerKey {
     RemoveFiles,
     FailedDirectories,
     MoveReplicas,
+    ProducerExpiry,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -188,7 +187,6 @@ impl ReplicaManager {
             directories: LogDirectories::default(),
             moves: ReplicaMoves::default(),
             client_quotas: ClientQuotas::at_start(config, era),
-            producers_checked: Time::ZERO,
             metadata: MetadataCache::default(),
             config: Arc::clone(config),
             era: Arc::clone(era),
@@ -368,6 +366,7 @@ impl ReplicaManager {
             | TimerKey::FlushLogs
             | TimerKey::RecoveryPointCheckpoint
             | TimerKey::StartOffsetCheckpoint
+            | TimerKey::ProducerExpiry
             | TimerKey::Retention => self.on_log_timer(key, env),
         }
     }
