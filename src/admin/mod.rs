@@ -370,15 +370,22 @@ impl Operator {
             NodeCommand::AlterClientQuotas(request) if !self.has_zookeeper => forwarded(request.into()),
             NodeCommand::UnregisterBroker(broker) => forwarded(UnregisterBrokerRequest { broker }.into()),
             command if !self.has_zookeeper || is_for_brokers(&command, &self.era) => {
-                match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
-                    Ok(tool) => BrokerTool::OfController(Box::new(tool)),
-                    Err(refusal) => return self.end(Err(refusal), env),
-                }
+                return self.ask_controller(command, env);
             }
             command => return self.run(Tool::new(command), Vec::new(), env),
         };
         self.running = Running::OfBrokers(tool);
         self.run_broker_tool(env);
+    }
+
+    fn ask_controller(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
+            Ok(tool) => {
+                self.running = Running::OfBrokers(BrokerTool::OfController(Box::new(tool)));
+                self.run_broker_tool(env);
+            }
+            Err(refusal) => self.end(Err(refusal), env),
+        }
     }
 
     /// Handles an event on a broker connection, or a timer wake-up, and lets the running admin tool continue.
@@ -418,6 +425,11 @@ impl Operator {
     }
 
     fn run(&mut self, mut tool: Tool, outcome: Outcome, env: &mut Env<'_>) {
+        if let Tool::ReassignPartitions(reassignment) = &tool
+            && let Some(command) = reassignment.for_admin_api(&outcome, &self.era)
+        {
+            return self.ask_controller(command, env);
+        }
         let result = match tool.proceed(outcome, &self.era, env.entropy) {
             Ok(Next::Ask(ops)) => {
                 let ticket = self.session.submit(SessionUser::Operator, ops, env);

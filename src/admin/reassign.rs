@@ -15,6 +15,7 @@ use super::tool::{
     only, shown, unexpected,
 };
 use crate::collections::{Collect, SortedSet};
+use crate::command::{NodeCommand, OperatorError};
 use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::zookeeper::ZkError;
@@ -42,6 +43,15 @@ enum Stage {
 impl ReassignPartitions {
     pub fn new(targets: BTreeMap<TopicPartition, Vec<BrokerId>>) -> ReassignPartitions {
         ReassignPartitions { targets: Arc::new(targets), stage: Stage::Begin }
+    }
+
+    /// Returns the command for the admin API, if `outcome` shows a running reassignment and the tool then uses that API.
+    pub fn for_admin_api(&self, outcome: &Outcome, era: &Era) -> Option<NodeCommand> {
+        let falls_back = era.rules.reassignment_tool.falls_back_to_admin_api(era.release);
+        if falls_back && matches!(self.stage, Stage::UnderWay) && found(outcome.clone()) {
+            return Some(NodeCommand::ReassignPartitions(BTreeMap::clone(&self.targets)));
+        }
+        None
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
@@ -117,7 +127,7 @@ impl ReassignPartitions {
         }
     }
 
-    fn validate(&self, refuses_empty_lists: bool, era: &Era) -> Result<(), crate::command::OperatorError> {
+    fn validate(&self, refuses_empty_lists: bool, era: &Era) -> Result<(), OperatorError> {
         const EMPTY: &[(Release, &str)] = &[
             (Release::FIRST, "Partition reassignment data file is empty"),
             (Release::new(2, 6, 0), "Partition reassignment list cannot be empty"),

@@ -202,7 +202,15 @@ fn the_format_decides_whether_a_reassignment_uses_its_znode() {
     );
     assert_eq!(outcome_in_format(FORMAT_3, &replaced), (true, String::new()));
     assert_eq!(outcome_in_format("", &replaced), (true, String::new()));
-    assert!(!outcome_in_format(FORMAT_2, &replaced).0);
+    let (passes, note) = outcome_in_format(FORMAT_2, &replaced);
+    assert!(passes && note.contains("reassignment-tool=znode-then-api"), "{note}");
+    let before_the_api = file_in_format(FORMAT_2, &replaced).replace("3.9", "2.3");
+    let ready = read_text(Source::of("x.json", &before_the_api), None, &[], &[]).unwrap();
+    let unmet = run(&ready, first_era(&ready), 0, false).unwrap().unmet.unwrap();
+    assert!(unmet.what.contains("There is an existing assignment running"), "{}", unmet.what);
+    let refused =
+        format!(r#"{stuck}, {{ "reassign": {{ "t-0": [2] }}, "refused": "UNKNOWN_SERVER_ERROR" }}"#);
+    assert!(outcome_in_format(FORMAT_2, &refused).0);
     let deleted =
         format!(r#"{stuck}, {{ "delete_znode": "/admin/reassign_partitions" }}, {{ "run_for": "1s" }}"#);
     assert!(!outcome_in_format(FORMAT_3, &deleted).0);

@@ -58,6 +58,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         &["ignored"],
         "before 3.5, AlterPartition has no broker epochs that the other value could check",
     ),
+    ("reassignment-tool", &["znode-then-api"], "only older files get it, and file_formats.rs tests those"),
     ("session-release", &["up-to-other-member", "all"], IN_SHARE_TESTS),
     ("lag-after-reset", &["unknown", "known"], IN_SHARE_TESTS),
     ("stored-start", &["last-write", "highest"], IN_SHARE_TESTS),

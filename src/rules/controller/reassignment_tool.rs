@@ -4,6 +4,7 @@
 //! on, but `kafka-reassign-partitions.sh` uses it only from 2.6 on. Override the rule to simulate the older script.
 
 use crate::era::Release;
+use crate::rules::Rule;
 
 rule! {
     /// How an operator starts a reassignment in a ZooKeeper cluster.
@@ -13,6 +14,9 @@ rule! {
         /// The tool sends AlterPartitionReassignments to the controller, which also accepts a new target for a
         /// running reassignment. In 2.4 and 2.5 only the admin client does so, and not Kafka's script.
         AdminApi("admin-api", "KIP-455", [(Release::new(2, 4, 0), Release::NEXT)]),
+        /// The tool writes a znode. While another reassignment is running, it uses the admin API if the release has
+        /// that. Some scenarios of format 2 get this value.
+        ZnodeThenApi("znode-then-api", "no release", []),
     }
 }
 
@@ -21,12 +25,16 @@ impl ReassignmentTool {
     pub fn uses_admin_api(self) -> bool {
         self == ReassignmentTool::AdminApi
     }
+
+    /// Returns whether the tool sends a request to the controller when it finds that the znode exists.
+    pub(crate) fn falls_back_to_admin_api(self, release: Release) -> bool {
+        self == ReassignmentTool::ZnodeThenApi && ReassignmentTool::of(release).uses_admin_api()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rules::Rule;
 
     #[test]
     fn the_behaviour_changes_in_2_4() {

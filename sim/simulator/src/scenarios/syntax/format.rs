@@ -18,7 +18,6 @@ use crate::scenarios::file::Scenario;
 use crate::scenarios::source::{Path, Positions};
 use crate::scenarios::step::{Delay, Step};
 use crate::scenarios::words::Span;
-use kafka::era::Release;
 use kafka::rules::Rule;
 use kafka::rules::reassignment_tool::ReassignmentTool;
 use kafka::time::Micros;
@@ -124,17 +123,36 @@ pub fn stop_clients_creating_topics(scenario: &mut Scenario) -> bool {
     is_needed
 }
 
+fn reassigns(step: &Step) -> bool {
+    matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_) | Step::DrainBroker(_))
+}
+
+/// Returns the tool with which the steps of a file reassign partitions before format 3.
+///
+/// That tool refused a second reassignment even in releases that accept one, which was wrong. A refusal of a plain
+/// `reassign` ended the run, so the correction changes no run that completed. In other steps, a run could go on after a
+/// refusal, and so their files keep it.
+fn earlier_reassignment_tool(steps: &[Step]) -> ReassignmentTool {
+    let mut plain_steps = 0;
+    for step in steps {
+        if matches!(step, Step::Reassign(_)) {
+            plain_steps += 1;
+        } else if has_step(std::slice::from_ref(step), reassigns) {
+            return ReassignmentTool::Znode;
+        }
+    }
+    if plain_steps > 1 { ReassignmentTool::ZnodeThenApi } else { ReassignmentTool::Znode }
+}
+
 /// Lets reassignments with ZooKeeper use the znode, as before format 3. Returns whether the scenario has changed.
 pub fn reassign_through_znode(scenario: &mut Scenario) -> bool {
-    let reassigns = |step: &Step| {
-        matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_) | Step::DrainBroker(_))
-    };
     // The releases in `verdicts` do not matter, because `--era` runs the file in any other.
     let is_needed = has_step(&scenario.steps, reassigns)
         && scenario.cluster.controller == ControllerKind::ZooKeeper
         && !scenario.rules.names().any(|name| name.eq_ignore_ascii_case(ReassignmentTool::NAME));
     if is_needed {
-        scenario.rules.put(ReassignmentTool::NAME, ReassignmentTool::of(Release::FIRST).to_string());
+        let tool = earlier_reassignment_tool(&scenario.steps);
+        scenario.rules.put(ReassignmentTool::NAME, tool.to_string());
     }
     is_needed
 }
@@ -169,8 +187,10 @@ pub(in crate::scenarios) fn additions_note(parsed: &Parsed) -> Option<String> {
             "no simulated client creates a missing topic (`\"{CLIENTS_CREATE_TOPICS}\": false`)"
         ));
     }
-    if scenario.rules.get(ReassignmentTool::NAME).is_some() && !is_written("rules", ReassignmentTool::NAME) {
-        let rule = format!("{}={}", ReassignmentTool::NAME, ReassignmentTool::of(Release::FIRST));
+    if let Some(tool) = scenario.rules.get(ReassignmentTool::NAME)
+        && !is_written("rules", ReassignmentTool::NAME)
+    {
+        let rule = format!("{}={tool}", ReassignmentTool::NAME);
         added.push(format!("a reassignment with ZooKeeper writes the znode (the rule {rule})"));
     }
     if added.is_empty() {
