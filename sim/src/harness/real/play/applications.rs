@@ -186,11 +186,13 @@ impl Player<'_> {
         let (count, size) = produce.nameless().unwrap_or((names.len() as u64, 0));
         let source =
             Source { key: produce.key.clone(), names, size, ..self.source(producer, [produce.to.0].into()) };
-        self.sources.push(match produce.every {
-            Some(every) => Source { turns_left: count, every: every.0, ..source },
-            None => Source { records_per_turn: count, ..source },
-        });
-        self.send_due_records();
+        // As in Trial, records at intervals begin when time passes, and so after those of the next steps.
+        match produce.every {
+            Some(every) => self.sources.push(Source { turns_left: count, every: every.0, ..source }),
+            None => {
+                Source { records_per_turn: count, ..source }.take_turn(&mut self.cluster, &mut self.generator)
+            }
+        }
     }
 
     fn begin_workload(&mut self, producer: NodeId, workload: &Workload) {

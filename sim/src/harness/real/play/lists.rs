@@ -308,7 +308,7 @@ impl Player<'_> {
         Ok(true)
     }
 
-    pub(super) fn send_due_records(&mut self) {
+    fn send_due_records(&mut self) {
         for source in &mut self.sources {
             while source.turns_left > 0 && source.next <= self.cluster.now() {
                 source.take_turn(&mut self.cluster, &mut self.generator);
