@@ -4,7 +4,7 @@
 //! each kind of damage has occurred.
 
 use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, RecordKind, Tally};
-use crate::harness::history::processing::{Reader, at_least, duplicates, group_of};
+use crate::harness::history::processing::{Reader, at_least, duplicates};
 use crate::harness::real::layout::{all_steps, only_prints};
 use kafka::time::Micros;
 use serde::Serialize;
@@ -265,9 +265,9 @@ impl Terms<'_> {
 
     fn add_assignments(&self, facts: &Facts, column: &mut Column) {
         let names = &self.ready.names;
-        for group in BTreeSet::from_iter(facts.consumers.keys().filter_map(|name| group_of(names, name))) {
+        for group in BTreeSet::from_iter(facts.consumers.keys().filter_map(|name| names.group_of(name))) {
             let members = Vec::from_iter(
-                facts.consumers.iter().filter(|(name, _)| group_of(names, name) == Some(group)),
+                facts.consumers.iter().filter(|(name, _)| names.group_of(name) == Some(group)),
             );
             let key = (Section::Groups, format!("assignment of {group}"));
             // The last assignment of a group that still rebalances is a matter of timing.

@@ -9,11 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A shorter generated value has no room for a number that tells it from all others.
 const SHORTEST_UNIQUE_VALUE: usize = 4;
 
-/// Returns the `group.id` of a consumer.
-pub(crate) fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
-    Some(&names.client(consumer)?.spec.settings.get("group.id")?.0)
-}
-
 /// Returns the records that a reader of the final logs gets more than once.
 pub(crate) fn duplicates(facts: &Facts) -> Tally {
     let mut copies = BTreeMap::new();
@@ -50,7 +45,7 @@ impl<'a> Reader<'a> {
     pub fn all_of(facts: &'a Facts, names: &'a Names) -> Vec<Reader<'a>> {
         let mut readers = BTreeMap::new();
         for (consumer, consumed) in &facts.consumers {
-            let group = group_of(names, consumer);
+            let group = names.group_of(consumer);
             let name = group.unwrap_or(consumer);
             let reader = readers.entry(name).or_insert_with(|| Reader {
                 name,
@@ -92,15 +87,17 @@ impl<'a> Reader<'a> {
         owned.chain(self.reads().into_keys().map(|read| read.partition)).collect()
     }
 
-    /// Returns the committed records in the final log of a partition that the reader has not processed.
-    pub fn unprocessed_in(&self, partition: TopicPartition) -> Vec<Read> {
+    /// Returns the committed records in the final logs of `partitions` that the reader has not processed.
+    pub fn unprocessed_in(&self, partitions: impl Iterator<Item = TopicPartition>) -> Vec<Read> {
         let processed = self.processed();
-        let log = self.facts.partitions.get(&partition).map_or(&[][..], FinalLogs::leading);
         let mut unprocessed = Vec::new();
-        for record in log.iter().filter(|record| record.kind == RecordKind::Visible) {
-            let read = record.as_read(partition);
-            if !processed.contains_key(&read) {
-                unprocessed.push(read);
+        for partition in partitions {
+            let log = self.facts.partitions.get(&partition).map_or(&[][..], FinalLogs::leading);
+            for record in log.iter().filter(|record| record.kind == RecordKind::Visible) {
+                let read = record.as_read(partition);
+                if !processed.contains_key(&read) {
+                    unprocessed.push(read);
+                }
             }
         }
         unprocessed
@@ -117,14 +114,13 @@ impl<'a> Reader<'a> {
             BTreeMap::from_iter(self.processed().into_keys().map(|read| (read.partition, read.offset)));
         let in_progress = BTreeSet::from_iter(self.members.iter().flat_map(|member| member.current_reads()));
         let mut skipped = Tally::default();
-        for (partition, first) in first_read {
+        for record in self.unprocessed_in(first_read.keys().copied()) {
+            let Read { partition, offset, .. } = record;
             let committed = self.facts.committed.get(&(self.name.to_owned(), partition));
-            for record in self.unprocessed_in(partition).iter().filter(|record| record.offset >= first) {
-                let is_overtaken = !self.has_workers && Some(&record.offset) < last_processed.get(&partition);
-                let is_committed = Some(&record.offset) < committed && !in_progress.contains(record);
-                if is_overtaken || is_committed {
-                    skipped.add(record.name.as_deref());
-                }
+            let is_overtaken = !self.has_workers && Some(&offset) < last_processed.get(&partition);
+            let is_committed = Some(&offset) < committed && !in_progress.contains(&record);
+            if offset >= first_read[&partition] && (is_overtaken || is_committed) {
+                skipped.add(record.name.as_deref());
             }
         }
         skipped

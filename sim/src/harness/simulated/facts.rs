@@ -2,7 +2,6 @@
 
 use super::session::Session;
 use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
-use crate::harness::history::processing::group_of;
 use crate::harness::plan::Setup;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
@@ -177,7 +176,7 @@ impl Simulation {
             if self.polled.get(&node).is_some_and(|polled| polled.life != nodes.slot(node).life) {
                 consumed.reads_of_ended_processes = consumed.reads.len();
             }
-            let Some(group) = group_of(&ready.names, name) else { continue };
+            let Some(group) = ready.names.group_of(name) else { continue };
             for partition in BTreeSet::from_iter(consumed.reads.iter().map(|read| read.partition)) {
                 if let Some(offset) = result.world.checks.accounts().committed_offset(group, partition) {
                     self.facts.committed.insert((group.to_owned(), partition), offset.0);

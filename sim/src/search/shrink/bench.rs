@@ -527,9 +527,19 @@ pub const ROBUST: u64 = 20;
 
 /// Runs the scenario that is being shrunk with each seed below [`ROBUST`], and returns the seeds for which it fails.
 pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
-    let (case, held) = (bench.case(), &*bench);
-    let verdict = held.verdict();
-    let all = bench.executor.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
-    bench.count("seeds", ROBUST);
-    (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
+    failing_among(bench, "seeds", &Vec::from_iter(0..ROBUST))
+}
+
+/// Returns those of `seeds` with which the current scenario fails as it does with its own. The runs count for `pass`.
+pub(super) fn failing_among<C: Executor>(
+    bench: &mut Bench<'_, C>,
+    pass: &'static str,
+    seeds: &[u64],
+) -> Vec<u64> {
+    let case = bench.case();
+    let held = &*bench;
+    let results =
+        held.executor.all(seeds.len(), &|index| held.fails_from(&case, seeds[index], held.verdict()));
+    bench.count(pass, seeds.len() as u64);
+    seeds.iter().zip(results).filter_map(|(seed, fails)| fails.then_some(*seed)).collect()
 }

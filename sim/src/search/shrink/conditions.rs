@@ -112,14 +112,7 @@ fn less(condition: &Condition) -> Vec<Condition> {
 }
 
 fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
-    let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
-    let (Some(before), Some(after)) = (before, after) else { return };
-    let era = era_of(bench.ready());
-    let mut conditions = conditions(&bench.ready().names.values, after);
-    conditions.retain(|condition| after.meets(era, condition) && !before.meets(era, condition));
-    if bench.unwanted.is_some() {
-        conditions.retain(|condition| !counts_internal_records(condition));
-    }
+    let mut conditions = newly_true(bench, index, &|after| conditions(&bench.ready().names.values, after));
     let single = plans(bench.plan(), index, conditions.iter().cloned());
     if best(bench, "conditions", &single, false) {
         return;
@@ -137,13 +130,24 @@ fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
 /// Returns the conditions on the cluster, its groups and its transactions that are true after the step at `index`, and
 /// not before it.
 pub(super) fn becoming_true<C: Executor>(bench: &Bench<'_, C>, index: usize) -> Vec<Condition> {
+    let names = &bench.ready().names;
+    newly_true(bench, index, &|after| [conditions(&names.values, after), of_clients(names, after)].concat())
+}
+
+/// Returns those of the `candidates` for the state after the step at `index` that are true then, and not before it.
+fn newly_true<C: Executor>(
+    bench: &Bench<'_, C>,
+    index: usize,
+    candidates: &dyn Fn(&Fork) -> Vec<Condition>,
+) -> Vec<Condition> {
     let fork = |step| bench.forks().iter().find(|fork| fork.step == step);
     let (Some(before), Some(after)) = (fork(index), fork(index + 1)) else { return Vec::new() };
-    let names = &bench.ready().names;
     let era = era_of(bench.ready());
-    let mut all = [conditions(&names.values, after), of_clients(names, after)].concat();
+    let mut all = candidates(after);
     all.retain(|condition| after.meets(era, condition) && !before.meets(era, condition));
-    all.retain(|condition| !counts_internal_records(condition));
+    if bench.unwanted.is_some() {
+        all.retain(|condition| !counts_internal_records(condition));
+    }
     all
 }
 

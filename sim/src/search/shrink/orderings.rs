@@ -29,13 +29,17 @@ pub(super) const MARGIN: Micros = Micros::from_millis(1_000);
 type Arrivals = Vec<BTreeSet<MessageKind>>;
 
 /// A copy of the scenario, in which the step at `index` is a new or changed wait.
-struct NewWait {
+pub(super) struct NewWait {
     plan: Scenario,
     index: usize,
 }
 
 /// Returns the copies of the current scenario that are cheap to find. It passes with the seeds in `passing`.
-pub(super) fn single_changes<C: Executor>(bench: &Bench<'_, C>, passing: &[u64]) -> Vec<Scenario> {
+pub(super) fn single_changes<C: Executor>(
+    bench: &Bench<'_, C>,
+    passing: &[u64],
+    anchored: &[NewWait],
+) -> Vec<Scenario> {
     let plan = bench.plan();
     let mut candidates = [cluster::plainer(plan), with_steps_in_sequence(plan)].concat();
     let wanted = bench.arrivals(plan, plan.seed.unwrap_or(0));
@@ -49,17 +53,21 @@ pub(super) fn single_changes<C: Executor>(bench: &Bench<'_, C>, passing: &[u64])
         candidates.push(longer.plan);
     }
     let added = [Micros(MARGIN.0 / 10), MARGIN].into_iter().flat_map(|wait| added_waits(plan, wait));
-    candidates.extend(anchored_waits(bench).into_iter().chain(added).map(|new| new.plan));
+    candidates.extend(anchored.iter().map(|new| new.plan.clone()));
+    candidates.extend(added.map(|new| new.plan));
     candidates.extend(with_scaled_waits(plan));
     candidates
 }
 
 /// Returns copies with both a new wait and a hold, of which neither may help alone.
-pub(super) fn waits_with_holds<C: Executor>(bench: &Bench<'_, C>, passing: &[u64]) -> Vec<Scenario> {
+pub(super) fn waits_with_holds<C: Executor>(
+    bench: &Bench<'_, C>,
+    passing: &[u64],
+    anchored: Vec<NewWait>,
+) -> Vec<Scenario> {
     let own_seed = bench.plan().seed.unwrap_or(0);
     let mut candidates = Vec::new();
-    for NewWait { plan, index } in added_waits(bench.plan(), MARGIN).into_iter().chain(anchored_waits(bench))
-    {
+    for NewWait { plan, index } in added_waits(bench.plan(), MARGIN).into_iter().chain(anchored) {
         if bench.has_failure(&plan, own_seed)
             && let Some(wanted) = bench.arrivals(&plan, own_seed)
         {
@@ -126,7 +134,7 @@ fn added_waits(plan: &Scenario, wait: Micros) -> Vec<NewWait> {
 
 /// Returns copies in which one wait begins with a condition that becomes true during it. The wait of each ends when it
 /// did, or right after the condition.
-fn anchored_waits<C: Executor>(bench: &Bench<'_, C>) -> Vec<NewWait> {
+pub(super) fn anchored_waits<C: Executor>(bench: &Bench<'_, C>) -> Vec<NewWait> {
     let mut all = Vec::new();
     for (index, wait) in waits_of(bench.plan()) {
         // Conditions that become true together are equally good, and the first is the most readable.

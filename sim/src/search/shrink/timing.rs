@@ -3,7 +3,7 @@
 //! A failure that needs its seed usually needs a step to fall between two messages. `orderings` has the changes that
 //! can fix such an order. Each round takes the change with which the most seeds fail, until all do.
 
-use super::bench::{Bench, ROBUST, SLOW_SEEDS};
+use super::bench::{Bench, ROBUST, SLOW_SEEDS, failing_among};
 use super::order::SEEDS;
 use super::orderings::{self, MARGIN, with_wait};
 use super::waits::in_whole_millis;
@@ -29,11 +29,11 @@ pub(super) fn fix_order<C: Executor>(bench: &mut Bench<'_, C>) -> bool {
     let mut seeds = Vec::from_iter((0..ROBUST).chain(SLOW_SEEDS));
     seeds.extend(bench.seeds.iter().filter(|seed| (ROBUST..SEEDS).contains(seed)));
     while !bench.stopped {
-        bench.seeds = failing_among(bench, &seeds);
+        bench.seeds = failing_among(bench, PASS, &seeds);
         if seeds.iter().all(|seed| SLOW_SEEDS.contains(seed) || bench.seeds.contains(seed)) {
             // The further seeds of the final report are tested only once these all fail.
             let further = Vec::from_iter((ROBUST..SEEDS).filter(|seed| !seeds.contains(seed)));
-            let failing = failing_among(bench, &further);
+            let failing = failing_among(bench, PASS, &further);
             seeds.extend(further.into_iter().filter(|seed| !failing.contains(seed)).take(PROBED_SEEDS));
         }
         seeds.sort_by_key(|seed| bench.seeds.contains(seed));
@@ -41,11 +41,12 @@ pub(super) fn fix_order<C: Executor>(bench: &mut Bench<'_, C>) -> bool {
         if passing.is_empty() {
             break;
         }
-        let single = orderings::single_changes(bench, passing);
+        let anchored = orderings::anchored_waits(bench);
+        let single = orderings::single_changes(bench, passing, &anchored);
         if take_best(bench, &single, &seeds) {
             continue;
         }
-        let double = orderings::waits_with_holds(bench, passing);
+        let double = orderings::waits_with_holds(bench, passing, anchored);
         if !take_best(bench, &double, &seeds) {
             break;
         }
@@ -84,16 +85,6 @@ pub(super) fn wait_for_exits<C: Executor>(bench: &mut Bench<'_, C>) {
             bench.first(PASS, &[plan]);
         }
     }
-}
-
-/// Returns those of `seeds` with which the current scenario fails as it does with its own.
-fn failing_among<C: Executor>(bench: &mut Bench<'_, C>, seeds: &[u64]) -> Vec<u64> {
-    let case = bench.case();
-    let held = &*bench;
-    let results =
-        held.executor.all(seeds.len(), &|index| held.fails_from(&case, seeds[index], held.verdict()));
-    bench.count(PASS, seeds.len() as u64);
-    seeds.iter().zip(results).filter_map(|(seed, fails)| fails.then_some(*seed)).collect()
 }
 
 /// Returns a seed with which a candidate has the failure, if it has it with more than `to_beat` seeds. This costs one

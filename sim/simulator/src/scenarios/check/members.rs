@@ -1,7 +1,7 @@
 //! Validates the references to consumer groups and their members in steps and client entries.
 
+use super::mentions::any_group;
 use super::mentions::{self, partition_at};
-use super::mentions::{any_group, group_of};
 use crate::scenarios::cluster::ClientSpec;
 use crate::scenarios::limits::THREADS;
 use crate::scenarios::names::{ClientKind, Names};
@@ -50,7 +50,7 @@ pub fn any_consumer(names: &Names, name: &str, path: &Path) -> Result<(), Found>
 /// Checks that the consumer exists and has a `group.id`.
 pub fn in_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     any_consumer(names, name, path)?;
-    if group_of(names, name).is_none() {
+    if names.group_of(name).is_none() {
         let problem = Problem::new(format!("{name} is not in a consumer group"));
         return Err((
             path.clone(),
@@ -67,7 +67,7 @@ pub fn members(names: &Names, many: &Many<String>, path: &Path) -> Result<(), Fo
 
 /// Checks that the scenario uses the group `name`, and that it is not a share group.
 pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
-    if names.share_consumers.iter().any(|consumer| group_of(names, consumer) == Some(name)) {
+    if names.share_consumers.iter().any(|consumer| names.group_of(consumer) == Some(name)) {
         let problem =
             Problem::new(format!("`{name}` is a share group, but a consumer group is expected here"));
         return Err((path.clone(), problem.help("use the condition `share`")));

@@ -8,7 +8,7 @@ use crate::scenarios::problem::{Problem, list, near};
 use crate::scenarios::run::transforms::RESULT;
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
-use crate::scenarios::words::{Destination, Many, Partition, Role, Setting};
+use crate::scenarios::words::{Destination, Many, Partition, Role};
 use kafka::ids::{Topic, TopicPartition};
 
 /// The kinds of nodes that are valid targets for a step or condition in a scenario file.
@@ -266,15 +266,10 @@ pub(in crate::scenarios) fn link_end(names: &Names, end: &Role, path: &Path) -> 
     }
 }
 
-pub(in crate::scenarios) fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
-    let client = names.clients.iter().find(|client| client.name == consumer)?;
-    client.spec.settings.get("group.id").map(|Setting(group)| group.as_str())
-}
-
 /// Checks that the scenario uses the group `name`: a consumer belongs to the group, or a producer commits offsets for
 /// it.
 pub fn any_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
-    let groups = names.clients.iter().filter_map(|client| group_of(names, &client.name));
+    let groups = names.clients.iter().filter_map(|client| names.group_of(&client.name));
     let mut groups: Vec<&str> = groups.chain(names.groups.iter().map(String::as_str)).collect();
     groups.sort_unstable();
     groups.dedup();

@@ -463,6 +463,14 @@ impl Names {
         self.clients.iter().find(|client| client.name == name)
     }
 
+    /// Returns the `group.id` of a consumer.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn group_of(&self, consumer: &str) -> Option<&str> {
+        Some(&self.client(consumer)?.spec.settings.get("group.id")?.0)
+    }
+
     /// Returns whether the client with this name is a producer.
     ///
     /// Internal: not covered by the compatibility promise.

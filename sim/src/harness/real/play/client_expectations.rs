@@ -122,9 +122,8 @@ impl Player<'_> {
                 continue;
             }
             let mut unprocessed = Tally::default();
-            for partition in simulated.partitions().union(&reader.partitions()) {
-                unprocessed.generated += reader.unprocessed_in(*partition).len() as u64;
-            }
+            let partitions = &simulated.partitions() | &reader.partitions();
+            unprocessed.generated += reader.unprocessed_in(partitions.into_iter()).len() as u64;
             add(&mut assessment.pending, &unprocessed, &format!("not processed by {name}"));
         }
     }

@@ -3,7 +3,6 @@
 use super::player::Player;
 use super::traffic::prefix_of;
 use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, RecordKind};
-use crate::harness::history::processing::group_of;
 use crate::harness::real::running::clients::{Delivery, SendResult, Sent};
 use crate::harness::real::running::shares::{SharePartition, SharedRecord};
 use kafka::ids::TopicPartition;
@@ -81,7 +80,7 @@ impl Player<'_> {
             facts.shares.insert((group, partition), fates);
         }
         let readers = facts.consumers.iter().filter(|(_, consumed)| !consumed.reads.is_empty());
-        for group in BTreeSet::from_iter(readers.filter_map(|(name, _)| group_of(&self.ready.names, name))) {
+        for group in BTreeSet::from_iter(readers.filter_map(|(name, _)| self.ready.names.group_of(name))) {
             for (partition, offset) in self.cluster.offsets_of_group(group).unwrap_or_default() {
                 facts.committed.insert((group.to_owned(), partition), offset.0);
             }

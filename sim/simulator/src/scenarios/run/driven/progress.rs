@@ -4,7 +4,6 @@ use super::view::{DrivenView, without_path};
 use crate::base::groups::GroupView;
 use crate::observers::trace::layout::few;
 use crate::scenarios::check::members;
-use crate::scenarios::check::mentions::group_of;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::Path;
 use kafka::consumer::membership::Phase;
@@ -14,7 +13,7 @@ use kafka::ids::{NodeId, TopicPartition};
 impl DrivenView<'_> {
     /// Returns whether all records that the test has given to producers are sent, and a group has committed past them.
     pub fn has_caught_up(self, group: &str) -> Result<bool, Problem> {
-        let has_group = |client: &String| group_of(self.names, client) == Some(group);
+        let has_group = |client: &String| self.names.group_of(client) == Some(group);
         // An application may create its consumer later.
         if self.applications.is_none() || self.names.share_consumers.iter().any(has_group) {
             members::group(self.names, group, &Path::default()).map_err(without_path)?;
