@@ -45,7 +45,7 @@ impl ReassignPartitions {
         ReassignPartitions { targets: Arc::new(targets), stage: Stage::Begin }
     }
 
-    /// Returns the command for the admin API, if `outcome` shows a running reassignment and the tool then uses that API.
+    /// Returns the command for the admin API, if `outcome` shows a running reassignment and the tool then uses it.
     pub fn for_admin_api(&self, outcome: &Outcome, era: &Era) -> Option<NodeCommand> {
         let falls_back = era.rules.reassignment_tool.falls_back_to_admin_api(era.release);
         if falls_back && matches!(self.stage, Stage::UnderWay) && found(outcome.clone()) {

@@ -21,6 +21,14 @@ rule! {
 }
 
 impl ReassignmentTool {
+    /// Returns the tool that writes a znode, and that `falls_back` to the admin API or not.
+    ///
+    /// Internal: not covered by the compatibility promise.
+    #[doc(hidden)]
+    pub fn with_znode(falls_back: bool) -> ReassignmentTool {
+        if falls_back { ReassignmentTool::ZnodeThenApi } else { ReassignmentTool::Znode }
+    }
+
     /// Returns whether the tool sends a request to the controller.
     pub fn uses_admin_api(self) -> bool {
         self == ReassignmentTool::AdminApi

@@ -127,21 +127,21 @@ fn reassigns(step: &Step) -> bool {
     matches!(step, Step::Reassign(_) | Step::Throttle(_) | Step::MoveLeaders(_) | Step::DrainBroker(_))
 }
 
-/// Returns the tool with which the steps of a file reassign partitions before format 3.
+/// Returns whether a `reassign` of a file before format 3 may replace a running reassignment.
 ///
-/// That tool refused a second reassignment even in releases that accept one, which was wrong. A refusal of a plain
-/// `reassign` ended the run, so the correction changes no run that completed. In other steps, a run could go on after a
-/// refusal, and so their files keep it.
-fn earlier_reassignment_tool(steps: &[Step]) -> ReassignmentTool {
+/// Trial used to refuse that even in releases that accept it, which was wrong. A refusal of a plain `reassign` ended
+/// the run, so the correction changes no run that completed. A run could go on after the refusal of any other step, so
+/// a file with such a step keeps the refusal.
+fn may_replace_reassignments(steps: &[Step]) -> bool {
     let mut plain_steps = 0;
     for step in steps {
         if matches!(step, Step::Reassign(_)) {
             plain_steps += 1;
         } else if has_step(std::slice::from_ref(step), reassigns) {
-            return ReassignmentTool::Znode;
+            return false;
         }
     }
-    if plain_steps > 1 { ReassignmentTool::ZnodeThenApi } else { ReassignmentTool::Znode }
+    plain_steps > 1
 }
 
 /// Lets reassignments with ZooKeeper use the znode, as before format 3. Returns whether the scenario has changed.
@@ -151,7 +151,7 @@ pub fn reassign_through_znode(scenario: &mut Scenario) -> bool {
         && scenario.cluster.controller == ControllerKind::ZooKeeper
         && !scenario.rules.names().any(|name| name.eq_ignore_ascii_case(ReassignmentTool::NAME));
     if is_needed {
-        let tool = earlier_reassignment_tool(&scenario.steps);
+        let tool = ReassignmentTool::with_znode(may_replace_reassignments(&scenario.steps));
         scenario.rules.put(ReassignmentTool::NAME, tool.to_string());
     }
     is_needed
