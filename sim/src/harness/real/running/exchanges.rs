@@ -43,8 +43,7 @@ impl RealCluster<'_> {
                 let start =
                     stored.or_else(|| self.reset_offset(&group, topic, number, response.to)).unwrap_or(0);
                 let shared = self.shares.entry(key).or_insert_with(|| SharePartition::new(start));
-                shared.start = start;
-                shared.skip_finished();
+                shared.on_read(start, result);
             } else if let (Some(shared), Some(written)) =
                 (self.shares.get_mut(&key), asked.get(&(topic, number)))
             {

@@ -3,7 +3,8 @@
 use crate::harness::history::facts::RecordKind;
 use kafka::wire::peer::Struct;
 use simulator::observers::checkers::accounts::share_fates::Fate;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 // The delivery states of KIP-932 in which a record is finished.
 const ACKNOWLEDGED: i8 = 2;
@@ -15,6 +16,8 @@ pub(crate) struct SharePartition {
     pub start: i64,
     /// The final delivery state of each finished offset.
     finished: BTreeMap<i64, i8>,
+    /// The offsets that the stored state has as finished. A new initialization erases them.
+    stored_as_finished: BTreeSet<i64>,
 }
 
 /// What is known of a record besides its delivery state.
@@ -28,33 +31,51 @@ pub(crate) struct SharedRecord {
 
 impl SharePartition {
     pub(super) fn new(start: i64) -> SharePartition {
-        SharePartition { first_start: start, start, finished: BTreeMap::new() }
+        SharePartition {
+            first_start: start,
+            start,
+            finished: BTreeMap::new(),
+            stored_as_finished: BTreeSet::new(),
+        }
+    }
+
+    /// Takes a partition of a ReadShareGroupState response, with which a leader begins at `start`.
+    pub(super) fn on_read(&mut self, start: i64, read: &Struct) {
+        self.start = start;
+        self.stored_as_finished.clear();
+        self.take_batches(read);
     }
 
     /// Takes a partition of a WriteShareGroupState request that has succeeded.
     pub(super) fn on_write(&mut self, written: &Struct) {
         self.start = self.start.max(written.i64("StartOffset"));
-        for batch in written.structs("StateBatches") {
-            let state = batch.i8("DeliveryState");
-            if state == ACKNOWLEDGED || state == ARCHIVED {
-                self.finished.extend(
-                    (batch.i64("FirstOffset")..=batch.i64("LastOffset")).map(|offset| (offset, state)),
-                );
-            }
-        }
-        self.skip_finished();
+        self.take_batches(written);
     }
 
-    /// A leader moves its start offset past finished records at once, but stores it only with its next write.
-    pub(super) fn skip_finished(&mut self) {
-        while self.finished.contains_key(&self.start) {
+    fn take_batches(&mut self, partition: &Struct) {
+        for batch in partition.structs("StateBatches") {
+            self.take_batch(batch.i64("FirstOffset")..=batch.i64("LastOffset"), batch.i8("DeliveryState"));
+        }
+        // A leader moves its start offset past finished records at once, but stores it only with its next write.
+        while self.stored_as_finished.contains(&self.start) {
             self.start += 1;
+        }
+    }
+
+    fn take_batch(&mut self, offsets: RangeInclusive<i64>, state: i8) {
+        if state != ACKNOWLEDGED && state != ARCHIVED {
+            return;
+        }
+        for offset in offsets {
+            self.finished.insert(offset, state);
+            self.stored_as_finished.insert(offset);
         }
     }
 
     pub fn fate(&self, record: &SharedRecord) -> Fate {
         match self.finished.get(&record.offset) {
-            _ if record.offset < self.first_start => Fate::BeforeStart,
+            // A later leader can begin below the first start offset, and deliver those records.
+            None if record.offset < self.first_start => Fate::BeforeStart,
             _ if record.kind == RecordKind::Aborted => Fate::Aborted,
             Some(&ACKNOWLEDGED) => Fate::Accepted,
             Some(_) if record.is_rejected => Fate::Rejected,
@@ -63,5 +84,24 @@ impl SharePartition {
             None if record.offset < self.start => Fate::Skipped,
             None => Fate::Unfinished,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_record_below_the_first_start_counts_once_it_is_accepted() {
+        let record = |offset| SharedRecord {
+            offset,
+            kind: RecordKind::Visible,
+            is_rejected: false,
+            is_deleted: false,
+        };
+        let mut shared = SharePartition::new(2);
+        shared.take_batch(1..=2, ACKNOWLEDGED);
+        let fates = [0, 1, 2, 3].map(|offset| shared.fate(&record(offset)));
+        assert_eq!(fates, [Fate::BeforeStart, Fate::Accepted, Fate::Accepted, Fate::Unfinished]);
     }
 }
