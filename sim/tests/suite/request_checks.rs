@@ -21,7 +21,8 @@ use trial::trace::Zoom;
 pub fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
     let verdicts: serde_json::Map<_, _> =
         releases.iter().map(|it| ((*it).to_owned(), json!("holds"))).collect();
-    let file = json!({ "title": "a case", "cluster": cluster, "steps": steps, "verdicts": verdicts });
+    let file =
+        json!({ "format": 3, "title": "a case", "cluster": cluster, "steps": steps, "verdicts": verdicts });
     let text = serde_json::to_string_pretty(&file).expect("JSON");
     let ready = parse(Source::of("case", &text)).and_then(|parsed| validate(parsed, None, &[]));
     let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));

@@ -4,7 +4,7 @@
 //! `control` replaces a few values, each named by a JSON pointer, and the scenario must then print none.
 
 use crate::folder::Folder;
-use crate::pages;
+use crate::{pages, size};
 use kafka::simplification::Simplification;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -95,7 +95,8 @@ fn the_incidents_of_trial_new_have_no_such_note_except_for_a_healed_link() {
     for incident in incidents {
         let folder = Folder::with(&[]);
         let racks = if incident == "rack-failure" { "--racks 3" } else { "" };
-        folder.trial(&format!("new s.json --incident {incident} {racks}")).says(0, &[]);
+        let rate = if size::is_full() { "" } else { "--rate 10" };
+        folder.trial(&format!("new s.json --incident {incident} {racks} {rate}")).says(0, &[]);
         let mut names = affecting(&folder);
         names.retain(|name| incident != "network-cut" || name != "delivery-after-heal");
         assert_eq!(names, [""; 0], "{incident}");

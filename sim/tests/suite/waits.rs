@@ -136,7 +136,7 @@ fn time_of_cause(case: &Value, options: &str) -> (u64, Option<String>) {
 #[test]
 fn the_named_setting_decides_how_long_its_part_lasts() {
     let cases: Vec<Value> = serde_json::from_str(&pages::read(CASES)).unwrap();
-    for case in &cases {
+    for case in size::sample(&cases, 2) {
         let (before, setting) = time_of_cause(case, "");
         let setting = setting.unwrap_or_else(|| panic!("{case} has no such part"));
         let changed = case["set"].as_str().unwrap();

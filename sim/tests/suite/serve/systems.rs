@@ -1,6 +1,7 @@
 //! Tests `trial test --system` from outside. Most systems here consist of the programs in `system.py`.
 
 use super::services::{Ran, trial};
+use crate::size;
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
@@ -121,7 +122,7 @@ fn a_failure_names_the_exchange_that_mattered() {
             ["never reached gateway", "but gets a 503"],
         ),
     ];
-    for (mode, fault, parts) in cases {
+    for (mode, fault, parts) in size::sample(cases, 2) {
         tested(SYSTEM, mode, &format!(", {fault}")).has(1, &parts);
     }
     let dual_write = SYSTEM.replace("posts:gateway:exactly-once", "rows:gateway:at-least-once");
