@@ -8,6 +8,7 @@ mod boot;
 mod client_expectations;
 mod client_faults;
 mod conditions;
+mod deletions;
 mod faults;
 mod lists;
 mod operator;

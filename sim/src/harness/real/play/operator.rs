@@ -1,9 +1,10 @@
 //! The admin steps, as commands for the operator's driver. As in the simulation, most tools that have had the option
 //! `--zookeeper` write znodes if the cluster has them.
 
+use super::deletions::{is_covered, still_lost};
 use super::player::{BackgroundCommand, DRIVER_PATIENCE, Player, Stop, not_reached};
 use crate::harness::real::layout::{NodeKind, OPERATOR, ZOOKEEPER_PORT, address, bootstrap_servers};
-use crate::harness::real::running::clients::{Returned, SendResult, Sent};
+use crate::harness::real::running::clients::Returned;
 use crate::harness::real::settings::checked_value;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::metadata::features;
@@ -266,14 +267,7 @@ impl Player<'_> {
     }
 
     fn delete_records(&mut self, delete: &DeleteRecords, refused: Option<String>) -> Result<(), Stop> {
-        // As in Trial's audit, a deletion covers every record at its offsets, except for one that was written at an
-        // offset of an earlier deletion, and is lost already.
-        let sent = &self.cluster.clients.sent;
-        let offset_of = |sent: &Sent| if let SendResult::Acked(offset) = sent.result { offset } else { None };
-        let earlier = sent.iter().filter(|sent| sent.is_deleted && sent.partition == delete.of.0);
-        let last_deleted = earlier.filter_map(offset_of).max();
-        let mut lost = self.lost_records();
-        lost.retain(|id| offset_of(&sent[*id]) <= last_deleted);
+        let lost = still_lost(&self.cluster.clients.sent, self.lost_records(), delete);
         let is_deleted = refused.is_none();
         self.request(
             json!({ "do": "delete_records", "partition": delete.of, "before": delete.before }),
@@ -281,11 +275,8 @@ impl Player<'_> {
         )?;
         let delete = delete.clone();
         self.then(move |player| {
-            let is_below = |offset| delete.before == -1 || offset < delete.before;
             for (id, sent) in player.cluster.clients.sent.iter_mut().enumerate() {
-                let is_hit = matches!(sent.result, SendResult::Acked(Some(offset)) if is_below(offset));
-                sent.is_deleted |=
-                    is_deleted && is_hit && sent.partition == delete.of.0 && !lost.contains(&id);
+                sent.is_deleted |= is_deleted && is_covered(sent, &delete) && !lost.contains(&id);
             }
             Ok(())
         });
