@@ -163,7 +163,7 @@ def measure(program: Path, arguments: argparse.Namespace) -> None:
         surveys = dict(zip(profiles, pool.map(lambda profile: survey(program, profile), profiles), strict=True))
         known = list(surveys[profiles[0]])
         for name in set(arguments.checks) - set(known):
-            raise SystemExit(f"error: there is no safety check `{name}`; docs/reference/safety-checks.md lists them")
+            raise SystemExit(f"error: there is no safety check `{name}`; sim/lab/safety-checks.md lists them")
         checks = arguments.checks or drawn(known, arguments.seed, arguments.count)
 
         def result_of(check: str) -> Result:

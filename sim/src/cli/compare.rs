@@ -28,7 +28,7 @@ If a step has a race condition, Trial makes it end as it did in the real cluster
 If a recording needs a Kafka feature that Trial does not simulate, it is counted but not replayed.
 A .jsonl file is another kind of recording: retention and compaction tests that were run on Kafka's own log \
 classes.
-docs/internals/recordings.md describes the format of recordings, and what is compared.
+sim/lab/recordings.md describes the format of recordings, and what is compared.
 Exit codes: 0 the simulation matches all recordings, 1 a recording differs or needs a feature that is not \
 simulated, 2 bad input.")]
 pub struct CompareArguments {

@@ -150,6 +150,11 @@ fn teach_a_failover() {
 }
 
 #[test]
+fn why() {
+    follow("docs/topics/why.md");
+}
+
+#[test]
 fn report() {
     follow("docs/guides/report.md");
 }

@@ -171,10 +171,9 @@ The table has the number of blind trials until the first failure, from `trial mu
         planted.trim_end()
     );
     let introduction = "Trial's searches find known bugs of Kafka without being directed to them. This page shows how \
-        soon, by [these methods](../internals/search.md#how-well-it-finds-bugs).";
+        soon, by [these methods](search-quality.md).";
     let text = format!("# The bug catalogue\n\n{introduction}\n\n{}", pages::with_contents(&body));
-    pages::whole("docs/reference/bug-catalogue.md", &text, "suite page")
-        .unwrap_or_else(|why| panic!("{why}"));
+    pages::whole("sim/lab/bug-catalogue.md", &text, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }
 
 fn museum(arguments: &[&str], file: &Path) -> Output {

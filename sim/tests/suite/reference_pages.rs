@@ -41,7 +41,7 @@ fn releases(ranges: &[ReleaseRange]) -> String {
 }
 
 /// Returns the path, relative to `docs/reference/`, of the page that lists how Kafka releases differ in the area
-/// `subject`. Planted bugs are listed in `docs/reference/bug-catalogue.md` instead.
+/// `subject`. Planted bugs are listed in `sim/lab/bug-catalogue.md` instead.
 fn rules_page(subject: Subject) -> Option<String> {
     let name = match subject {
         Subject::Copying => "replication",
@@ -124,9 +124,9 @@ fn the_rules_pages_list_every_rule() {
 const LEFT_OUT_INTRODUCTION: &str = "\
 # Fixes that are not modelled
 
-Kafka has fixed more bugs in brokers, controllers and the KRaft quorum than [the rules](rules.md) model. This page lists
-the fixes since 3.3.1 that make no difference in Trial, grouped by reason. They are the rows of `src/fixes/brokers.tsv`
-that give a reason.
+Kafka has fixed more bugs in brokers, controllers and the KRaft quorum than [the rules](../../docs/reference/rules.md)
+model. This page lists the fixes since 3.3.1 that make no difference in Trial, grouped by reason. They are the rows of
+`src/fixes/brokers.tsv` that give a reason.
 ";
 
 #[test]
@@ -141,7 +141,7 @@ fn the_left_out_page_lists_every_fix_that_is_not_modelled() {
         );
     }
     let text = format!("{LEFT_OUT_INTRODUCTION}\n{}", pages::with_contents(&body));
-    assert_current(pages::whole("docs/reference/unmodelled-fixes.md", &text, TEST));
+    assert_current(pages::whole("sim/lab/unmodelled-fixes.md", &text, TEST));
 }
 
 /// Escapes text for a cell of a Markdown table.

@@ -169,6 +169,5 @@ fn the_page_of_safety_checks_lists_every_check() {
         body += &format!("| `{name}` | {} | {decides} |\n", check.description());
     }
     let text = format!("{INTRODUCTION}\n{}", pages::with_contents(&body));
-    pages::whole("docs/reference/safety-checks.md", &text, "suite page")
-        .unwrap_or_else(|why| panic!("{why}"));
+    pages::whole("sim/lab/safety-checks.md", &text, "suite page").unwrap_or_else(|why| panic!("{why}"));
 }

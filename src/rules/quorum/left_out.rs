@@ -1,5 +1,5 @@
 //! The broker and controller fixes from releases with KRaft that Trial does not model. This is a view of
-//! [`crate::fixes`], grouped by reason. `docs/reference/unmodelled-fixes.md` lists them.
+//! [`crate::fixes`], grouped by reason. `sim/lab/unmodelled-fixes.md` lists them.
 
 use crate::era::{Era, Release};
 use crate::fixes::{Fix, Here, Side, WhyNot};

@@ -35,7 +35,7 @@ impl Museum<'_> {
         text += &paragraph(&self.planted_in_short());
         text + &paragraph(
             "`found` counts the bugs of Kafka that these blind trials have named as the cause of a failure. Longer and \
-             guided searches find more: see docs/reference/bug-catalogue.md. `trial museum --all` lists each bug \
+             guided searches find more: see sim/lab/bug-catalogue.md. `trial museum --all` lists each bug \
              and each release.",
         )
     }

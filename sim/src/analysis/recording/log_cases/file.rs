@@ -146,6 +146,6 @@ fn not_a_case(source: &Source, subject: Subject, line: usize, reason: &str) -> P
     let (file, subject) = (&source.name, subject.names().0);
     Problem::new(format!("{file}:{line}: not a valid {subject} test case: {reason}")).help(format!(
         "each line must be a JSON object with one recorded {subject} test; \
-         docs/internals/recordings.md describes the format"
+         sim/lab/recordings.md describes the format"
     ))
 }

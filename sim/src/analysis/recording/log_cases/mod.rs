@@ -4,7 +4,7 @@
 //! A test case is a sequence of operations on one log: appends, clock changes, retention checks and rounds of
 //! compaction. The replay runs no broker, but calls the same functions of `kafka::log` that a simulated broker calls.
 //! Files named `quota-*` and `wheel-*` instead hold test cases of quotas and of the timing wheel.
-//! `docs/internals/recordings.md` describes the file format.
+//! `sim/lab/recordings.md` describes the file format.
 
 mod case;
 mod file;
