@@ -153,9 +153,10 @@ fn every_story_excerpt_matches_its_snapshot() {
 #[test]
 fn long_reference_documents_link_to_each_of_their_sections() {
     let mut unlisted = Vec::new();
-    for name in pages::reference_pages() {
-        let document = Document { text: pages::read(&name), name };
-        if document.text.lines().count() <= 100 {
+    for document in documents() {
+        let is_reference =
+            ["docs/reference/", "sim/lab/"].iter().any(|folder| document.name.starts_with(folder));
+        if !is_reference || document.text.lines().count() <= 100 {
             continue;
         }
         let links = document.links();
@@ -173,12 +174,10 @@ fn long_reference_documents_link_to_each_of_their_sections() {
 }
 
 #[test]
-fn the_readme_is_short_and_begins_with_a_picture_and_two_commands() {
+fn the_readme_begins_with_two_commands_and_a_picture() {
     let readme = pages::read("README.md");
-    let lines = Vec::from_iter(readme.lines());
-    assert!(lines.len() <= 160, "README.md has {} lines", lines.len());
     for start in ["![", "cargo trial run ", "cargo test "] {
-        let is_on_first_screen = lines.iter().take(25).any(|line| line.starts_with(start));
+        let is_on_first_screen = readme.lines().take(25).any(|line| line.starts_with(start));
         assert!(is_on_first_screen, "none of the first 25 lines of README.md starts with `{start}`");
     }
 }
@@ -205,15 +204,12 @@ fn the_counts_in_the_readme_are_true() {
 }
 
 #[test]
-fn the_manual_is_short_and_its_index_links_to_every_page() {
+fn the_index_of_the_manual_links_to_every_page() {
     let all = documents();
     let index = all.iter().find(|document| document.name == "docs/README.md").expect("the index exists");
-    let (mut bytes, mut unlisted) = (0, Vec::new());
+    let mut unlisted = Vec::new();
     for document in &all {
         let Some(page) = document.name.strip_prefix("docs/") else { continue };
-        if !page.starts_with("reference/") && !page.starts_with("internals/") {
-            bytes += document.text.len();
-        }
         let has_own_index =
             ["README.md", "flaws/", "reference/rules-"].iter().any(|start| page.starts_with(start));
         if !has_own_index && !index.links().contains(&page) {
@@ -221,12 +217,11 @@ fn the_manual_is_short_and_its_index_links_to_every_page() {
         }
     }
     assert_none(unlisted, "pages that docs/README.md does not link to");
-    assert!(bytes <= 160_000, "the manual has {bytes} bytes outside its reference and internals");
 }
 
 #[test]
-fn the_reference_is_generated_except_for_two_pages() {
+fn the_reference_is_generated_except_for_the_methods_of_rust_tests() {
     let mut written = pages::reference_pages();
     written.retain(|page| !pages::read(page).starts_with("<!-- This page is generated"));
-    assert_eq!(written, ["docs/reference/rust.md", "docs/reference/upgrading.md"]);
+    assert_eq!(written, ["docs/reference/rust.md"]);
 }

@@ -478,10 +478,6 @@ fn the_cargo_commands_of_the_readme_exist() {
         if let Some(arguments) = command.strip_prefix("cargo trial ") {
             assert!(pages::read(".cargo/config.toml").contains("\ntrial = \"run --profile quick --\"\n"));
             assert!(pages::read("Cargo.toml").contains("\n[profile.quick]\n"));
-            // `play` runs until it is stopped, and sim/page/check/play.test.js does that.
-            if arguments == "play" {
-                continue;
-            }
             let story = output_of(&format!("trial {arguments}"), pages::root());
             assert!(story.contains("\nverdict: "), "`{command}` prints no story:\n{story}");
         } else if command.starts_with("cargo test ") {

@@ -59,10 +59,11 @@ fn a_word_is_found_in_prose_but_not_in_a_name() {
 #[test]
 fn documents_and_scenario_files_have_no_replaced_word() {
     let mut texts = Vec::new();
-    for page in ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "SECURITY.md"] {
+    for page in ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"] {
         texts.push((page.to_owned(), pages::read(page)));
     }
     texts.extend(files("docs", "md"));
+    texts.extend(files("sim/lab", "md"));
     texts.extend(files("scenarios", "json"));
     texts.extend(files("sim/examples/scenarios", "json"));
     nothing(texts.iter().flat_map(|(name, text)| findings(name, text)).collect(), ADVICE);
