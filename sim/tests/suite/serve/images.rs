@@ -3,23 +3,28 @@
 use super::services::{CLUSTER, Ran, trial_with};
 use ring::digest::{SHA256, digest};
 use serde_json::json;
-use std::path::Path;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-fn append(archive: &mut tar::Builder<Vec<u8>>, path: &str, content: &[u8]) {
+fn append(archive: &mut tar::Builder<Vec<u8>>, path: impl AsRef<Path>, content: &[u8]) {
     let mut header = tar::Header::new_gnu();
     header.set_size(content.len() as u64);
     header.set_mode(0o755);
-    archive.append_data(&mut header, path.trim_start_matches('/'), content).unwrap();
+    archive.append_data(&mut header, path, content).unwrap();
 }
 
-fn layer() -> Vec<u8> {
+fn libraries() -> BTreeSet<PathBuf> {
     let listed = Command::new("ldd").arg("/bin/sh").arg(std::env::current_exe().unwrap()).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
-    let libraries = listed.split_whitespace().filter(|word| word.starts_with('/') && !word.ends_with(':'));
+    let paths = listed.split_whitespace().filter(|word| word.starts_with('/') && !word.ends_with(':'));
+    paths.map(PathBuf::from).collect()
+}
+
+fn layer(libraries: &BTreeSet<PathBuf>) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
-    for path in std::collections::BTreeSet::from_iter(libraries.chain(["/bin/sh"])) {
-        append(&mut archive, path, &std::fs::read(path).unwrap());
+    for path in libraries.iter().map(PathBuf::as_path).chain([Path::new("/bin/sh")]) {
+        append(&mut archive, path.strip_prefix("/").unwrap(), &std::fs::read(path).unwrap());
     }
     append(&mut archive, "etc/passwd", b"billing:x:1234:1234::/home/billing:/bin/sh\n");
     append(&mut archive, "app/version", b"1\n");
@@ -28,13 +33,17 @@ fn layer() -> Vec<u8> {
 
 /// Writes `image.tar` as `docker save` would.
 fn save_image(folder: &Path) {
-    let layer = layer();
+    let libraries = libraries();
+    let layer = layer(&libraries);
+    // The image has no ld.so.cache, so its loader would miss a library in a folder such as the compiler's.
+    let folders = std::env::join_paths(libraries.iter().filter_map(|library| library.parent())).unwrap();
+    let variables = ["COLOR=blue".to_owned(), format!("LD_LIBRARY_PATH={}", folders.display())];
     let hash = String::from_iter(digest(&SHA256, &layer).as_ref().iter().map(|byte| format!("{byte:02x}")));
     let config = json!({
         "os": "linux",
         "architecture": if cfg!(target_arch = "x86_64") { "amd64" } else { "arm64" },
         "rootfs": {"type": "layers", "diff_ids": [format!("sha256:{hash}")]},
-        "config": {"User": "billing", "WorkingDir": "/app", "Env": ["COLOR=blue"], "Entrypoint": ["sh", "-ec"]},
+        "config": {"User": "billing", "WorkingDir": "/app", "Env": variables, "Entrypoint": ["sh", "-ec"]},
     });
     let manifest = json!([{"Config": "config.json", "RepoTags": ["billing:1"], "Layers": ["layer.tar"]}]);
     let mut archive = tar::Builder::new(Vec::new());
