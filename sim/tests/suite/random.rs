@@ -1,7 +1,7 @@
 //! The seeded choices of the tests that generate scenario files.
 
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 
 pub struct Random(ChaCha8Rng);
 

@@ -3,7 +3,7 @@
 use crate::wire::schema::{Field, Kind};
 use crate::wire::value::{Struct, Value};
 use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 
 /// A source of random choices that its seed determines.
 pub struct Random(ChaCha8Rng);

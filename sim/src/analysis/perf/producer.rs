@@ -15,7 +15,7 @@ use kafka::node::{Effect, Env, Input, Node};
 use kafka::producer::Producer;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 use simulator::base::nodes::ProcessInput;
 use std::collections::BTreeMap;
 

@@ -57,7 +57,7 @@ fn allowed(line: &str) -> String {
 }
 
 fn xml(name: &str, cases: &[JunitCase], summary: &[String]) -> std::io::Result<Vec<u8>> {
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
+    let mut writer = Writer::new_with_indent(Vec::new(), ' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let count = |status| cases.iter().filter(|case| case.status == status).count().to_string();
     let totals = [

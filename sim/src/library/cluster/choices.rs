@@ -4,7 +4,7 @@
 
 use crate::library::seeds::variable;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 use simulator::scenarios::problem::Problem;
 use std::fmt;
 

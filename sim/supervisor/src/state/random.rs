@@ -3,7 +3,7 @@
 
 use crate::state::ContainerId;
 use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{RngCore, SeedableRng};
+use rand_chacha::rand_core::{Rng, SeedableRng};
 
 /// The seed of one group or process.
 #[derive(Copy, Clone)]

@@ -5,7 +5,7 @@ use kafka::node::Purpose;
 use kafka::phases::Periodic;
 use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 use simulator::engine::schedule::chacha::{WORDS, chacha8};
 use simulator::engine::schedule::entropy::{Domain, Entropy, WORD_BITS, mix, up_to};
 

@@ -7,7 +7,7 @@
 
 use crate::engine::schedule::entropy::{mix, up_to};
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 use std::cell::Cell;
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -8,7 +8,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::{Rng, SeedableRng};
 use simulator::base::spec::NetworkSpec;
 use simulator::engine::net::rules::Effects;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -300,7 +300,7 @@ impl Network {
             && self.end(id).backlog.front().is_some_and(|first| first.held_by.is_none())
         {
             let Waiting { packet, delay, .. } = self.end(id).backlog.pop_front().expect("a packet waits");
-            let draw = self.jitter.as_mut().map_or(0, RngCore::next_u64);
+            let draw = self.jitter.as_mut().map_or(0, Rng::next_u64);
             let link = self.link(node, to);
             link.free_at = link.free_at.max(now);
             if let (Packet::Frame(frame), Some(rate)) = (&packet, link.shape.bytes_per_second) {
