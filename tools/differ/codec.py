@@ -13,7 +13,7 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
-Struct = dict[str, Any]
+type Struct = dict[str, Any]
 
 NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d"}
 NO_UUID = "0" * 32

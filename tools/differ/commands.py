@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from codec import Codec, Struct
 from family_admin import Configs, Operators, Topics
@@ -30,7 +30,6 @@ NEWER_FAMILIES, FIRST_NEWER_SEED = [ConsumerGroups, MixedGroups], 1000
 # From this seed on, the cluster must require SASL and have an authorizer.
 FIRST_SECURITY_SEED = 2000
 ABSENT = "absent"
-Result = TypeVar("Result")
 
 
 @dataclass
@@ -104,7 +103,7 @@ def family_of(seed: int, cluster: Cluster) -> type[Script]:
     return Transactions if family is Transactions2 and cluster.versions["EndTxn"][1] < 5 else family
 
 
-def run_all(cluster: Cluster, seeds: list[int], jobs: int, run: Callable[[int], Result]) -> list[Result]:
+def run_all[Result](cluster: Cluster, seeds: list[int], jobs: int, run: Callable[[int], Result]) -> list[Result]:
     """Runs the sequences, and returns their results in the order of `seeds`.
 
     Before 4.0, deleting any topic deletes every group that has neither members nor offsets. With ZooKeeper, no sequence

@@ -3,13 +3,11 @@
 import random
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from codec import Struct
 from session import Session, Stuck
 from symbols import PREFIX, UNKNOWN_TOPIC_ID
-
-Choice = TypeVar("Choice")
 
 # With ZooKeeper, only the broker that is the controller handles these.
 CONTROLLER_APIS = """CreateTopics DeleteTopics CreatePartitions ElectLeaders AlterPartitionReassignments
@@ -61,13 +59,13 @@ class Script:
     def chance(self, probability: float) -> bool:
         return self.random.random() < probability
 
-    def pick(self, *choices: Choice) -> Choice:
+    def pick[Choice](self, *choices: Choice) -> Choice:
         return self.random.choice(choices)
 
     def some(self, choices: Any, most: int = 2) -> list[Any]:
         return self.random.sample(list(choices), self.random.randint(1, min(most, len(choices))))
 
-    def mostly(self, usual: Choice, *unusual: Choice, rate: float = 0.05) -> Choice:
+    def mostly[Choice](self, usual: Choice, *unusual: Choice, rate: float = 0.05) -> Choice:
         return self.pick(*unusual) if self.chance(rate) else usual
 
     def repeat(self, count: int, weights: dict[Callable[[], Any], int]) -> None:

@@ -78,10 +78,10 @@ class Brokers:
         own = {"node.id": node, "log.dirs": self.folder / f"data-{node}", "controller.quorum.voters": voters}
         self.write(str(node), settings | own)
 
-    def write(self, name: str, properties: "dict[str, object] | dict[str, str]") -> None:
+    def write(self, name: str, properties: dict[str, object] | dict[str, str]) -> None:
         (self.folder / f"{name}.properties").write_text("".join(f"{k}={v}\n" for k, v in properties.items()))
 
-    def java(self, node: int, *arguments: str) -> "subprocess.Popen[bytes]":
+    def java(self, node: int, *arguments: str) -> subprocess.Popen[bytes]:
         command = [*JAVA, "-Dlog4j2.configurationFile=logging.properties", "-cp", f"{self.jars}/*", *arguments]
         with (self.folder / f"{node}.log").open("ab") as log:
             return subprocess.Popen([*command, f"{node}.properties"], cwd=self.folder, stdout=log, stderr=log)

@@ -44,7 +44,7 @@ SEARCHES = [
 ]
 
 # The number of executions of each line, by file.
-Counts = dict[str, dict[int, int]]
+type Counts = dict[str, dict[int, int]]
 
 
 def llvm_tool(name: str) -> Path:

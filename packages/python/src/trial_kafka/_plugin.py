@@ -9,7 +9,7 @@ from _pytest.runner import runtestprotocol
 from ._cluster import Cluster, Options, serve_arguments
 from ._server import TrialError
 
-Clusters = dict[tuple[str, ...], Cluster]
+type Clusters = dict[tuple[str, ...], Cluster]
 CLUSTER = pytest.StashKey[Cluster]()
 # Whether the test function has returned. A test that failed or was skipped keeps that result.
 RETURNED = pytest.StashKey[bool]()
@@ -69,7 +69,7 @@ def pytest_runtest_makereport(
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None]:
     """Checks the verdict of a test whose reports were not held back. Pytest shows a failure here as an error."""
     yield
     if HELD_BACK not in item.stash:
