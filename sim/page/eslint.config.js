@@ -4,6 +4,17 @@
 import js from "@eslint/js";
 import globals from "globals";
 
+/** `trial view` joins the modules into one script, and removes their imports line by line. */
+const importOnOneLine = {
+  create: (context) => ({
+    ImportDeclaration(node) {
+      if (node.loc.start.line !== node.loc.end.line) {
+        context.report({ node, message: "Split this into imports that each fit on one line." });
+      }
+    },
+  }),
+};
+
 export default [
   js.configs.recommended,
   {
@@ -12,6 +23,7 @@ export default [
       eqeqeq: "error",
       "prefer-const": "error",
       "no-var": "error",
+      "max-lines": ["error", 700],
       "no-eval": "error",
       "no-implied-eval": "error",
       "no-restricted-properties": [
@@ -23,5 +35,6 @@ export default [
       ],
     },
   },
+  { files: ["*.js"], plugins: { page: { rules: { "import-on-one-line": importOnOneLine } } }, rules: { "page/import-on-one-line": "error" } },
   { files: ["check/**", "site/build.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

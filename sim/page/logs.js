@@ -2,7 +2,8 @@
 
 import { after } from "./run.js";
 import { few, grouped, h } from "./dom.js";
-import { acknowledged, copiesOf, isAbortedByApplication, isCleanup, isRemoved, isUnnamed, keysOf, lacking, outcomes, REMOVALS, stored } from "./records.js";
+import { acknowledged, copiesOf, keysOf, lacking, outcomes, REMOVALS, stored } from "./records.js";
+import { isAbortedByApplication, isCleanup, isRemoved, isUnnamed } from "./records.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Partition} Partition */

@@ -5,12 +5,11 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { fileURLToPath } from "node:url";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
 
 /** The root directory of the repository. */
-export const root = fileURLToPath(new URL("../../../", import.meta.url));
+export const root = join(import.meta.dirname, "../../..");
 const command = process.env["TRIAL"] ?? join(root, "target/debug/trial");
 /** Chromium flags that disable the GPU and the browser's own network traffic. */
 const QUIET = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];

@@ -5,13 +5,12 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { pages } from "./pages.js";
 import { Trial } from "./trial.js";
 
-const own = fileURLToPath(new URL(".", import.meta.url));
+const own = import.meta.dirname;
 const root = join(own, "../../..");
 const site = resolve(process.argv[2] ?? join(root, "target/site"));
 /** The marker file that identifies a folder as a generated site, which the build may delete and replace. */
