@@ -35,12 +35,16 @@ export function wasElectedOutsideIsr(partition, leader, event) {
 function abortedReads(run, partition, event) {
   const copies = partition.replicas.flatMap((replica) => copiesOf(partition, replica));
   const aborted = copies.filter(({ batch }) => isAbortedByApplication(run, batch, event));
-  return run.trace.consumers.filter((consumer) => consumer.reads_committed).flatMap(({ node }) => {
-    const read = aborted.filter(({ batch }) => batch?.reads.some(([at, reader]) => at <= event && reader === node));
-    if (read.length === 0) return [];
-    const names = few([...new Set(read.map(({ name }) => name))]);
-    return [`${partition.name}: ${run.name(node)} (read_committed) has read ${names}, which the application aborted.`];
-  });
+  return run.trace.consumers
+    .filter((consumer) => consumer.reads_committed)
+    .flatMap(({ node }) => {
+      const read = aborted.filter(({ batch }) => batch?.reads.some(([at, reader]) => at <= event && reader === node));
+      if (read.length === 0) return [];
+      const names = few([...new Set(read.map(({ name }) => name))]);
+      return [
+        `${partition.name}: ${run.name(node)} (read_committed) has read ${names}, which the application aborted.`,
+      ];
+    });
 }
 
 /** @param {ViewContext} context */
@@ -53,13 +57,23 @@ export function alerts({ run, event, draws, partition: selected }) {
     else if (after(partition.agreed, event)?.leader === null) deposed.push(partition.name);
     const leader = currentLeader(run, partition, event);
     const missing = leader ? lacking(partition, leader, event) : [];
-    if (leader && missing.length > 0 && draws("acknowledgements")) losses.push(`${partition.name}: the leader, ${run.name(leader.node)}, does not have ${missing.some(isUnnamed) ? "" : "the "}${acknowledged(missing)}.`);
+    if (leader && missing.length > 0 && draws("acknowledgements"))
+      losses.push(
+        `${partition.name}: the leader, ${run.name(leader.node)}, does not have ${missing.some(isUnnamed) ? "" : "the "}${acknowledged(missing)}.`,
+      );
   }
   const skips = (selected ? progressOfReaders(run, selected, event) : []).flatMap(({ name, batches }) => {
     const skipped = batches.filter(({ state }) => state === "skipped").map(({ copy }) => copy.name);
     return skipped.length > 0 ? [`${selected?.name}: ${name} has skipped ${few(skipped, 5)}.`] : [];
   });
   const reads = selected ? abortedReads(run, selected, event) : [];
-  const lines = [...reads.slice(0, ALERTS), ...losses.slice(0, ALERTS), ...skips.slice(0, ALERTS), losses.length > ALERTS && `The leaders of ${losses.length - ALERTS} more partitions lack acknowledged records.`, leaderless.length > 0 && `No running leader: ${few(leaderless)}.`, deposed.length > 0 && `No leader in the cluster metadata: ${few(deposed)}.`];
+  const lines = [
+    ...reads.slice(0, ALERTS),
+    ...losses.slice(0, ALERTS),
+    ...skips.slice(0, ALERTS),
+    losses.length > ALERTS && `The leaders of ${losses.length - ALERTS} more partitions lack acknowledged records.`,
+    leaderless.length > 0 && `No running leader: ${few(leaderless)}.`,
+    deposed.length > 0 && `No leader in the cluster metadata: ${few(deposed)}.`,
+  ];
   return lines.map((line) => line && h("p", { class: "alert" }, line));
 }

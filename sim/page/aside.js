@@ -20,7 +20,9 @@ export function ledTo(run, place) {
   if (known) return known.story.filter((other) => other !== place);
   if (storyLine.node === undefined) return [];
   const chain = run.chain(storyLine.event);
-  return story.flatMap((other, index) => (index < place && other.node !== undefined && chain.has(other.event) ? [index] : []));
+  return story.flatMap((other, index) =>
+    index < place && other.node !== undefined && chain.has(other.event) ? [index] : [],
+  );
 }
 
 /** The maximum number of causes to list. The most recent ones are shown. */
@@ -37,10 +39,26 @@ export function why(run, causes) {
   const item = (/** @type {number} */ index) => {
     const { who, text, event, rule, kind } = story[index];
     const words = `${kind === "violated" ? "VIOLATED" : (who ?? "")} ${text.split("\n")[0]}`;
-    return h("li", {}, h("button", { type: "button", "data-do": "line", "data-value": index }, h("span", { class: "time" }, run.millis(event)), " ", words, rule && h("small", { class: "rule" }, `${rule.name}: ${rule.value}`)));
+    return h(
+      "li",
+      {},
+      h(
+        "button",
+        { type: "button", "data-do": "line", "data-value": index },
+        h("span", { class: "time" }, run.millis(event)),
+        " ",
+        words,
+        rule && h("small", { class: "rule" }, `${rule.name}: ${rule.value}`),
+      ),
+    );
   };
   const left = causes.length - CAUSES;
-  return h("section", { class: "why" }, h("h2", {}, "What led to this violation"), h("ol", {}, left > 0 && h("li", {}, `${left} earlier`), ...causes.slice(-CAUSES).map(item)));
+  return h(
+    "section",
+    { class: "why" },
+    h("h2", {}, "What led to this violation"),
+    h("ol", {}, left > 0 && h("li", {}, `${left} earlier`), ...causes.slice(-CAUSES).map(item)),
+  );
 }
 
 /**
@@ -52,8 +70,29 @@ export function why(run, causes) {
 export function ending(run, hadQuestions) {
   const { end, head, wait } = run.trace;
   if (!end) return [];
-  const rows = end.audit.slice(0, 200).map((cells) => h("tr", { class: /^lost/i.test(cells[3]) ? "lost" : "" }, ...cells.map((cell, index) => h(index === 0 ? "th" : "td", {}, cell))));
-  const audit = h("table", { class: "audit" }, h("thead", {}, h("tr", {}, ...["record", "producer's result", "copies", "outcome"].map((name) => h("th", { scope: "col" }, name)))), h("tbody", {}, ...rows));
+  const rows = end.audit
+    .slice(0, 200)
+    .map((cells) =>
+      h(
+        "tr",
+        { class: /^lost/i.test(cells[3]) ? "lost" : "" },
+        ...cells.map((cell, index) => h(index === 0 ? "th" : "td", {}, cell)),
+      ),
+    );
+  const audit = h(
+    "table",
+    { class: "audit" },
+    h(
+      "thead",
+      {},
+      h(
+        "tr",
+        {},
+        ...["record", "producer's result", "copies", "outcome"].map((name) => h("th", { scope: "col" }, name)),
+      ),
+    ),
+    h("tbody", {}, ...rows),
+  );
   return [
     h("h2", {}, "Result"),
     h("p", { class: end.is_broken ? "verdict broken" : "verdict" }, end.verdict),

@@ -20,7 +20,14 @@ export class Diagram {
     this.links = new Links();
     this.packets = new Packets(this.links);
     this.tiers = h("div", { class: "tiers" });
-    this.element = h("div", { class: "diagram" }, this.tiers, this.links.lines, this.links.labels, this.packets.element);
+    this.element = h(
+      "div",
+      { class: "diagram" },
+      this.tiers,
+      this.links.lines,
+      this.links.labels,
+      this.packets.element,
+    );
   }
 
   /**
@@ -45,10 +52,30 @@ function topicSummary({ run, event }) {
     const states = grouped(partitions, stateOf);
     return { name, states, problems: partitions.length - (states.get("with a full ISR")?.length ?? 0) };
   });
-  const lines = topics.sort((one, other) => other.problems - one.problems).slice(0, TOPICS).map(({ name, states }) =>
-    h("p", { class: "topic" }, h("b", {}, name), ...[...states].map(([state, partitions]) => h("button", { type: "button", "data-do": "partition", "data-value": partitions[0].name }, `${partitions.length} ${state}`))),
+  const lines = topics
+    .sort((one, other) => other.problems - one.problems)
+    .slice(0, TOPICS)
+    .map(({ name, states }) =>
+      h(
+        "p",
+        { class: "topic" },
+        h("b", {}, name),
+        ...[...states].map(([state, partitions]) =>
+          h(
+            "button",
+            { type: "button", "data-do": "partition", "data-value": partitions[0].name },
+            `${partitions.length} ${state}`,
+          ),
+        ),
+      ),
+    );
+  return h(
+    "section",
+    {},
+    h("h2", {}, "Partitions by topic"),
+    ...lines,
+    topics.length > TOPICS && h("small", {}, `and ${topics.length - TOPICS} more topics`),
   );
-  return h("section", {}, h("h2", {}, "Partitions by topic"), ...lines, topics.length > TOPICS && h("small", {}, `and ${topics.length - TOPICS} more topics`));
 }
 
 /** Renders what follows the diagram. @param {ViewContext} context */
@@ -60,9 +87,12 @@ export function clusterView(context) {
       "p",
       { class: "key" },
       isGrouped(run) && partition && tiles,
-      draws("offsets") && `Above each record is its offset${draws("epochs") ? ", and beside it its leader epoch (e0, e1)" : ""}. `,
+      draws("offsets") &&
+        `Above each record is its offset${draws("epochs") ? ", and beside it its leader epoch (e0, e1)" : ""}. `,
       !draws("epochs") && keysOf(run).length > 1 && "Records with the same key have the same colour. ",
-      ...(draws("high-watermark") ? ["Records left of the high watermark ", h("span", { class: "mark" }), " are committed. "] : []),
+      ...(draws("high-watermark")
+        ? ["Records left of the high watermark ", h("span", { class: "mark" }), " are committed. "]
+        : []),
       draws("isr") && "ISR: the in-sync replicas.",
     ),
     run.trace.partitions.length > 3 && topicSummary(context),

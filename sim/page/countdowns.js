@@ -14,13 +14,19 @@ const COUNTDOWNS = 3;
  */
 const TIMERS = {
   "broker-session": ["broker.session.timeout.ms", (node, about) => `${node} can fence ${about}, ending its session`],
-  "former-session": ["broker.session.timeout.ms", (_, about) => `the former session of ${about} ends, so that it can register`],
+  "former-session": [
+    "broker.session.timeout.ms",
+    (_, about) => `the former session of ${about} ends, so that it can register`,
+  ],
   "zookeeper-session": ["zookeeper.session.timeout.ms", (_, about) => `the session of ${about} expires`],
   "quorum-fetch": ["controller.quorum.fetch.timeout.ms", (node, about) => `${node} stops following ${about}`],
   "replica-lag": ["replica.lag.time.max.ms", (node, about) => `${node} can remove ${about} from the ISR`],
   poll: ["max.poll.interval.ms", (node) => `the poll timeout of ${node} expires`],
   "member-session": ["session.timeout.ms", (_, about) => `${about} is removed from its group`],
-  rebalance: ["the group's longest max.poll.interval.ms", (_, about) => `group ${about} stops waiting for members to rejoin`],
+  rebalance: [
+    "the group's longest max.poll.interval.ms",
+    (_, about) => `group ${about} stops waiting for members to rejoin`,
+  ],
   "initial-rebalance": ["group.initial.rebalance.delay.ms", (_, about) => `group ${about} checks for further members`],
   transaction: ["transaction.timeout.ms", (node, about) => `${node} can abort the transaction of ${about}`],
 };
@@ -37,7 +43,11 @@ const TIMER_NOTES = {
 export function runningTimers({ run, event }) {
   const timers = after(run.trace.timers, event) ?? [];
   // Several nodes can wait for the same thing. The timer that ends first stands for the others.
-  return timers.filter((timer, index) => timer.kind in TIMERS && timers.findIndex(({ kind, about }) => kind === timer.kind && about === timer.about) === index);
+  return timers.filter(
+    (timer, index) =>
+      timer.kind in TIMERS &&
+      timers.findIndex(({ kind, about }) => kind === timer.kind && about === timer.about) === index,
+  );
 }
 
 /** Returns whether a setting decides the length of a timer. @param {Timer} timer @param {string} setting */
@@ -53,7 +63,12 @@ export const dependsOn = ({ kind }, setting) => TIMERS[kind][0].split(" ").inclu
 export function countdown(kind, { left, length }, text, ...notes) {
   const seconds = left > 0 ? (Math.ceil(left / 1e5) / 10).toFixed(1) : `+${(-left / 1e6).toFixed(1)}`;
   const share = Math.max(0, Math.min(100, (left / length) * 100));
-  return h("div", { class: "countdown", role: "timer", "data-timer": kind, style: `--left:${share.toFixed(1)}%` }, h("b", {}, `${seconds} s`), h("span", {}, text, h("small", {}, ...notes)));
+  return h(
+    "div",
+    { class: "countdown", role: "timer", "data-timer": kind, style: `--left:${share.toFixed(1)}%` },
+    h("b", {}, `${seconds} s`),
+    h("span", {}, text, h("small", {}, ...notes)),
+  );
 }
 
 /** @param {import("./run.js").ViewContext} context @param {Timer} timer */
@@ -61,7 +76,13 @@ export function countdownOf({ run, micros }, { kind, node, about, ends_us: ends,
   const [setting, outcome] = TIMERS[kind];
   const left = ends - micros;
   const text = `${left > 0 ? "until" : "overdue:"} ${outcome(run.name(node), about)}`;
-  return countdown(kind, { left, length }, text, `${setting} = ${length / 1e6} s`, (left <= 0 || left > length) && TIMER_NOTES[kind]);
+  return countdown(
+    kind,
+    { left, length },
+    text,
+    `${setting} = ${length / 1e6} s`,
+    (left <= 0 || left > length) && TIMER_NOTES[kind],
+  );
 }
 
 /** @param {import("./run.js").ViewContext} context */

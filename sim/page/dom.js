@@ -28,7 +28,8 @@ function decorate(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (typeof value === "function") element.addEventListener(name.slice(2), value);
     else if (value === true) element.setAttribute(name, "");
-    else if (value !== false && value !== undefined) element.setAttribute(name, name === "title" ? withoutMarks(String(value)) : String(value));
+    else if (value !== false && value !== undefined)
+      element.setAttribute(name, name === "title" ? withoutMarks(String(value)) : String(value));
   }
   for (const node of nodesOf(children)) element.append(node);
 }
@@ -80,7 +81,8 @@ export function patch(parent, children) {
     else if (old.isEqualNode(node)) return;
     else if (old instanceof Element && node instanceof Element && old.tagName === node.tagName) {
       for (const name of old.getAttributeNames()) if (!node.hasAttribute(name)) old.removeAttribute(name);
-      for (const { name, value } of node.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+      for (const { name, value } of node.attributes)
+        if (old.getAttribute(name) !== value) old.setAttribute(name, value);
       patch(old, [...node.childNodes]);
     } else old.replaceWith(node);
   });
@@ -88,7 +90,8 @@ export function patch(parent, children) {
 }
 
 /** Wraps a table that may be wider than the page. @param {string} label @param {HTMLElement} table */
-export const scrollable = (label, table) => h("div", { class: "scrollable", role: "group", tabindex: 0, "aria-label": label }, table);
+export const scrollable = (label, table) =>
+  h("div", { class: "scrollable", role: "group", tabindex: 0, "aria-label": label }, table);
 
 export const prefersReducedMotion = () => matchMedia("(prefers-reduced-motion: reduce)").matches;
 

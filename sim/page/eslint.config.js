@@ -35,6 +35,10 @@ export default [
       ],
     },
   },
-  { files: ["*.js"], plugins: { page: { rules: { "import-on-one-line": importOnOneLine } } }, rules: { "page/import-on-one-line": "error" } },
+  {
+    files: ["*.js"],
+    plugins: { page: { rules: { "import-on-one-line": importOnOneLine } } },
+    rules: { "page/import-on-one-line": "error" },
+  },
   { files: ["check/**", "site/build.js"], languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

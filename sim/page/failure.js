@@ -54,7 +54,9 @@ function centredAt(percent, content) {
 
 /** @param {Failure} failure */
 function lifelines(failure) {
-  return failure.lanes.map((_, lane) => h("span", { class: "seq-lifeline", style: `left:${placeOfLane(failure, lane)}%` }));
+  return failure.lanes.map((_, lane) =>
+    h("span", { class: "seq-lifeline", style: `left:${placeOfLane(failure, lane)}%` }),
+  );
 }
 
 /**
@@ -67,8 +69,22 @@ function requestArrow(failure, row) {
   const middle = (from + to) / 2;
   let answer = row.answer ?? "";
   if (!answer && row.outcome === "unanswered") answer = "no response";
-  const outcome = h("span", { class: `seq-answer is-${row.outcome}` }, `${OUTCOME_SIGNS[row.outcome]} ${answer}`.trim());
-  const label = h("span", {}, h("b", {}, ...withRecordMarked(failure, row.label)), " ", outcome, " ", row.tag && h("b", { class: "seq-tag" }, row.tag), " ", row.is_mistake && mistakeTag());
+  const outcome = h(
+    "span",
+    { class: `seq-answer is-${row.outcome}` },
+    `${OUTCOME_SIGNS[row.outcome]} ${answer}`.trim(),
+  );
+  const label = h(
+    "span",
+    {},
+    h("b", {}, ...withRecordMarked(failure, row.label)),
+    " ",
+    outcome,
+    " ",
+    row.tag && h("b", { class: "seq-tag" }, row.tag),
+    " ",
+    row.is_mistake && mistakeTag(),
+  );
   const style = `margin-left:${Math.min(from, to)}%;width:${Math.abs(to - from)}%`;
   return [
     centredAt(middle, label),
@@ -89,7 +105,14 @@ function mistakeTag() {
 function laneMark(failure, row) {
   const isFault = row.kind === "fault";
   const place = placeOfLane(failure, row.lane);
-  const words = h("span", { class: "seq-words" }, isFault && h("b", {}, "Fault: "), ...(isFault ? [row.text] : withRecordMarked(failure, row.text)), " ", row.is_mistake && mistakeTag());
+  const words = h(
+    "span",
+    { class: "seq-words" },
+    isFault && h("b", {}, "Fault: "),
+    ...(isFault ? [row.text] : withRecordMarked(failure, row.text)),
+    " ",
+    row.is_mistake && mistakeTag(),
+  );
   const sign = h("span", { class: "seq-sign", "aria-hidden": "true" }, isFault ? "▼" : "●");
   if (row.lane === null) return [centredAt(place, h("span", {}, isFault && sign, " ", words))];
   return [centredAt(place, sign), centredAt(place, words)];
@@ -104,7 +127,8 @@ function outputBetweenRows({ rows, output }) {
   const runs = [[], ...rows.map(() => [])];
   // Virtual time stands still while a process runs. At equal times, a line follows the response that the process has
   // received, and precedes its kill or exit.
-  const precedes = (/** @type {FailureRow} */ row, /** @type {number} */ at) => row.at < at || (row.at === at && row.kind === "request");
+  const precedes = (/** @type {FailureRow} */ row, /** @type {number} */ at) =>
+    row.at < at || (row.at === at && row.kind === "request");
   let passed = 0;
   for (const line of output) {
     while (passed < rows.length && precedes(rows[passed], line.at)) passed++;
@@ -135,16 +159,23 @@ export class FailureDiagram {
     if (earlier.length > 0) items.push(h("li", { class: "seq-earlier" }, this.spanning(), this.output(earlier)));
     for (const [index, row] of failure.rows.entries()) {
       const wait = index > 0 ? row.at - failure.rows[index - 1].at : 0;
-      if (wait >= LONG_WAIT) items.push(h("li", { class: "seq-wait" }, this.spanning(h("span", {}, `${(wait / 1e6).toFixed(1)} s later`))));
+      if (wait >= LONG_WAIT)
+        items.push(h("li", { class: "seq-wait" }, this.spanning(h("span", {}, `${(wait / 1e6).toFixed(1)} s later`))));
       items.push(h("li", {}, this.buttons[index], this.output(later[index])));
     }
-    const missing = failure.remark && h("span", {}, h("b", {}, "∅ Missing: "), ...withRecordMarked(failure, failure.remark));
+    const missing =
+      failure.remark && h("span", {}, h("b", {}, "∅ Missing: "), ...withRecordMarked(failure, failure.remark));
     /** @type {HTMLElement} */
     this.element = h(
       "div",
-      { class: ["seq", failure.output.length > 0 && "has-output", failure.rows.length <= ROOMY_ROWS && "is-roomy"].filter(Boolean).join(" ") },
+      {
+        class: ["seq", failure.output.length > 0 && "has-output", failure.rows.length <= ROOMY_ROWS && "is-roomy"]
+          .filter(Boolean)
+          .join(" "),
+      },
       h("h2", {}, "✕ ", failure.headline),
-      failure.mistake && h("p", { class: "seq-mistake" }, mistakeTag(), " ", ...withRecordMarked(failure, failure.mistake)),
+      failure.mistake &&
+        h("p", { class: "seq-mistake" }, mistakeTag(), " ", ...withRecordMarked(failure, failure.mistake)),
       this.heads(),
       h("ol", {}, ...items),
       missing && h("div", { class: "seq-missing" }, this.spanning(missing)),
@@ -154,19 +185,32 @@ export class FailureDiagram {
   /** Renders the names of the lanes and the heading of the output. */
   heads() {
     const { lanes, output } = this.failure;
-    const boxes = lanes.map(({ name, kind }) => h("span", {}, h("b", { class: `is-${kind}` }, name, !name.startsWith(kind) && h("small", {}, ` ${kind}`))));
+    const boxes = lanes.map(({ name, kind }) =>
+      h("span", {}, h("b", { class: `is-${kind}` }, name, !name.startsWith(kind) && h("small", {}, ` ${kind}`))),
+    );
     const title = this.printers.length === 1 ? `Output of ${lanes[this.printers[0]].name}` : "Output";
     return h(
       "div",
       { class: "seq-heads" },
-      h("div", { class: "seq-row" }, h("span", { class: "time" }, "time ↓"), h("span", { class: "seq-names" }, ...boxes)),
-      output.length > 0 && h("div", { class: "seq-output-head" }, h("b", {}, title), " ", this.foldButton("Show in full")),
+      h(
+        "div",
+        { class: "seq-row" },
+        h("span", { class: "time" }, "time ↓"),
+        h("span", { class: "seq-names" }, ...boxes),
+      ),
+      output.length > 0 &&
+        h("div", { class: "seq-output-head" }, h("b", {}, title), " ", this.foldButton("Show in full")),
     );
   }
 
   /** Renders a row that has no moment of its own, across all lanes. @param {HTMLElement} [content] */
   spanning(content) {
-    return h("div", { class: "seq-row" }, h("span"), h("span", { class: "seq-lanes" }, ...lifelines(this.failure), content && centredAt(50, content)));
+    return h(
+      "div",
+      { class: "seq-row" },
+      h("span"),
+      h("span", { class: "seq-lanes" }, ...lifelines(this.failure), content && centredAt(50, content)),
+    );
   }
 
   /** @param {FailureRow} row @param {number} index */
@@ -175,7 +219,11 @@ export class FailureDiagram {
     const drawing = row.kind === "request" ? requestArrow(failure, row) : laneMark(failure, row);
     return h(
       "button",
-      { type: "button", class: `seq-row is-${row.kind}${row.is_mistake ? " is-mistake" : ""}`, onclick: () => this.choose(index) },
+      {
+        type: "button",
+        class: `seq-row is-${row.kind}${row.is_mistake ? " is-mistake" : ""}`,
+        onclick: () => this.choose(index),
+      },
       h("span", { class: "time" }, exactSeconds(row.at)),
       h("span", { class: "seq-lanes" }, ...lifelines(failure), ...drawing),
     );
@@ -187,26 +235,44 @@ export class FailureDiagram {
     const { failure } = this;
     const elements = lines.map(({ at, lane, text }) => {
       const printer = this.printers.length > 1 && h("b", {}, `${failure.lanes[lane].name} `);
-      return h("p", { title: `${exactSeconds(at)}: ${text}` }, h("span", { class: "time" }, `${exactSeconds(at)} `), printer, ...withRecordMarked(failure, text, true));
+      return h(
+        "p",
+        { title: `${exactSeconds(at)}: ${text}` },
+        h("span", { class: "time" }, `${exactSeconds(at)} `),
+        printer,
+        ...withRecordMarked(failure, text, true),
+      );
     });
     if (lines.length <= LINES_BESIDE_ROW) return h("div", { class: "seq-output" }, ...elements);
     // A line that names the record says more about the failure than the first line does.
     const kept = elements.slice(0, -1).find((element) => element.querySelector("mark")) ?? elements[0];
     for (const element of elements.slice(0, -1)) element.classList.toggle("seq-folded", element !== kept);
-    return h("div", { class: "seq-output" }, ...elements.slice(0, -1), this.foldButton(`⋯ ${lines.length - 2} more lines`), elements.at(-1));
+    return h(
+      "div",
+      { class: "seq-output" },
+      ...elements.slice(0, -1),
+      this.foldButton(`⋯ ${lines.length - 2} more lines`),
+      elements.at(-1),
+    );
   }
 
   /** Creates a button that unfolds all output, or folds it again. @param {string} label */
   foldButton(label) {
     /** @type {HTMLButtonElement} */
-    const button = h("button", { type: "button", "aria-expanded": "false", onclick: () => this.toggleOutput(button) }, h("span", { class: "seq-unfold" }, label), h("span", { class: "seq-folded" }, "Fold the output"));
+    const button = h(
+      "button",
+      { type: "button", "aria-expanded": "false", onclick: () => this.toggleOutput(button) },
+      h("span", { class: "seq-unfold" }, label),
+      h("span", { class: "seq-folded" }, "Fold the output"),
+    );
     return button;
   }
 
   /** @param {HTMLElement} clicked */
   toggleOutput(clicked) {
     const isUnfolded = this.element.classList.toggle("is-unfolded");
-    for (const button of this.element.querySelectorAll("[aria-expanded]")) button.setAttribute("aria-expanded", String(isUnfolded));
+    for (const button of this.element.querySelectorAll("[aria-expanded]"))
+      button.setAttribute("aria-expanded", String(isUnfolded));
     clicked.scrollIntoView({ block: "nearest" });
   }
 

@@ -10,11 +10,28 @@ export class Filter {
    */
   constructor(run, rows, onChange) {
     const active = new Set(rows.flatMap(({ storyLine, arrow }) => [storyLine?.node, arrow?.from, arrow?.to]));
-    this.text = h("input", { type: "search", placeholder: "Search", "aria-label": "Search the story", oninput: onChange });
-    this.node = h("select", { "aria-label": "Filter by node", onchange: onChange }, h("option", { value: "" }, "all nodes"), ...run.trace.nodes.map(({ name }, node) => active.has(node) && h("option", { value: node }, name)));
+    this.text = h("input", {
+      type: "search",
+      placeholder: "Search",
+      "aria-label": "Search the story",
+      oninput: onChange,
+    });
+    this.node = h(
+      "select",
+      { "aria-label": "Filter by node", onchange: onChange },
+      h("option", { value: "" }, "all nodes"),
+      ...run.trace.nodes.map(({ name }, node) => active.has(node) && h("option", { value: node }, name)),
+    );
     this.messages = h("input", { type: "checkbox", onchange: onChange });
     this.count = h("small", { role: "status" });
-    this.element = h("div", { class: "filter", role: "search" }, this.text, this.node, h("label", { title: "Also show messages that caused no story line (m)" }, this.messages, " all messages"), this.count);
+    this.element = h(
+      "div",
+      { class: "filter", role: "search" },
+      this.text,
+      this.node,
+      h("label", { title: "Also show messages that caused no story line (m)" }, this.messages, " all messages"),
+      this.count,
+    );
   }
 
   clear() {
@@ -32,9 +49,20 @@ export class Filter {
     const matching = rows.filter(({ storyLine, arrow, matters }) => {
       if (!matters && !this.messages.checked) return false;
       if (node !== "" && ![storyLine?.node, arrow?.from, arrow?.to].includes(Number(node))) return false;
-      return [storyLine?.kind === "violated" ? storyLine.kind : storyLine?.who, storyLine?.text, storyLine?.rule?.name, arrow?.words].join(" ").toLowerCase().includes(text);
+      return [
+        storyLine?.kind === "violated" ? storyLine.kind : storyLine?.who,
+        storyLine?.text,
+        storyLine?.rule?.name,
+        arrow?.words,
+      ]
+        .join(" ")
+        .toLowerCase()
+        .includes(text);
     });
-    this.count.textContent = text || node ? `${matching.length} found${rows.at(-1)?.storyLine?.kind === "asks" ? " before the open question" : ""}` : "";
+    this.count.textContent =
+      text || node
+        ? `${matching.length} found${rows.at(-1)?.storyLine?.kind === "asks" ? " before the open question" : ""}`
+        : "";
     return [...new Set([...(matching.length > 0 ? matching : [selected]), ...rows.slice(-1)])];
   }
 }

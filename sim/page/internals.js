@@ -17,15 +17,39 @@ const BUCKETS = 20;
  */
 function eventsOf({ run, event }, ...kinds) {
   const lines = run.trace.story.filter((line) => line.event <= event && kinds.includes(line.fact?.kind ?? ""));
-  return lines.map((line) => ({ line, kind: line.fact?.kind, values: /** @type {Record<string, any>} */ (line.fact?.values ?? {}) }));
+  return lines.map((line) => ({
+    line,
+    kind: line.fact?.kind,
+    values: /** @type {Record<string, any>} */ (line.fact?.values ?? {}),
+  }));
 }
 
 /** Draws which network thread serves which connections. @param {ViewContext} context */
 function acceptors(context) {
   return [...grouped(eventsOf(context, "ConnectionAccepted"), ({ line }) => line.who)].map(([broker, accepted]) => {
-    const threads = [...grouped(accepted, ({ values }) => Number(values["thread"]))].sort(([one], [other]) => one - other);
-    const boxes = threads.map(([thread, own]) => h("div", { class: "stage" }, h("b", {}, `network thread ${thread}`), ...own.map(({ values }) => h("span", { class: "request" }, values["client"]))));
-    return h("section", {}, h("h2", {}, `Connections that the acceptor of ${broker} has handed over`), h("div", { class: "way" }, h("div", { class: "stage" }, h("b", {}, "acceptor"), h("small", {}, "one thread")), "→", ...boxes));
+    const threads = [...grouped(accepted, ({ values }) => Number(values["thread"]))].sort(
+      ([one], [other]) => one - other,
+    );
+    const boxes = threads.map(([thread, own]) =>
+      h(
+        "div",
+        { class: "stage" },
+        h("b", {}, `network thread ${thread}`),
+        ...own.map(({ values }) => h("span", { class: "request" }, values["client"])),
+      ),
+    );
+    return h(
+      "section",
+      {},
+      h("h2", {}, `Connections that the acceptor of ${broker} has handed over`),
+      h(
+        "div",
+        { class: "way" },
+        h("div", { class: "stage" }, h("b", {}, "acceptor"), h("small", {}, "one thread")),
+        "→",
+        ...boxes,
+      ),
+    );
   });
 }
 
@@ -39,10 +63,22 @@ function wheels(context) {
   }
   const rows = [...tasks].map(([request, { line, kind, values }]) => {
     const [wheel, index] = values["bucket"] ?? values["buckets"]?.[0] ?? [];
-    if (!wheel) return h("p", {}, h("b", {}, request), kind === "TimerTaskExpired" ? " has expired." : " has completed, and its task was cancelled.");
+    if (!wheel)
+      return h(
+        "p",
+        {},
+        h("b", {}, request),
+        kind === "TimerTaskExpired" ? " has expired." : " has completed, and its task was cancelled.",
+      );
     const buckets = Array.from({ length: BUCKETS }, (_, bucket) => h("i", { class: bucket === index ? "taken" : "" }));
     const since = `since ${inSeconds(Math.floor(line.time))}`;
-    return h("p", {}, h("b", {}, request), ` waits in wheel ${wheel} ${since}. A bucket spans ${inSeconds(BUCKETS ** (wheel - 1))}.`, h("span", { class: "wheel", role: "img", "aria-label": `bucket ${index}` }, ...buckets));
+    return h(
+      "p",
+      {},
+      h("b", {}, request),
+      ` waits in wheel ${wheel} ${since}. A bucket spans ${inSeconds(BUCKETS ** (wheel - 1))}.`,
+      h("span", { class: "wheel", role: "img", "aria-label": `bucket ${index}` }, ...buckets),
+    );
   });
   return rows.length > 0 && h("section", {}, h("h2", {}, "Requests in the purgatories"), ...rows);
 }
@@ -53,14 +89,33 @@ function ways(context) {
   const all = [];
   for (const hop of eventsOf(context, "BytesMoved")) {
     const last = all.at(-1)?.at(-1);
-    if (last && last.line.who === hop.line.who && last.values["to"] === hop.values["from"] && hop.line.time - last.line.time < 100) all.at(-1)?.push(hop);
+    if (
+      last &&
+      last.line.who === hop.line.who &&
+      last.values["to"] === hop.values["from"] &&
+      hop.line.time - last.line.time < 100
+    )
+      all.at(-1)?.push(hop);
     else all.push([hop]);
   }
   const place = (/** @type {string} */ name) => h("b", { class: "stage" }, name);
   const rows = all.slice(-WAYS).map((hops) => {
     const total = hops.reduce((sum, { values }) => sum + values["took"] / 1000, 0);
-    const steps = hops.flatMap(({ values: { from, to, how, took } }) => [h("span", { class: /COPIES|CRYPTS|CONVERTS/.test(how) ? "hop warn" : "hop" }, `${how} →`, took > 0 && h("small", {}, `${(took / 1000).toFixed(2)} ms`)), from !== to && place(to)]);
-    return h("div", {}, h("small", {}, `at ${inSeconds(Math.floor(hops[0].line.time))}: `, h("b", {}, `${total.toFixed(2)} ms in all`)), h("div", { class: "way" }, place(hops[0].values["from"]), ...steps));
+    const steps = hops.flatMap(({ values: { from, to, how, took } }) => [
+      h(
+        "span",
+        { class: /COPIES|CRYPTS|CONVERTS/.test(how) ? "hop warn" : "hop" },
+        `${how} →`,
+        took > 0 && h("small", {}, `${(took / 1000).toFixed(2)} ms`),
+      ),
+      from !== to && place(to),
+    ]);
+    return h(
+      "div",
+      {},
+      h("small", {}, `at ${inSeconds(Math.floor(hops[0].line.time))}: `, h("b", {}, `${total.toFixed(2)} ms in all`)),
+      h("div", { class: "way" }, place(hops[0].values["from"]), ...steps),
+    );
   });
   return rows.length > 0 && h("section", {}, h("h2", {}, "The way of the bytes"), ...rows);
 }
@@ -68,9 +123,13 @@ function ways(context) {
 /** Lists what their partitions have cost the brokers. Equal costs at one time are listed once. @param {ViewContext} context */
 function costs(context) {
   const all = eventsOf(context, "Footprint", "PartitionsApplied", "LogsLoaded").map(({ line }) => line);
-  const rows = [...grouped(all, ({ time, text }) => `${Math.floor(time)} ${text}`).values()].map(([{ time, who, text }]) => h("p", {}, h("span", { class: "time" }, `${inSeconds(Math.floor(time))} `), `${who} ${text}`));
+  const rows = [...grouped(all, ({ time, text }) => `${Math.floor(time)} ${text}`).values()].map(
+    ([{ time, who, text }]) =>
+      h("p", {}, h("span", { class: "time" }, `${inSeconds(Math.floor(time))} `), `${who} ${text}`),
+  );
   return rows.length > 0 && h("section", {}, h("h2", {}, "What partitions cost"), ...rows.slice(-10));
 }
 
 /** @param {ViewContext} context */
-export const internals = (context) => [...acceptors(context), wheels(context), ways(context), costs(context)].filter(Boolean);
+export const internals = (context) =>
+  [...acceptors(context), wheels(context), ways(context), costs(context)].filter(Boolean);

@@ -33,10 +33,12 @@ const MESSAGE_PARTS = {
 };
 
 /** Returns the parts of the picture that a slide introduces. @param {Run} run @param {number} remark */
-const partsOfSlide = (run, remark) => run.trace.picture?.introduced.filter(([, remarks]) => remarks === remark).map(([part]) => part) ?? [];
+const partsOfSlide = (run, remark) =>
+  run.trace.picture?.introduced.filter(([, remarks]) => remarks === remark).map(([part]) => part) ?? [];
 
 /** Returns whether a slide shows the diagram, whatever the view of its lesson. @param {Run} run @param {number} remark */
-export const needsDiagram = (run, remark) => partsOfSlide(run, remark).some((part) => part === "diagram" || part in MESSAGE_PARTS);
+export const needsDiagram = (run, remark) =>
+  partsOfSlide(run, remark).some((part) => part === "diagram" || part in MESSAGE_PARTS);
 
 /**
  * Returns the messages that a slide is about: of each kind that it introduces, the latest one of each running client,
@@ -57,7 +59,9 @@ export function messagesOfSlide({ run, event, micros, draws }, remark) {
       // A response belongs to the node that has asked for it.
       latest.set(["writes", "fetches", "heartbeats"].includes(kind) ? from : to, message);
     }
-    return [...latest.values()].filter(({ from, to }) => [from, to].every((node) => run.status(node, event) !== "down"));
+    return [...latest.values()].filter(({ from, to }) =>
+      [from, to].every((node) => run.status(node, event) !== "down"),
+    );
   });
 }
 
@@ -80,7 +84,11 @@ export function keyMoment(run, rows) {
   const remark = remarks[point.remarks - 1];
   // Later steps can run at the same simulated time, and undo what the point shows.
   const event = point.event ?? Math.min(run.eventAt(point.time_us), remarks[point.remarks]?.event ?? Infinity);
-  const facts = rows.filter((row) => row.event <= event && row.micros === undefined && row.storyLine?.node !== undefined);
-  const row = [rows[0], remark, facts.at(-1)].filter((one) => one !== undefined).sort((one, other) => rows.indexOf(other) - rows.indexOf(one))[0];
+  const facts = rows.filter(
+    (row) => row.event <= event && row.micros === undefined && row.storyLine?.node !== undefined,
+  );
+  const row = [rows[0], remark, facts.at(-1)]
+    .filter((one) => one !== undefined)
+    .sort((one, other) => rows.indexOf(other) - rows.indexOf(one))[0];
   return { row, event: Math.max(event, row.event), micros: Math.max(point.time_us, run.times[row.event]) };
 }

@@ -27,7 +27,8 @@ const linkKey = (one, other) => `${Math.min(one, other)}:${Math.max(one, other)}
  * @param {number} event
  */
 function isHeld(run, { sent, ended, from, to }, event) {
-  if (event < sent || event >= (ended ?? Infinity) || [from, to].some((node) => run.status(node, event) === "down")) return false;
+  if (event < sent || event >= (ended ?? Infinity) || [from, to].some((node) => run.status(node, event) === "down"))
+    return false;
   // A message whose connection has closed never arrives, so only `holds` tells that it was released. Older traces lack it.
   const { holds } = run.trace;
   return !holds || (after(holds, event) ?? []).some((link) => link[0] === from && link[1] === to);
@@ -62,7 +63,9 @@ function linksOfLeader(run, partition, event) {
   const agreed = after(partition.agreed, event);
   const leader = agreed?.leader ?? null;
   if (!agreed || leader === null) return [];
-  const producers = new Set(partition.batches?.map(({ sender }) => sender).filter((node) => run.trace.nodes[node].kind === "producer"));
+  const producers = new Set(
+    partition.batches?.map(({ sender }) => sender).filter((node) => run.trace.nodes[node].kind === "producer"),
+  );
   const consumers = readersOf(run, partition, event).map(({ node }) => node);
   return [...agreed.assigned, ...producers, ...consumers].map((node) => [leader, node]);
 }
@@ -71,17 +74,28 @@ function linksOfLeader(run, partition, event) {
 function linksInUse({ run, event, micros, partition, hands }) {
   // At the start of the run, no message has been sent yet.
   const until = Math.max(event, run.eventAt(run.times[0] + 1e6));
-  const recent = indexOf(run).directions.flatMap((messages) => after(messages, until) ?? []).filter(({ sent }) => run.times[sent] >= micros - IN_USE);
+  const recent = indexOf(run)
+    .directions.flatMap((messages) => after(messages, until) ?? [])
+    .filter(({ sent }) => run.times[sent] >= micros - IN_USE);
   const brokers = run.ofKind("broker");
   // The trace has no ZooKeeper pings.
   const servers = run.ofKind("controller").length > 0 ? [] : run.ofKind("zookeeper");
   if (hands && brokers.length <= FULLY_LINKED) servers.push(...brokers);
   const idle = servers.flatMap((server) => brokers.map((broker) => [server, broker]));
-  if (hands && partition) idle.push(...(isGrouped(run) ? [partition] : run.trace.partitions).flatMap((own) => linksOfLeader(run, own, event)));
-  const all = [...recent.map(({ from, to }) => [from, to]), ...idle].filter((ends) => ends.every((node) => run.status(node, event) !== "down"));
+  if (hands && partition)
+    idle.push(
+      ...(isGrouped(run) ? [partition] : run.trace.partitions).flatMap((own) => linksOfLeader(run, own, event)),
+    );
+  const all = [...recent.map(({ from, to }) => [from, to]), ...idle].filter((ends) =>
+    ends.every((node) => run.status(node, event) !== "down"),
+  );
   if (!isGrouped(run)) return all;
   const agreed = partition && after(partition.agreed, event);
-  return all.filter((ends) => ends.includes(agreed?.leader ?? -1) && ends.every((node) => run.trace.nodes[node].kind !== "broker" || agreed?.assigned.includes(node)));
+  return all.filter(
+    (ends) =>
+      ends.includes(agreed?.leader ?? -1) &&
+      ends.every((node) => run.trace.nodes[node].kind !== "broker" || agreed?.assigned.includes(node)),
+  );
 }
 
 /** @param {import("./routes.js").Point} point */
@@ -124,12 +138,19 @@ export class Links {
   /** @param {HTMLElement} diagram */
   measure(diagram) {
     const origin = diagram.getBoundingClientRect();
-    this.boxes = new Map([...diagram.querySelectorAll(".node")].map((box, index) => {
-      const { x, y, width, height } = box.getBoundingClientRect();
-      // The box that stands for further clients belongs to no node, but is in the way.
-      return [Number(box.getAttribute("data-box") ?? -1 - index), new DOMRect(x - origin.x, y - origin.y, width, height)];
-    }));
-    const layout = [...this.boxes].map(([node, { x, y, width, height }]) => [node, x, y, width, height].map(Math.round)).join();
+    this.boxes = new Map(
+      [...diagram.querySelectorAll(".node")].map((box, index) => {
+        const { x, y, width, height } = box.getBoundingClientRect();
+        // The box that stands for further clients belongs to no node, but is in the way.
+        return [
+          Number(box.getAttribute("data-box") ?? -1 - index),
+          new DOMRect(x - origin.x, y - origin.y, width, height),
+        ];
+      }),
+    );
+    const layout = [...this.boxes]
+      .map(([node, { x, y, width, height }]) => [node, x, y, width, height].map(Math.round))
+      .join();
     if (layout !== this.layout) this.routes.clear();
     this.layout = layout;
   }
@@ -148,12 +169,18 @@ export class Links {
     const keys = new Set(ends.filter(([one, other]) => one !== other).map(([one, other]) => linkKey(one, other)));
     this.drawn = new Set([...keys].slice(0, isGrouped(run) ? LINKS : undefined));
     // A learner's pointer or focus is on a link. Each therefore keeps its element, while others come and go.
-    const lines = new Map([...this.lines.querySelectorAll("[data-link]")].map((line) => [line.getAttribute("data-link"), line]));
+    const lines = new Map(
+      [...this.lines.querySelectorAll("[data-link]")].map((line) => [line.getAttribute("data-link"), line]),
+    );
     /** @type {HTMLElement[]} */
     const labels = [];
     for (const key of this.drawn) {
       const isOn = (/** @type {{ from: number, to: number }} */ { from, to }) => linkKey(from, to) === key;
-      const state = { cuts: cuts.filter(([from, to]) => isOn({ from, to })), held: held.filter(isOn).at(-1), isSelected: selected.some(isOn) };
+      const state = {
+        cuts: cuts.filter(([from, to]) => isOn({ from, to })),
+        held: held.filter(isOn).at(-1),
+        isSelected: selected.some(isOn),
+      };
       const link = this.link(context, key, state);
       if (!link) continue;
       patch(lines.get(key) ?? this.lines.appendChild(svg("g", { "data-link": key })), [link.line]);
@@ -163,7 +190,12 @@ export class Links {
     lines.forEach((line) => line.remove());
     patch(this.labels, labels);
     const heads = this.lines.querySelector(".heads") ?? this.lines.appendChild(svg("g", { class: "heads" }));
-    patch(heads, selected.filter((message) => !held.some(({ from, to }) => from === message.from && to === message.to)).map(({ from, to }) => this.head(from, to)));
+    patch(
+      heads,
+      selected
+        .filter((message) => !held.some(({ from, to }) => from === message.from && to === message.to))
+        .map(({ from, to }) => this.head(from, to)),
+    );
   }
 
   /**
@@ -179,7 +211,9 @@ export class Links {
     const name = `the link between ${run.name(one)} and ${run.name(other)}`;
     const verb = cuts.length > 0 ? "Heal" : "Cut";
     const isButton = hands?.mayCut(one, other);
-    const action = isButton ? { role: "button", tabindex: 0, "aria-label": `${verb} ${name}`, "data-do": "link", "data-value": key } : {};
+    const action = isButton
+      ? { role: "button", tabindex: 0, "aria-label": `${verb} ${name}`, "data-do": "link", "data-value": key }
+      : {};
     let kind = isSelected ? "selected" : "";
     let title = isButton ? `${verb} ${name}` : name;
     let text = "";
@@ -197,7 +231,14 @@ export class Links {
     const [x, y] = pointAlong(route, route.length > 2 ? 0.3 : 0.5).map(Math.round);
     const tip = isButton && svg("text", { x, y: y - 16 }, verb);
     return {
-      line: svg("g", { class: kind, ...action }, svg("title", {}, title), svg("path", { d }), svg("path", { class: "target", d }), tip),
+      line: svg(
+        "g",
+        { class: kind, ...action },
+        svg("title", {}, title),
+        svg("path", { d }),
+        svg("path", { class: "target", d }),
+        tip,
+      ),
       label: text && h("b", { class: kind, style: `left:${x}px;top:${y}px` }, text),
     };
   }
@@ -209,6 +250,10 @@ export class Links {
     const [x, y] = pointAlong(route, 0.94);
     const end = route[route.length - 1];
     const angle = (Math.atan2(end[1] - y, end[0] - x) * 180) / Math.PI;
-    return svg("path", { class: "head", d: "M0 0L-14 -6V6Z", transform: `translate(${coordinates(end)}) rotate(${angle.toFixed(0)})` });
+    return svg("path", {
+      class: "head",
+      d: "M0 0L-14 -6V6Z",
+      transform: `translate(${coordinates(end)}) rotate(${angle.toFixed(0)})`,
+    });
   }
 }

@@ -42,7 +42,14 @@ export class Page {
     /** The rows that are currently visible. */
     this.rows = this.all;
     /** @type {Choices} */
-    this.choices = { ...focusOf(trace), story: !trace.failure, metrics: false, allMetrics: false, slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other), record: null };
+    this.choices = {
+      ...focusOf(trace),
+      story: !trace.failure,
+      metrics: false,
+      allMetrics: false,
+      slides: Boolean(trace.tour) || (isLesson(this.run) && !this.other),
+      record: null,
+    };
     /** What precedes the selected row in the URL fragment. A file with the whole tour names the lesson there. */
     this.fragment = trace.tour && !trace.tour.is_served ? `#lesson=${trace.tour.index + 1}&` : "#";
     this.questions = this.all.filter(({ storyLine }) => storyLine?.kind === "asks");
@@ -53,18 +60,34 @@ export class Page {
     this.event = this.now.event;
     this.micros = this.run.times[this.event];
 
-    this.timeline = new Timeline(this.run, lanesOf(this.run, this.all), (row) => this.go(row), (row) => this.answer(row));
+    this.timeline = new Timeline(
+      this.run,
+      lanesOf(this.run, this.all),
+      (row) => this.go(row),
+      (row) => this.answer(row),
+    );
     this.filter = new Filter(this.run, this.all, () => this.choose({}));
     /** @type {Player} */
     this.player = new Player(this);
     /** @type {Slides} */
     this.slides = new Slides(this);
     this.diagram = new Diagram();
-    this.failure = trace.failure ? new FailureDiagram(trace.failure, ({ event, at }) => this.goToEvent(event, at)) : null;
+    this.failure = trace.failure
+      ? new FailureDiagram(trace.failure, ({ event, at }) => this.goToEvent(event, at))
+      : null;
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
     /** One overview per run, all on the same time scale. */
-    this.overviews = runs.map((run) => new Overview(run, until, this.other ? called(run, run === this.run ? this.other : this.run) : "", (micros) => this.moveTo(micros), { hasAxis: run === runs.at(-1), partition: this.choices.partition }));
+    this.overviews = runs.map(
+      (run) =>
+        new Overview(
+          run,
+          until,
+          this.other ? called(run, run === this.run ? this.other : this.run) : "",
+          (micros) => this.moveTo(micros),
+          { hasAxis: run === runs.at(-1), partition: this.choices.partition },
+        ),
+    );
     this.tabs = h("span", { class: "tabs" });
     this.toggles = h("span", { class: "toggles" });
     this.partitions = this.chooser("Partition", trace.partitions, (partition) => this.choose({ partition }));
@@ -77,7 +100,14 @@ export class Page {
     this.comparison = h("div");
     const runHeading = this.other && h("h2", { class: "first-run" }, `First run: ${called(this.run, this.other)}`);
     const firstRun = h("div", {}, runHeading, this.status, this.diagram.element, this.failure?.element, this.view);
-    this.state = h("section", { class: "state", tabindex: 0, "aria-label": "State at the selected moment" }, this.caption, this.comparison, h("div", { class: this.other ? "two-runs" : undefined }, firstRun, this.secondRun), this.panels);
+    this.state = h(
+      "section",
+      { class: "state", tabindex: 0, "aria-label": "State at the selected moment" },
+      this.caption,
+      this.comparison,
+      h("div", { class: this.other ? "two-runs" : undefined }, firstRun, this.secondRun),
+      this.panels,
+    );
     this.clock = h("span", { class: "clock" });
     this.skip = h("button", { type: "button", onclick: () => this.skipQuestions() }, "Skip the questions");
     document.body.replaceChildren(...this.layout());
@@ -97,20 +127,48 @@ export class Page {
    */
   chooser(label, options, choose) {
     /** @type {HTMLSelectElement} */
-    const select = h("select", { "aria-label": label, hidden: options.length < 2, onchange: () => choose(select.value) }, ...options.map(({ name }) => h("option", { value: name }, name)));
+    const select = h(
+      "select",
+      { "aria-label": label, hidden: options.length < 2, onchange: () => choose(select.value) },
+      ...options.map(({ name }) => h("option", { value: name }, name)),
+    );
     return select;
   }
 
   /** @returns {HTMLElement[]} */
   layout() {
     const { head } = this.run.trace;
-    const button = (/** @type {string} */ sign, /** @type {string} */ title, /** @type {() => void} */ onclick) => h("button", { type: "button", title, "aria-label": title, onclick }, sign);
+    const button = (/** @type {string} */ sign, /** @type {string} */ title, /** @type {() => void} */ onclick) =>
+      h("button", { type: "button", title, "aria-label": title, onclick }, sign);
     const rules = head.rules.map(({ name, value }) => `${name}: ${value}`);
-    const facts = [`Kafka ${head.era}`, `seed ${head.seed}`, ...head.set, ...rules.filter((rule) => rule.endsWith("(override)"))];
-    const about = [this.questions.length === 0 && head.about.join(" "), rules.length > 0 && `Rules that affected this run: ${rules.join(" · ")}`, "Keys: p play, ← → step, Home, End, f next fault, m all messages, s story, / search. Click a record to follow it."];
+    const facts = [
+      `Kafka ${head.era}`,
+      `seed ${head.seed}`,
+      ...head.set,
+      ...rules.filter((rule) => rule.endsWith("(override)")),
+    ];
+    const about = [
+      this.questions.length === 0 && head.about.join(" "),
+      rules.length > 0 && `Rules that affected this run: ${rules.join(" · ")}`,
+      "Keys: p play, ← → step, Home, End, f next fault, m all messages, s story, / search. Click a record to follow it.",
+    ];
     return [
-      h("header", {}, h("h1", {}, titleOf(this.run.trace)), h("details", {}, h("summary", { class: "facts" }, facts.join(" · ")), ...about.map((text) => text && h("p", { class: "about" }, text)))),
-      h("section", { class: "overviews", "aria-label": "Overview of the run" }, ...this.overviews.map(({ element }) => element)),
+      h(
+        "header",
+        {},
+        h("h1", {}, titleOf(this.run.trace)),
+        h(
+          "details",
+          {},
+          h("summary", { class: "facts" }, facts.join(" · ")),
+          ...about.map((text) => text && h("p", { class: "about" }, text)),
+        ),
+      ),
+      h(
+        "section",
+        { class: "overviews", "aria-label": "Overview of the run" },
+        ...this.overviews.map(({ element }) => element),
+      ),
       h(
         "nav",
         { class: "controls", "aria-label": "Event navigation" },
@@ -126,7 +184,12 @@ export class Page {
       ),
       this.slides.element,
       h("nav", { "aria-label": "Views" }, this.tabs, this.partitions, this.groups, this.clock, this.toggles),
-      h("main", {}, this.state, h("section", { class: "story", "aria-label": "Story" }, this.filter.element, this.timeline.element)),
+      h(
+        "main",
+        {},
+        this.state,
+        h("section", { class: "story", "aria-label": "Story" }, this.filter.element, this.timeline.element),
+      ),
     ];
   }
 
@@ -146,16 +209,30 @@ export class Page {
     // Highlight changes since the last row of an earlier event, because several rows can share one event.
     const since = event === now.event ? Math.min(event, this.nearest(event - 1).event) : event;
     const meant = new Set((now.storyLine?.text ?? now.arrow?.words ?? "").split(/[\s,:;()?]+|\.(?:\s|$)/));
-    const [partition, group] = [run.trace.partitions.find(({ name }) => name === choices.partition), run.trace.groups.find(({ name }) => name === choices.group)];
+    const [partition, group] = [
+      run.trace.partitions.find(({ name }) => name === choices.partition),
+      run.trace.groups.find(({ name }) => name === choices.group),
+    ];
     const draws = choices.slides && isLesson(run) ? introducedBy(run, this.slides.upcoming) : () => true;
-    return { run, event, micros: Math.min(micros, run.ends), since, meant, draws, partition, group, record: choices.record };
+    return {
+      run,
+      event,
+      micros: Math.min(micros, run.ends),
+      since,
+      meant,
+      draws,
+      partition,
+      group,
+      record: choices.record,
+    };
   }
 
   /** Recomputes the visible rows: those that the filter selects, up to the first unanswered question. */
   refill() {
     const { question, run } = this;
     // Slides show what happens, without the steps that make it happen or check it.
-    const isHidden = (/** @type {Row} */ { storyLine }) => storyLine?.kind === "step" && (this.choices.slides || (isLesson(run) && storyLine.text.startsWith("expect ")));
+    const isHidden = (/** @type {Row} */ { storyLine }) =>
+      storyLine?.kind === "step" && (this.choices.slides || (isLesson(run) && storyLine.text.startsWith("expect ")));
     const all = this.all.filter((row) => !isHidden(row));
     const open = question ? all.indexOf(question) + 1 : all.length;
     this.rows = this.filter.apply(all.slice(0, open), this.now);
@@ -179,7 +256,9 @@ export class Page {
   /** Makes a row visible. The questions before it count as answered. @param {Row} row */
   reveal(row) {
     if (this.rows.includes(row)) return;
-    this.questions.filter((question) => this.all.indexOf(question) < this.all.indexOf(row)).forEach((question) => this.close(question));
+    this.questions
+      .filter((question) => this.all.indexOf(question) < this.all.indexOf(row))
+      .forEach((question) => this.close(question));
     this.filter.clear();
     this.filter.messages.checked ||= !row.matters;
     this.refill();
@@ -263,10 +342,13 @@ export class Page {
   seek() {
     const { rows, question } = this;
     // Use the fault's own story line if it has one, otherwise the step that injected the fault.
-    const row = (/** @type {number} */ event) => rows.find(({ event: own, storyLine }) => own === event && storyLine?.kind === "fault") ?? this.nearest(event - 1);
+    const row = (/** @type {number} */ event) =>
+      rows.find(({ event: own, storyLine }) => own === event && storyLine?.kind === "fault") ?? this.nearest(event - 1);
     const faults = new Set(this.run.trace.faults.filter(({ mends }) => !mends).map(({ event }) => row(event)));
     const place = rows.indexOf(this.now);
-    const next = rows.find((row, index) => index > place && (faults.has(row) || row.storyLine?.kind === "violated" || row === question));
+    const next = rows.find(
+      (row, index) => index > place && (faults.has(row) || row.storyLine?.kind === "violated" || row === question),
+    );
     this.go(next ?? rows[rows.length - 1]);
   }
 
@@ -336,7 +418,14 @@ export class Page {
   /** @param {KeyboardEvent} event */
   key(event) {
     const { target, key } = event;
-    if (!(target instanceof Element) || target.closest("input[type=text], input[type=search], dialog") || event.ctrlKey || event.metaKey || event.altKey) return;
+    if (
+      !(target instanceof Element) ||
+      target.closest("input[type=text], input[type=search], dialog") ||
+      event.ctrlKey ||
+      event.metaKey ||
+      event.altKey
+    )
+      return;
     const move = (/** @type {1 | -1} */ by) => () => (this.choices.slides ? this.slides.turn(by) : this.step(by));
     /** @type {Record<string, () => void>} */
     const keys = {
@@ -354,7 +443,8 @@ export class Page {
       // A presenter's remote control sends these keys.
       ...(this.choices.slides && { PageDown: move(1), PageUp: move(-1) }),
     };
-    if (!keys[key] || (target.matches("select, [type=range]") && (key.length > 1 || !target.closest(".controls")))) return;
+    if (!keys[key] || (target.matches("select, [type=range]") && (key.length > 1 || !target.closest(".controls"))))
+      return;
     event.preventDefault();
     keys[key]();
   }
@@ -362,17 +452,34 @@ export class Page {
   /** Updates the controls and all panels to show the selected moment. */
   show() {
     const { run, now, event, choices, context } = this;
-    const toggle = (/** @type {string} */ label, /** @type {string} */ action, /** @type {boolean} */ isOn) => h("button", { type: "button", "data-do": action, "data-value": label, "aria-pressed": String(isOn) }, label);
+    const toggle = (/** @type {string} */ label, /** @type {string} */ action, /** @type {boolean} */ isOn) =>
+      h("button", { type: "button", "data-do": action, "data-value": label, "aria-pressed": String(isOn) }, label);
     const views = VIEWS.filter(({ exists }) => exists(run.trace));
     const isOnSlide = choices.slides && now === this.slides.rows[this.slides.index];
     const messages = isOnSlide ? messagesOfSlide(context, this.slides.index) : [];
-    const view = isOnSlide && needsDiagram(run, this.slides.index) ? CLUSTER_VIEW : (views.find(({ name }) => name === choices.view) ?? views[0]);
+    const view =
+      isOnSlide && needsDiagram(run, this.slides.index)
+        ? CLUSTER_VIEW
+        : (views.find(({ name }) => name === choices.view) ?? views[0]);
     const showsStory = choices.story && !choices.slides;
     const showsLesson = choices.slides && isLesson(run);
     const { limit } = this;
-    document.body.className = [showsStory && "with-story", choices.slides && "with-slides", showsLesson && "lesson-slides", `view-${view.name.toLowerCase()}`].filter(Boolean).join(" ");
-    patch(this.tabs, views.map(({ name }) => toggle(name, "view", name === view.name)));
-    patch(this.toggles, [this.slides.rows.length > 0 && toggle("Slides", "slides", choices.slides), toggle("Story", "story", showsStory)]);
+    document.body.className = [
+      showsStory && "with-story",
+      choices.slides && "with-slides",
+      showsLesson && "lesson-slides",
+      `view-${view.name.toLowerCase()}`,
+    ]
+      .filter(Boolean)
+      .join(" ");
+    patch(
+      this.tabs,
+      views.map(({ name }) => toggle(name, "view", name === view.name)),
+    );
+    patch(this.toggles, [
+      this.slides.rows.length > 0 && toggle("Slides", "slides", choices.slides),
+      toggle("Story", "story", showsStory),
+    ]);
     if (this.partitions.value !== choices.partition) this.partitions.value = choices.partition;
     if (this.groups.value !== choices.group) this.groups.value = choices.group;
     this.clock.textContent = inSeconds(Math.floor(this.micros / 1000));
@@ -384,7 +491,10 @@ export class Page {
     const said = showsLesson ? this.slides.rows[Math.max(0, this.slides.index)] : now;
     // The caption stands above the first run. A row of the second run is described above that run's replicas.
     const isOfSecondRun = said.micros !== undefined;
-    patch(this.caption, isOfSecondRun ? ["The first run has ended."] : captionOf(run, said, showsLesson ? said.event : event));
+    patch(
+      this.caption,
+      isOfSecondRun ? ["The first run has ended."] : captionOf(run, said, showsLesson ? said.event : event),
+    );
     patch(this.status, [...alerts(context), ...(context.draws("timers") ? countdowns(context) : [])]);
     patch(this.comparison, [this.other && now === this.all.at(-1) && comparison(run, this.other)]);
     const causes = ledTo(run, now.place);
@@ -392,7 +502,12 @@ export class Page {
     patch(this.secondRun, [this.other && beside(context, this.other, this.micros)]);
     patch(this.panels, [
       h("div", {}, journey(context, limit), showsStory && now.storyLine?.kind === "violated" && why(run, causes)),
-      h("section", { class: "metrics" }, toggle("Metrics", "metrics", choices.metrics), ...(choices.metrics ? metrics(context, choices.allMetrics) : [])),
+      h(
+        "section",
+        { class: "metrics" },
+        toggle("Metrics", "metrics", choices.metrics),
+        ...(choices.metrics ? metrics(context, choices.allMetrics) : []),
+      ),
     ]);
     this.diagram.element.hidden = view !== CLUSTER_VIEW;
     if (view === CLUSTER_VIEW) this.diagram.show(context, event === now.event && now.arrow ? [now.arrow] : messages);
@@ -419,7 +534,13 @@ let shownPage = null;
  */
 function open(trace) {
   if (trace.format !== "trial-trace" || trace.version > FORMAT) {
-    document.body.append(h("p", {}, `This page reads version ${FORMAT} of the trace format, and was given ${trace.format} ${trace.version}.`));
+    document.body.append(
+      h(
+        "p",
+        {},
+        `This page reads version ${FORMAT} of the trace format, and was given ${trace.format} ${trace.version}.`,
+      ),
+    );
   } else {
     document.title = withoutMarks(titleOf(trace));
     shownPage?.player.pause();

@@ -5,7 +5,10 @@ import { h, inSeconds, scrollable } from "./dom.js";
 
 /** What the metrics of a broker or controller describe, by name. @type {[RegExp, string][]} */
 const METRIC_OWNERS = [
-  [/^(current-|high-watermark|log-end-|last-applied-|Last(Applied|Committed)|(commit|election)-latency)/, "metadata log"],
+  [
+    /^(current-|high-watermark|log-end-|last-applied-|Last(Applied|Committed)|(commit|election)-latency)/,
+    "metadata log",
+  ],
   [/^(Active|Fenced|Global|OfflinePartitions|PreferredReplica)/, "controller"],
   [/^Num(Groups|Offsets)/, "group coordinator"],
   [/^(uncleanable|DeadThread|max-dirty)/, "log cleaner"],
@@ -26,11 +29,14 @@ export function metrics({ run, event }, all) {
   const fault = faults.filter((fault) => !fault.mends && fault.node !== null && fault.event <= event).pop();
   const then = fault ? Math.max(0, fault.event - 1) : 0;
   const sample = samples.filter((at) => at <= event).pop();
-  const isOld = (/** @type {string} */ metric) => sample !== event && (sample === undefined || sampled.includes(metric));
+  const isOld = (/** @type {string} */ metric) =>
+    sample !== event && (sample === undefined || sampled.includes(metric));
   /** The processes and metrics of each table, by its heading. @type {Map<string, { processes: Set<number>, names: Set<string> }>} */
   const tables = new Map();
-  const valueOf = (/** @type {number} */ node, /** @type {string} */ metric, /** @type {number} */ at) => (run.status(node, at) === "down" ? null : (after(measured[run.name(node)][metric] ?? [], at) ?? null));
-  const hasChanged = (/** @type {number} */ node, /** @type {string} */ metric) => ![null, valueOf(node, metric, then)].includes(valueOf(node, metric, event));
+  const valueOf = (/** @type {number} */ node, /** @type {string} */ metric, /** @type {number} */ at) =>
+    run.status(node, at) === "down" ? null : (after(measured[run.name(node)][metric] ?? [], at) ?? null);
+  const hasChanged = (/** @type {number} */ node, /** @type {string} */ metric) =>
+    ![null, valueOf(node, metric, then)].includes(valueOf(node, metric, event));
   nodes.forEach(({ name, kind, id }, node) => {
     for (const metric of Object.keys(measured[name] ?? {}).filter((metric) => all || hasChanged(node, metric))) {
       const owner = (id !== null && METRIC_OWNERS.find(([pattern]) => pattern.test(metric))?.[1]) || kind;
@@ -40,17 +46,46 @@ export function metrics({ run, event }, all) {
   });
   const drawn = [...tables].map(([owner, { processes, names }]) => {
     const cell = (/** @type {number} */ node, /** @type {string} */ metric) =>
-      h("td", { class: hasChanged(node, metric) && "changed" }, valueOf(node, metric, event) ?? "-", hasChanged(node, metric) && h("small", {}, ` was ${valueOf(node, metric, then) ?? "-"}`));
-    const rows = [...names].map((metric) => h("tr", { "data-metric": metric }, h("th", { scope: "row" }, metric, METRIC_NOTES[metric], isOld(metric) && " *"), ...[...processes].map((node) => cell(node, metric))));
-    const head = h("tr", {}, ...["metric", ...[...processes].map((node) => run.name(node))].map((name) => h("th", { scope: "col" }, name)));
-    return scrollable(`Metrics: ${owner}`, h("table", {}, h("caption", {}, owner), h("thead", {}, head), h("tbody", {}, ...rows)));
+      h(
+        "td",
+        { class: hasChanged(node, metric) && "changed" },
+        valueOf(node, metric, event) ?? "-",
+        hasChanged(node, metric) && h("small", {}, ` was ${valueOf(node, metric, then) ?? "-"}`),
+      );
+    const rows = [...names].map((metric) =>
+      h(
+        "tr",
+        { "data-metric": metric },
+        h("th", { scope: "row" }, metric, METRIC_NOTES[metric], isOld(metric) && " *"),
+        ...[...processes].map((node) => cell(node, metric)),
+      ),
+    );
+    const head = h(
+      "tr",
+      {},
+      ...["metric", ...[...processes].map((node) => run.name(node))].map((name) => h("th", { scope: "col" }, name)),
+    );
+    return scrollable(
+      `Metrics: ${owner}`,
+      h("table", {}, h("caption", {}, owner), h("thead", {}, head), h("tbody", {}, ...rows)),
+    );
   });
   const since = fault ? `since ${inSeconds(run.millis(fault.event))}: ${run.says(fault)}` : "since the start";
   const hasOld = [...tables.values()].some(({ names }) => [...names].some(isOld));
   return [
-    h("p", {}, h("button", { type: "button", "data-do": "all-metrics", "aria-pressed": String(all) }, "All metrics"), !all && h("small", {}, ` These have changed ${since}.`)),
+    h(
+      "p",
+      {},
+      h("button", { type: "button", "data-do": "all-metrics", "aria-pressed": String(all) }, "All metrics"),
+      !all && h("small", {}, ` These have changed ${since}.`),
+    ),
     ...drawn,
     drawn.length === 0 && h("p", {}, "No metric has changed."),
-    hasOld && h("p", { class: "key" }, `* from the latest sample${sample === undefined ? "" : `, at ${run.millis(sample)} ms`}`),
+    hasOld &&
+      h(
+        "p",
+        { class: "key" },
+        `* from the latest sample${sample === undefined ? "" : `, at ${run.millis(sample)} ms`}`,
+      ),
   ];
 }

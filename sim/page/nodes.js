@@ -31,12 +31,19 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
   const status = run.status(node, event);
   const isActive = draws("controller") && after(run.trace.controller, event)?.[0] === node;
   const cuts = new Set((after(run.trace.cuts, event) ?? []).filter((ends) => ends.includes(node)).flat()).size - 1;
-  const isCoordinator = draws("coordinator") && run.trace.groups.some(({ state }) => after(state, event)?.coordinator === node);
-  const group = hands && status === "up" && after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event)?.group;
+  const isCoordinator =
+    draws("coordinator") && run.trace.groups.some(({ state }) => after(state, event)?.coordinator === node);
+  const group =
+    hands && status === "up" && after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event)?.group;
   const buttons = hands?.buttonsOf(node);
   return h(
     "div",
-    { class: `node ${kind} is-${status}${meant.has(name) ? " meant" : ""}`, "data-box": node, "data-do": "node", "data-value": node },
+    {
+      class: `node ${kind} is-${status}${meant.has(name) ? " meant" : ""}`,
+      "data-box": node,
+      "data-do": "node",
+      "data-value": node,
+    },
     h(
       "div",
       { class: "node-head" },
@@ -65,11 +72,33 @@ function replicaBox(context, partition, replica) {
   if (isGrouped(run)) return h("div", { class: `copy ${part}` }, `${SHAPES[part]} ${PARTS[part]}`);
   return h(
     "div",
-    { class: draws("roles") ? `copy ${part}` : "copy", "data-partition": partition.name, "data-node": run.name(replica.node), "data-part": part },
-    h("div", { class: "copy-head" }, h("b", {}, partition.name), draws("roles") && h("span", { class: "role" }, `${SHAPES[part]} ${PARTS[part]}`, part === "leader" && draws("epochs") && `, epoch ${epoch}`), isrLabel(context, partition, replica)),
+    {
+      class: draws("roles") ? `copy ${part}` : "copy",
+      "data-partition": partition.name,
+      "data-node": run.name(replica.node),
+      "data-part": part,
+    },
+    h(
+      "div",
+      { class: "copy-head" },
+      h("b", {}, partition.name),
+      draws("roles") &&
+        h(
+          "span",
+          { class: "role" },
+          `${SHAPES[part]} ${PARTS[part]}`,
+          part === "leader" && draws("epochs") && `, epoch ${epoch}`,
+        ),
+      isrLabel(context, partition, replica),
+    ),
     h("div", { class: "log" }, ...logLine(context, partition, replica, context.cells ?? REPLICA_CELLS)),
-    part === "leader" && !isElected && draws("controller") && h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
-    isElected && wasElectedOutsideIsr(partition, replica, event) && h("span", { class: "lacks" }, "was elected from outside the ISR"),
+    part === "leader" &&
+      !isElected &&
+      draws("controller") &&
+      h("span", { class: "lacks" }, "not the leader in the cluster metadata"),
+    isElected &&
+      wasElectedOutsideIsr(partition, replica, event) &&
+      h("span", { class: "lacks" }, "was elected from outside the ISR"),
     lackNote(context, partition, replica),
   );
 }
@@ -84,11 +113,24 @@ function brokerBox(context, node, hosted) {
   if (!context.draws("replicas")) return nodeBox(context, node);
   const showsAll = run.trace.partitions.length <= IN_FULL.partitions && !isGrouped(run);
   const shown = hosted.filter(({ partition }) => showsAll || partition === context.partition);
-  const count = (/** @type {string} */ part) => hosted.filter(({ replica }) => run.part(replica, event).part === part).length;
+  const count = (/** @type {string} */ part) =>
+    hosted.filter(({ replica }) => run.part(replica, event).part === part).length;
   const outside = hosted.filter(({ partition }) => !after(partition.agreed, event)?.isr.includes(node)).length;
-  const roles = isGrouped(run) ? `${SHAPES.leader}${count("leader")} ${SHAPES.follower}${count("follower")}` : `leads ${count("leader")}, follows ${count("follower")}`;
-  const counts = h("small", {}, run.status(node, event) === "up" ? roles : `${hosted.length} replicas`, outside > 0 && h("span", { class: "lacks" }, `${outside} not in the ISR`));
-  return nodeBox(context, node, ...shown.map(({ partition, replica }) => replicaBox(context, partition, replica)), showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts);
+  const roles = isGrouped(run)
+    ? `${SHAPES.leader}${count("leader")} ${SHAPES.follower}${count("follower")}`
+    : `leads ${count("leader")}, follows ${count("follower")}`;
+  const counts = h(
+    "small",
+    {},
+    run.status(node, event) === "up" ? roles : `${hosted.length} replicas`,
+    outside > 0 && h("span", { class: "lacks" }, `${outside} not in the ISR`),
+  );
+  return nodeBox(
+    context,
+    node,
+    ...shown.map(({ partition, replica }) => replicaBox(context, partition, replica)),
+    showsAll ? hosted.length === 0 && h("small", {}, "no replica") : counts,
+  );
 }
 
 /** @type {WeakMap<object, [event: number, name: string, records: number][]>} */
@@ -106,8 +148,12 @@ function clientBatches({ nodes, partitions }, node) {
   const batches = new Map();
   for (const partition of partitions) {
     for (const { batch, name, base, last } of partition.replicas.flatMap((replica) => copiesOf(partition, replica))) {
-      const at = nodes[node].kind === "producer" ? batch?.sender === node && batch.acked : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
-      if (typeof at === "number" && !batch?.marker && !batches.has(batch)) batches.set(batch, [at, name, last - base + 1]);
+      const at =
+        nodes[node].kind === "producer"
+          ? batch?.sender === node && batch.acked
+          : batch?.reads.find(([, reader, , to]) => reader === node && to > last)?.[0];
+      if (typeof at === "number" && !batch?.marker && !batches.has(batch))
+        batches.set(batch, [at, name, last - base + 1]);
     }
   }
   const sorted = [...batches.values()].sort(([one], [other]) => one - other);
@@ -125,7 +171,10 @@ export function clientSummary({ run, event }, node) {
   const batches = clientBatches(run.trace, node).filter(([at]) => at <= event);
   const names = batches.map(([, name]) => name);
   const count = batches.reduce((sum, [, , records]) => sum + records, 0);
-  const list = names.length > 4 || names.some((name) => name.startsWith("#")) ? `${count} ${count === 1 ? "record" : "records"}` : names.join(", ");
+  const list =
+    names.length > 4 || names.some((name) => name.startsWith("#"))
+      ? `${count} ${count === 1 ? "record" : "records"}`
+      : names.join(", ");
   return `${isProducer ? "acknowledged" : "has read"}: ${list || "nothing"}`;
 }
 
@@ -140,7 +189,13 @@ function membership({ run, event, partition, hands }, node) {
   if (run.trace.nodes[node].kind !== "consumer" || run.status(node, event) === "down") return [];
   const ranges = shares.flatMap(({ leaders }) => leaders.flatMap(({ window }) => after(window, event)?.records ?? []));
   const held = ranges.filter(([, , state, , holder]) => state === "acquired" && holder === run.name(node));
-  if (held.length > 0) return [`holds ${few(held.map(([first, last, , count]) => `#${first === last ? first : `${first}..#${last}`}, delivery ${count}`), 1)}`];
+  if (held.length > 0)
+    return [
+      `holds ${few(
+        held.map(([first, last, , count]) => `#${first === last ? first : `${first}..#${last}`}, delivery ${count}`),
+        1,
+      )}`,
+    ];
   const owns = after(owners.find((owner) => owner.node === node)?.owns ?? [], event);
   if (!owns) return shares.length > 0 ? ["holds no record"] : [];
   const assigned = `assigned: ${owns.partitions.length > 2 ? `${owns.partitions.length} partitions` : few(owns.partitions) || "nothing"}`;
@@ -149,24 +204,59 @@ function membership({ run, event, partition, hands }, node) {
   const activity = after(consumers.find((consumer) => consumer.node === node)?.activity ?? [], event);
   const own = owns.partitions.includes(partition?.name ?? "") ? partition?.name : owns.partitions[0];
   const committed = after(groups.find(({ name }) => name === owns.group)?.committed[own ?? ""] ?? [], event);
-  return [assigned, [activity !== "polling" && activity, own && (typeof committed === "number" ? `committed offset ${committed}${owns.partitions.length > 1 ? ` in ${own}` : ""}` : "no commit yet")].filter(Boolean).join(" · ")];
+  return [
+    assigned,
+    [
+      activity !== "polling" && activity,
+      own &&
+        (typeof committed === "number"
+          ? `committed offset ${committed}${owns.partitions.length > 1 ? ` in ${own}` : ""}`
+          : "no commit yet"),
+    ]
+      .filter(Boolean)
+      .join(" · "),
+  ];
 }
 
 /** @param {ViewContext} context */
 function clientBoxes(context) {
   const { run, event } = context;
-  const clients = ["producer", "consumer"].flatMap((kind) => run.ofKind(kind)).filter((node) => run.trace.nodes[node].life.some(([at, status]) => at <= event && status !== "down"));
+  const clients = ["producer", "consumer"]
+    .flatMap((kind) => run.ofKind(kind))
+    .filter((node) => run.trace.nodes[node].life.some(([at, status]) => at <= event && status !== "down"));
   // In a large cluster, show the clients that have stopped, and then the first of each kind.
-  const rank = (/** @type {number} */ node) => (run.status(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1);
+  const rank = (/** @type {number} */ node) =>
+    run.status(node, event) === "up" ? run.ofKind(run.trace.nodes[node].kind).indexOf(node) : -1;
   const rest = [...clients].sort((one, other) => rank(one) - rank(other)).slice(IN_FULL.clients);
-  const boxes = clients.filter((node) => !rest.includes(node)).map((node) => {
-    const result = run.trace.story.filter((storyLine) => storyLine.node === node && storyLine.event <= event && ["Acked", "Retries", "Failed"].includes(storyLine.fact?.kind ?? "")).pop();
-    const error = result?.fact?.values?.error;
-    const hasSummary = run.trace.partitions[0]?.batches && (context.draws("acknowledgements") || run.trace.nodes[node].kind === "consumer");
-    // The reads of a share consumer are not in the trace.
-    const lines = [...membership(context, node), hasSummary && (run.trace.shares.length === 0 || run.trace.nodes[node].kind === "producer") && clientSummary(context, node)];
-    return nodeBox(context, node, error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`), ...lines.map((line) => line && h("small", {}, line)));
-  });
+  const boxes = clients
+    .filter((node) => !rest.includes(node))
+    .map((node) => {
+      const result = run.trace.story
+        .filter(
+          (storyLine) =>
+            storyLine.node === node &&
+            storyLine.event <= event &&
+            ["Acked", "Retries", "Failed"].includes(storyLine.fact?.kind ?? ""),
+        )
+        .pop();
+      const error = result?.fact?.values?.error;
+      const hasSummary =
+        run.trace.partitions[0]?.batches &&
+        (context.draws("acknowledgements") || run.trace.nodes[node].kind === "consumer");
+      // The reads of a share consumer are not in the trace.
+      const lines = [
+        ...membership(context, node),
+        hasSummary &&
+          (run.trace.shares.length === 0 || run.trace.nodes[node].kind === "producer") &&
+          clientSummary(context, node),
+      ];
+      return nodeBox(
+        context,
+        node,
+        error && h("span", { class: "lacks bad" }, `${error} at ${inSeconds(Math.floor(result.time))}`),
+        ...lines.map((line) => line && h("small", {}, line)),
+      );
+    });
   return [...boxes, rest.length > 0 && h("div", { class: "node" }, `${rest.length} more clients`)];
 }
 
@@ -174,15 +264,37 @@ function clientBoxes(context) {
 export function nodeRows(context) {
   const { run, event } = context;
   const { nodes, partitions, quorum } = run.trace;
-  const exists = (/** @type {Partition} */ partition, /** @type {Replica} */ replica) => after(partition.agreed, event)?.assigned.includes(replica.node) || stored(partition, replica, event).length > 0;
-  const hosted = grouped(partitions.flatMap((partition) => partition.replicas.filter((replica) => exists(partition, replica)).map((replica) => ({ partition, replica }))), ({ replica }) => replica.node);
+  const exists = (/** @type {Partition} */ partition, /** @type {Replica} */ replica) =>
+    after(partition.agreed, event)?.assigned.includes(replica.node) || stored(partition, replica, event).length > 0;
+  const hosted = grouped(
+    partitions.flatMap((partition) =>
+      partition.replicas.filter((replica) => exists(partition, replica)).map((replica) => ({ partition, replica })),
+    ),
+    ({ replica }) => replica.node,
+  );
   const racks = [...grouped(run.ofKind("broker"), (node) => nodes[node].rack)].map(([rack, brokers]) =>
-    h("div", { class: rack ? "rack named" : "rack", style: `--brokers:${brokers.length}` }, rack && h("small", {}, `rack ${rack}`), ...brokers.map((node) => brokerBox(context, node, hosted.get(node) ?? []))),
+    h(
+      "div",
+      { class: rack ? "rack named" : "rack", style: `--brokers:${brokers.length}` },
+      rack && h("small", {}, `rack ${rack}`),
+      ...brokers.map((node) => brokerBox(context, node, hosted.get(node) ?? [])),
+    ),
   );
   const controllers = run.ofKind(quorum.length > 0 || run.ofKind("controller").length > 0 ? "controller" : "zookeeper");
   return [
-    h("div", { class: "tier controllers" }, ...controllers.filter(() => context.draws("controller")).map((node) => nodeBox(context, node))),
-    h("div", { class: isGrouped(run) ? "tier brokers grouped" : "tier brokers", style: `--all-brokers:${run.ofKind("broker").length}` }, ...racks),
+    h(
+      "div",
+      { class: "tier controllers" },
+      ...controllers.filter(() => context.draws("controller")).map((node) => nodeBox(context, node)),
+    ),
+    h(
+      "div",
+      {
+        class: isGrouped(run) ? "tier brokers grouped" : "tier brokers",
+        style: `--all-brokers:${run.ofKind("broker").length}`,
+      },
+      ...racks,
+    ),
     h("div", { class: "tier clients" }, ...(context.draws("clients") ? clientBoxes(context) : [])),
   ];
 }

@@ -57,29 +57,84 @@ export class Overview {
      */
     this.place = (event) => this.placeOfTime(run.times[event]);
     const all = trace.partitions.map((partition, index) => ({ partition, index, own: stretches(run, partition) }));
-    const shown = [...all].sort((one, other) => Number(other.partition.name === wanted) - Number(one.partition.name === wanted) || other.own.length - one.own.length || one.index - other.index).slice(0, BARS);
+    const shown = [...all]
+      .sort(
+        (one, other) =>
+          Number(other.partition.name === wanted) - Number(one.partition.name === wanted) ||
+          other.own.length - one.own.length ||
+          one.index - other.index,
+      )
+      .slice(0, BARS);
     shown.sort((one, other) => one.index - other.index);
     this.cursor = h("div", { class: "cursor" });
     this.veil = h("div", { class: "veil" });
-    const mark = (/** @type {number} */ event, /** @type {string} */ kind, /** @type {string} */ sign, /** @type {string} */ words) =>
-      h("span", { class: `what ${kind}`, "data-event": event, style: `left:${this.place(event)}%`, title: `${inSeconds(run.millis(event))}: ${words}` }, sign);
+    const mark = (
+      /** @type {number} */ event,
+      /** @type {string} */ kind,
+      /** @type {string} */ sign,
+      /** @type {string} */ words,
+    ) =>
+      h(
+        "span",
+        {
+          class: `what ${kind}`,
+          "data-event": event,
+          style: `left:${this.place(event)}%`,
+          title: `${inSeconds(run.millis(event))}: ${words}`,
+        },
+        sign,
+      );
     const violated = trace.story.filter(({ kind }) => kind === "violated");
     this.marks = [
-      ...trace.faults.map((fault) => mark(fault.event, fault.mends ? "healed" : "fault", fault.mends ? "△" : "▼", run.says(fault))),
+      ...trace.faults.map((fault) =>
+        mark(fault.event, fault.mends ? "healed" : "fault", fault.mends ? "△" : "▼", run.says(fault)),
+      ),
       ...violated.map(({ event, text }) => mark(event, "violated", "✕", `violated: ${text.split("\n")[0]}`)),
     ];
     const point = trace.picture?.point;
-    if (trace.failure && point) this.marks.push(mark(run.eventAt(point.time_us), "violated", "✕", trace.failure.headline));
-    const bars = shown.map(({ partition, own }) => h("div", { class: "bar" }, ...own.map((stretch, index) => this.stretch(partition, stretch, own[index + 1]?.from ?? run.last))));
-    const track = h("div", { class: "track" }, h("div", { class: "marks" }, ...this.marks), ...bars, this.veil, this.cursor);
+    if (trace.failure && point)
+      this.marks.push(mark(run.eventAt(point.time_us), "violated", "✕", trace.failure.headline));
+    const bars = shown.map(({ partition, own }) =>
+      h(
+        "div",
+        { class: "bar" },
+        ...own.map((stretch, index) => this.stretch(partition, stretch, own[index + 1]?.from ?? run.last)),
+      ),
+    );
+    const track = h(
+      "div",
+      { class: "track" },
+      h("div", { class: "marks" }, ...this.marks),
+      ...bars,
+      this.veil,
+      this.cursor,
+    );
     track.addEventListener("click", (event) => {
       const { left, width } = track.getBoundingClientRect();
       go(begins + ((event.clientX - left) / width) * whole);
     });
-    this.names = shown.map(({ partition }) => h("button", { type: "button", "data-do": "partition", "data-value": partition.name, title: `show the logs of ${partition.name}` }, partition.name));
+    this.names = shown.map(({ partition }) =>
+      h(
+        "button",
+        {
+          type: "button",
+          "data-do": "partition",
+          "data-value": partition.name,
+          title: `show the logs of ${partition.name}`,
+        },
+        partition.name,
+      ),
+    );
     const hidden = all.length - shown.length;
     /** @type {HTMLInputElement} */
-    this.slider = h("input", { type: "range", min: 0, max: SLIDER_STEPS, hidden: !hasAxis, "aria-label": "Selected moment", oninput: () => go(begins + (Number(this.slider.value) / SLIDER_STEPS) * whole) });
+    this.slider = h("input", {
+      type: "range",
+      min: 0,
+      max: SLIDER_STEPS,
+      hidden: !hasAxis,
+      "aria-label": "Selected moment",
+      oninput: () => go(begins + (Number(this.slider.value) / SLIDER_STEPS) * whole),
+    });
     const time = (/** @type {number} */ micros) => h("span", {}, hasAxis && inSeconds(Math.floor(micros / 1000)));
     this.element = h(
       "div",
@@ -87,7 +142,14 @@ export class Overview {
       h("div", { class: "bar-names" }, ...this.names),
       track,
       this.slider,
-      h("div", { class: "scale" }, time(begins), h("span", {}, name || "▼ fault · △ repair · ✕ violation"), hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`), time(until)),
+      h(
+        "div",
+        { class: "scale" },
+        time(begins),
+        h("span", {}, name || "▼ fault · △ repair · ✕ violation"),
+        hidden > 0 && h("span", { class: "bars-hidden" }, `and ${hidden} more partitions`),
+        time(until),
+      ),
     );
   }
 
@@ -104,7 +166,12 @@ export class Overview {
     const took = inSeconds(this.run.millis(until) - this.run.millis(from));
     const title = `${partition.name}, ${took}: ${who ? `leader ${who.name}` : "no leader"}, ${inSync} of ${assigned} in sync`;
     const kind = who ? `led by-${(who.id ?? 0) % 6}` : "unled";
-    return h("span", { class: `span ${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title }, h("span", {}, who ? who.id : "no leader"), who && h("span", {}, "leader: broker-"));
+    return h(
+      "span",
+      { class: `span ${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title },
+      h("span", {}, who ? who.id : "no leader"),
+      who && h("span", {}, "leader: broker-"),
+    );
   }
 
   /**

@@ -14,7 +14,15 @@ const TRAVEL_ON_SLIDE = 2200;
 const KEYFRAMES = 16;
 
 /** What each kind of message is called. @type {Record<string, string>} */
-export const MESSAGE_NAMES = { writes: "record", records: "record", fetches: "fetch", acknowledgements: "acknowledgement", rejections: "error", heartbeats: "heartbeat", requests: "other request" };
+export const MESSAGE_NAMES = {
+  writes: "record",
+  records: "record",
+  fetches: "fetch",
+  acknowledgements: "acknowledgement",
+  rejections: "error",
+  heartbeats: "heartbeat",
+  requests: "other request",
+};
 
 /** Renders the symbol of a kind of message. @param {string} kind */
 export const signOf = (kind) => h("i", { class: `sign ${kind}` });
@@ -74,9 +82,14 @@ export class Packets {
   move({ from, to }, packet, stops, duration) {
     const route = this.links.isDrawn(from, to) && this.links.route(from, to);
     if (!route || prefersReducedMotion()) return null;
-    const points = Array.from({ length: KEYFRAMES + 1 }, (_, step) => pointAlong(route, (step / KEYFRAMES) * (stops ? 0.5 : 1)));
+    const points = Array.from({ length: KEYFRAMES + 1 }, (_, step) =>
+      pointAlong(route, (step / KEYFRAMES) * (stops ? 0.5 : 1)),
+    );
     this.element.append(packet);
-    const animation = packet.animate(points.map((point) => ({ translate: translation(point) })), duration);
+    const animation = packet.animate(
+      points.map((point) => ({ translate: translation(point) })),
+      duration,
+    );
     animation.addEventListener("finish", () => packet.remove());
     return animation;
   }
@@ -93,10 +106,18 @@ export class Packets {
     for (const { from, to, kind } of messages) {
       const route = this.links.route(from, to);
       if (!route || !kind) continue;
-      const packet = h("span", { class: "packet labelled", style: `translate:${translation(pointAlong(route, 0.4))}` }, signOf(kind), MESSAGE_NAMES[kind]);
+      const packet = h(
+        "span",
+        { class: "packet labelled", style: `translate:${translation(pointAlong(route, 0.4))}` },
+        signOf(kind),
+        MESSAGE_NAMES[kind],
+      );
       this.element.append(packet);
       if (prefersReducedMotion()) continue;
-      const frames = Array.from({ length: KEYFRAMES + 1 }, (_, step) => ({ translate: translation(pointAlong(route, step / KEYFRAMES)), opacity: step % KEYFRAMES === 0 ? 0 : 1 }));
+      const frames = Array.from({ length: KEYFRAMES + 1 }, (_, step) => ({
+        translate: translation(pointAlong(route, step / KEYFRAMES)),
+        opacity: step % KEYFRAMES === 0 ? 0 : 1,
+      }));
       packet.animate(frames, { duration: TRAVEL_ON_SLIDE, iterations: Infinity });
     }
   }

@@ -16,7 +16,9 @@ const SPEEDS = [0.25, 0.5, 1, 2, 4, 16];
 /** Returns how long a row stays selected, in milliseconds. @param {Row} row */
 function readingTime({ storyLine }) {
   if (!storyLine) return TRAVEL;
-  return ["says", "answers", "violated"].includes(storyLine.kind) ? 1000 + 45 * storyLine.text.length : 400 + 12 * storyLine.text.length;
+  return ["says", "answers", "violated"].includes(storyLine.kind)
+    ? 1000 + 45 * storyLine.text.length
+    : 400 + 12 * storyLine.text.length;
 }
 
 export class Player {
@@ -31,8 +33,16 @@ export class Player {
     this.goal = undefined;
     /** The upper limit for `stay`. */
     this.longestStay = Infinity;
-    this.button = h("button", { type: "button", class: "play", title: "Play or pause (p)", onclick: () => this.toggle() }, "Play");
-    this.speeds = h("select", { "aria-label": "Speed" }, ...SPEEDS.map((speed) => h("option", { value: speed, selected: speed === 1 }, `${speed}×`)));
+    this.button = h(
+      "button",
+      { type: "button", class: "play", title: "Play or pause (p)", onclick: () => this.toggle() },
+      "Play",
+    );
+    this.speeds = h(
+      "select",
+      { "aria-label": "Speed" },
+      ...SPEEDS.map((speed) => h("option", { value: speed, selected: speed === 1 }, `${speed}×`)),
+    );
   }
 
   get isPlaying() {
@@ -97,7 +107,8 @@ export class Player {
     const time = micros + elapsed * 1000 * Math.max(1, gap / longest);
     if (time < timeOf(run, next)) {
       page.select(now, Math.max(event, run.eventAt(time)), time);
-      if (!page.diagram.element.hidden) page.diagram.packets.sendRecent(page.context, event, () => Math.max(150, TRAVEL / this.speed));
+      if (!page.diagram.element.hidden)
+        page.diagram.packets.sendRecent(page.context, event, () => Math.max(150, TRAVEL / this.speed));
       return;
     }
     page.select(next);

@@ -23,12 +23,26 @@ function voterRow(context, { node, state }) {
     const [status, own] = [run.status(node, at), after(state, at)];
     if (status !== "up") return stoppedLook(status);
     if (!own) return null;
-    return own.role === "Leader" ? { kind: "leads", prefix: "Leader, epoch ", label: `${own.epoch} ★` } : { kind: own.role === "Follower" ? "calm" : "waiting", prefix: `${own.role}, epoch `, label: String(own.epoch) };
+    return own.role === "Leader"
+      ? { kind: "leads", prefix: "Leader, epoch ", label: `${own.epoch} ★` }
+      : { kind: own.role === "Follower" ? "calm" : "waiting", prefix: `${own.role}, epoch `, label: String(own.epoch) };
   });
   const [status, now] = [run.status(node, event), after(state, event)];
   if (status === "down" || !now) return trackRow(run.name(node), track, "down");
-  const facts = [!now.is_voter && "not a voter", now.role === "Follower" && `follows ${now.leader}`, now.voted !== null && `voted for ${now.voted}`, now.granted.length > 0 && `${now.role === "Prospective" ? "pre-votes" : "votes"} from ${now.granted.join(", ")}`];
-  return trackRow(run.name(node), track, status === "paused" && "paused ", h("b", {}, now.role), `, epoch ${now.epoch}`, h("small", {}, facts.filter(Boolean).join("; ")));
+  const facts = [
+    !now.is_voter && "not a voter",
+    now.role === "Follower" && `follows ${now.leader}`,
+    now.voted !== null && `voted for ${now.voted}`,
+    now.granted.length > 0 && `${now.role === "Prospective" ? "pre-votes" : "votes"} from ${now.granted.join(", ")}`,
+  ];
+  return trackRow(
+    run.name(node),
+    track,
+    status === "paused" && "paused ",
+    h("b", {}, now.role),
+    `, epoch ${now.epoch}`,
+    h("small", {}, facts.filter(Boolean).join("; ")),
+  );
 }
 
 /**
@@ -70,7 +84,12 @@ function blockedWrite(context, partition) {
     {},
     h("h2", {}, `Writes to ${partition.name}`, h("small", {}, ` on ${run.name(leader.node)}, the leader`)),
     h("div", { class: "strip" }, ...line),
-    h("p", { class: "alert" }, problem, !hasQuorumLeader && " The quorum's latest epoch has no running leader, so the ISR cannot shrink."),
+    h(
+      "p",
+      { class: "alert" },
+      problem,
+      !hasQuorumLeader && " The quorum's latest epoch has no running leader, so the ISR cannot shrink.",
+    ),
   );
 }
 
@@ -80,20 +99,40 @@ export function quorumView(context) {
   const offsetsOf = (/** @type {QuorumMember} */ { offsets }) => after(offsets, event) ?? [0, null, 0];
   const voters = run.trace.quorum.filter(({ state }) => state.some(([, own]) => own.is_voter));
   const observers = run.trace.quorum.filter((member) => !voters.includes(member));
-  const slowest = new Set([...observers].sort((one, other) => offsetsOf(one)[2] - offsetsOf(other)[2]).slice(0, OBSERVERS));
+  const slowest = new Set(
+    [...observers].sort((one, other) => offsetsOf(one)[2] - offsetsOf(other)[2]).slice(0, OBSERVERS),
+  );
   const longest = Math.max(1, ...run.trace.quorum.map((member) => offsetsOf(member)[0]));
   const committed = Math.max(0, ...voters.map((member) => offsetsOf(member)[1] ?? 0));
   const progress = [...voters, ...observers.filter((member) => slowest.has(member))].map((member) => {
     const [end, , applied] = offsetsOf(member);
-    if (run.status(member.node, event) === "down") return trackRow(run.name(member.node), h("div", { class: "time-track" }), h("span", { class: "bad" }, "✕ down"));
-    const bar = h("div", { class: "time-track" }, h("span", { class: "span waiting", style: `width:${(end / longest) * 100}%` }), h("span", { class: "span by-0", style: `width:${(applied / longest) * 100}%` }));
-    return trackRow(run.name(member.node), bar, `${applied} of ${end} applied`, applied < committed && h("b", { class: "warn" }, `, ${committed - applied} behind`));
+    if (run.status(member.node, event) === "down")
+      return trackRow(run.name(member.node), h("div", { class: "time-track" }), h("span", { class: "bad" }, "✕ down"));
+    const bar = h(
+      "div",
+      { class: "time-track" },
+      h("span", { class: "span waiting", style: `width:${(end / longest) * 100}%` }),
+      h("span", { class: "span by-0", style: `width:${(applied / longest) * 100}%` }),
+    );
+    return trackRow(
+      run.name(member.node),
+      bar,
+      `${applied} of ${end} applied`,
+      applied < committed && h("b", { class: "warn" }, `, ${committed - applied} behind`),
+    );
   });
   const blocked = run.trace.partitions.flatMap((partition) => blockedWrite(context, partition) ?? []);
   return [
     h("section", {}, h("h2", {}, "Voters"), trackAxis(context), ...voters.map((voter) => voterRow(context, voter))),
     ...blocked.slice(0, BLOCKED_LIMITS.partitions),
-    h("section", {}, h("h2", {}, "Metadata log", h("small", {}, ` highest high watermark of any voter: ${committed}`)), ...progress, observers.length > slowest.size && h("small", {}, `and ${observers.length - slowest.size} more observers, none further behind`)),
+    h(
+      "section",
+      {},
+      h("h2", {}, "Metadata log", h("small", {}, ` highest high watermark of any voter: ${committed}`)),
+      ...progress,
+      observers.length > slowest.size &&
+        h("small", {}, `and ${observers.length - slowest.size} more observers, none further behind`),
+    ),
     h("p", { class: "key" }, "Solid: the committed records that the node has applied. Striped: the rest of its log."),
   ];
 }

@@ -34,9 +34,22 @@ export function copiesOf(partition, replica) {
   if (!copies) {
     copies = replica.log.map(([from, until, base, last, epoch, name], index) => {
       const id = replica.batches?.[index] ?? null;
-      return { from, until, base, last, epoch, name, id, batch: partition.batches?.[id ?? -1], removal: replica.removals?.[index] };
+      return {
+        from,
+        until,
+        base,
+        last,
+        epoch,
+        name,
+        id,
+        batch: partition.batches?.[id ?? -1],
+        removal: replica.removals?.[index],
+      };
     });
-    COPIES.set(replica, copies.sort((one, other) => one.base - other.base));
+    COPIES.set(
+      replica,
+      copies.sort((one, other) => one.base - other.base),
+    );
   }
   return copies;
 }
@@ -46,7 +59,9 @@ const KEYS = new WeakMap();
 
 /** Returns the distinct keys of a run's records. @param {import("./run.js").Run} run */
 export function keysOf(run) {
-  const keys = KEYS.get(run) ?? [...new Set(run.trace.partitions.flatMap(({ batches = [] }) => batches.flatMap(({ key }) => key ?? [])))];
+  const keys = KEYS.get(run) ?? [
+    ...new Set(run.trace.partitions.flatMap(({ batches = [] }) => batches.flatMap(({ key }) => key ?? []))),
+  ];
   KEYS.set(run, keys);
   return keys;
 }
@@ -167,11 +182,16 @@ export function lacking(partition, replica, event) {
   const excused = new Set(stored(partition, replica, event).map(original));
   for (const other of partition.replicas) {
     // A crash can lower the log start offset again, and so restore deleted batches.
-    const peaks = other.start.filter(([at, start], index) => at <= event && !(other.start[index + 1]?.[0] <= event && other.start[index + 1][1] > start));
-    const wasDeleted = (/** @type {Copy} */ copy) => peaks.some(([at, start]) => copy.last < start && copy.from <= at && !isRemoved(copy, at));
+    const peaks = other.start.filter(
+      ([at, start], index) =>
+        at <= event && !(other.start[index + 1]?.[0] <= event && other.start[index + 1][1] > start),
+    );
+    const wasDeleted = (/** @type {Copy} */ copy) =>
+      peaks.some(([at, start]) => copy.last < start && copy.from <= at && !isRemoved(copy, at));
     for (const copy of copiesOf(partition, other)) {
       if (copy.from > event) continue;
-      if (copy.from <= created || (isRemoved(copy, event) && isCleanup(copy)) || wasDeleted(copy)) excused.add(original(copy));
+      if (copy.from <= created || (isRemoved(copy, event) && isCleanup(copy)) || wasDeleted(copy))
+        excused.add(original(copy));
       else if ((copy.batch?.acked ?? Infinity) <= event) acked.set(copy.id, copy);
     }
   }
@@ -200,7 +220,9 @@ export function currentLeader(run, partition, event) {
  * @returns {Replica | undefined}
  */
 export function latestLeader(partition, event) {
-  const leader = partition.agreed.filter(([at, state]) => at <= event && state && state.leader !== null).pop()?.[1]?.leader;
+  const leader = partition.agreed
+    .filter(([at, state]) => at <= event && state && state.leader !== null)
+    .pop()?.[1]?.leader;
   return partition.replicas.find(({ node }) => node === leader);
 }
 

@@ -26,7 +26,10 @@ function passesThrough(start, end, box) {
   // Narrow the part of the line that is inside the box, first horizontally and then vertically.
   let enters = 0;
   let leaves = 1;
-  for (const [axis, low, high] of [[0, box.left + 0.5, box.right - 0.5], [1, box.top + 0.5, box.bottom - 0.5]]) {
+  for (const [axis, low, high] of [
+    [0, box.left + 0.5, box.right - 0.5],
+    [1, box.top + 0.5, box.bottom - 0.5],
+  ]) {
     const length = end[axis] - start[axis];
     if (length === 0) {
       if (start[axis] <= low || start[axis] >= high) return false;
@@ -41,7 +44,8 @@ function passesThrough(start, end, box) {
 }
 
 /** @param {Route} route @param {DOMRect[]} boxes */
-const crossedBoxes = (route, boxes) => boxes.filter((box) => route.slice(1).some((end, index) => passesThrough(route[index], end, box)));
+const crossedBoxes = (route, boxes) =>
+  boxes.filter((box) => route.slice(1).some((end, index) => passesThrough(route[index], end, box)));
 
 /**
  * Returns a cubic curve that leaves and reaches its ends vertically.
@@ -55,7 +59,8 @@ function verticalCurve(start, startPull, endPull, end) {
   return Array.from({ length: PIECES + 1 }, (_, piece) => {
     const t = piece / PIECES;
     const weights = [(1 - t) ** 3, 3 * t * (1 - t) ** 2, 3 * t ** 2 * (1 - t), t ** 3];
-    const blend = (/** @type {number[]} */ values) => values.reduce((sum, value, index) => sum + value * weights[index], 0);
+    const blend = (/** @type {number[]} */ values) =>
+      values.reduce((sum, value, index) => sum + value * weights[index], 0);
     return [blend([start[0], start[0], end[0], end[0]]), blend([start[1], startPull, endPull, end[1]])];
   });
 }
@@ -70,7 +75,8 @@ function usualRoutes(one, other) {
   if (other.bottom <= one.top) return usualRoutes(other, one).map((route) => route.reverse());
   if (one.bottom <= other.top) {
     // Move each end towards the other box, so that the links of one box do not meet in a point.
-    const x = (/** @type {DOMRect} */ box, /** @type {DOMRect} */ to) => middleOf(box) + Math.tanh((middleOf(to) - middleOf(box)) / 400) * box.width * 0.28;
+    const x = (/** @type {DOMRect} */ box, /** @type {DOMRect} */ to) =>
+      middleOf(box) + Math.tanh((middleOf(to) - middleOf(box)) / 400) * box.width * 0.28;
     const halfway = (one.bottom + other.top) / 2;
     return [verticalCurve([x(one, other), one.bottom], halfway, halfway, [x(other, one), other.top])];
   }
@@ -78,7 +84,15 @@ function usualRoutes(one, other) {
   const gap = other.left - one.right;
   const level = (Math.max(one.top, other.top) + Math.min(one.bottom, other.bottom)) / 2;
   /** @type {Route[]} */
-  const routes = gap >= NARROWEST_GAP ? [[[one.right, level], [other.left, level]]] : [];
+  const routes =
+    gap >= NARROWEST_GAP
+      ? [
+          [
+            [one.right, level],
+            [other.left, level],
+          ],
+        ]
+      : [];
   // An arc starts near the corners, apart from the links to the next row.
   // A longer arc is higher and starts further in, so that the arcs of a row can be told apart.
   const inset = Math.min(12 + gap / 14, one.width / 4);
@@ -91,10 +105,20 @@ function usualRoutes(one, other) {
 }
 
 /** @param {DOMRect} box @returns {Point[]} */
-const sideCentres = (box) => [[middleOf(box), box.top], [middleOf(box), box.bottom], [box.left, box.top + box.height / 2], [box.right, box.top + box.height / 2]];
+const sideCentres = (box) => [
+  [middleOf(box), box.top],
+  [middleOf(box), box.bottom],
+  [box.left, box.top + box.height / 2],
+  [box.right, box.top + box.height / 2],
+];
 
 /** @param {DOMRect} box @param {number} by @returns {Point[]} */
-const cornersAround = ({ left, top, right, bottom }, by) => [[left - by, top - by], [right + by, top - by], [left - by, bottom + by], [right + by, bottom + by]];
+const cornersAround = ({ left, top, right, bottom }, by) => [
+  [left - by, top - by],
+  [right + by, top - by],
+  [left - by, bottom + by],
+  [right + by, bottom + by],
+];
 
 /**
  * Returns the shortest route along the corners of `obstacles`, by Dijkstra's algorithm.
@@ -105,7 +129,12 @@ const cornersAround = ({ left, top, right, bottom }, by) => [[left - by, top - b
  * @returns {Route | null}
  */
 function shortestAround(one, other, obstacles, clearance) {
-  const stop = (/** @type {Point} */ point, /** @type {number} */ length, isEnd = false) => ({ point, length, isEnd, route: [point] });
+  const stop = (/** @type {Point} */ point, /** @type {number} */ length, isEnd = false) => ({
+    point,
+    length,
+    isEnd,
+    route: [point],
+  });
   const unvisited = [
     ...sideCentres(one).map((point) => stop(point, 0)),
     ...obstacles.flatMap((box) => cornersAround(box, clearance)).map((point) => stop(point, Infinity)),
@@ -160,7 +189,8 @@ export function pointAlong(route, fraction) {
   let left = fraction * lengths.reduce((sum, length) => sum + length, 0);
   for (const [index, length] of lengths.entries()) {
     if (left < length) {
-      const between = (/** @type {0 | 1} */ axis) => route[index][axis] + ((route[index + 1][axis] - route[index][axis]) * left) / length;
+      const between = (/** @type {0 | 1} */ axis) =>
+        route[index][axis] + ((route[index + 1][axis] - route[index][axis]) * left) / length;
       return [between(0), between(1)];
     }
     left -= length;

@@ -58,16 +58,41 @@ export function rowsOf(run, second) {
   story.forEach((storyLine, place) => {
     // A step's heading comes before the messages of the same event.
     const isHeading = storyLine.node === undefined;
-    while (next < arrows.length && (arrows[next].event < storyLine.event || (arrows[next].event === storyLine.event && !isHeading))) rows.push(arrows[next++]);
+    while (
+      next < arrows.length &&
+      (arrows[next].event < storyLine.event || (arrows[next].event === storyLine.event && !isHeading))
+    )
+      rows.push(arrows[next++]);
     rows.push({ event: storyLine.event, key: "", storyLine, place, arrow: null, matters: true });
   });
   while (next < arrows.length) rows.push(arrows[next++]);
-  rows.push({ event: run.last, key: "", storyLine: { event: run.last, time: run.ends / 1000, kind: "step", text: "end of the run" }, place: -1, arrow: null, matters: true });
+  rows.push({
+    event: run.last,
+    key: "",
+    storyLine: { event: run.last, time: run.ends / 1000, kind: "step", text: "end of the run" },
+    place: -1,
+    arrow: null,
+    matters: true,
+  });
   if (second && second.other.ends > run.ends) {
     const { other, name } = second;
-    const later = other.trace.story.filter(({ node, kind, event }) => (node !== undefined || kind === "violated") && other.times[event] > run.ends);
-    const lines = later.map(({ event, time, kind, text, who }) => ({ micros: other.times[event], storyLine: { event: run.last, time, kind, text, who: `${name}: ${who ?? ""}` } }));
-    lines.push({ micros: other.ends, storyLine: { event: run.last, time: other.ends / 1000, kind: "step", text: "end of the second run", who: `${name}:` } });
+    const later = other.trace.story.filter(
+      ({ node, kind, event }) => (node !== undefined || kind === "violated") && other.times[event] > run.ends,
+    );
+    const lines = later.map(({ event, time, kind, text, who }) => ({
+      micros: other.times[event],
+      storyLine: { event: run.last, time, kind, text, who: `${name}: ${who ?? ""}` },
+    }));
+    lines.push({
+      micros: other.ends,
+      storyLine: {
+        event: run.last,
+        time: other.ends / 1000,
+        kind: "step",
+        text: "end of the second run",
+        who: `${name}:`,
+      },
+    });
     rows.push(...lines.map((line) => ({ ...line, event: run.last, key: "", place: -1, arrow: null, matters: true })));
   }
   let before = -1;
@@ -90,7 +115,8 @@ export function rowsOf(run, second) {
  */
 export function lanesOf(run, rows) {
   const busy = new Map();
-  const count = (/** @type {number | undefined} */ node) => node !== undefined && busy.set(node, (busy.get(node) ?? 0) + 1);
+  const count = (/** @type {number | undefined} */ node) =>
+    node !== undefined && busy.set(node, (busy.get(node) ?? 0) + 1);
   for (const { storyLine, arrow, matters } of rows) {
     if (!matters) continue;
     count(storyLine?.node);

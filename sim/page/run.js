@@ -101,7 +101,19 @@
 /** The newest version of the trace format that this page can read. */
 export const FORMAT = 1;
 /** The lists that the traces of Trial 0.1.0 lack. */
-const NEWER_LISTS = ["violations", "samples", "sampled_metrics", "cuts", "timers", "groups", "consumers", "shares", "transactions", "quorum", "load"];
+const NEWER_LISTS = [
+  "violations",
+  "samples",
+  "sampled_metrics",
+  "cuts",
+  "timers",
+  "groups",
+  "consumers",
+  "shares",
+  "transactions",
+  "quorum",
+  "load",
+];
 /** Bit flags in the `marks` field of a message. */
 export const IDLE = 1;
 export const HELD = 2;
@@ -170,7 +182,8 @@ export class Run {
    * @param {number} until
    */
   sentBetween(since, until) {
-    const countUntil = (/** @type {number} */ event) => countWhile(this.messages.length, (index) => this.messages[index].sent <= event);
+    const countUntil = (/** @type {number} */ event) =>
+      countWhile(this.messages.length, (index) => this.messages[index].sent <= event);
     return this.messages.slice(countUntil(since), countUntil(until));
   }
 

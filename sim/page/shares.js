@@ -76,20 +76,37 @@ function sharePartitionSection(context, { group, partition: name, leaders }) {
   const { run, event } = context;
   const partition = run.trace.partitions.find((one) => one.name === name);
   const end = after((partition && latestLeader(partition, event))?.high_watermark ?? [], event) ?? 0;
-  const rows = leaders.filter(({ window }) => window[0][0] <= event).flatMap(({ node, window }) => {
-    const track = timeTrack(context, [window], (at) => {
-      const then = after(window, at);
-      return then ? { kind: then.end > then.start ? "by-1" : "calm", prefix: "start offset ", label: String(then.start) } : null;
+  const rows = leaders
+    .filter(({ window }) => window[0][0] <= event)
+    .flatMap(({ node, window }) => {
+      const track = timeTrack(context, [window], (at) => {
+        const then = after(window, at);
+        return then
+          ? { kind: then.end > then.start ? "by-1" : "calm", prefix: "start offset ", label: String(then.start) }
+          : null;
+      });
+      const now = after(window, event);
+      if (!now) return [trackRow(run.name(node), track, "no longer loaded")];
+      const unread = Math.max(0, end - now.end);
+      return [
+        context.draws("offsets") &&
+          trackRow(
+            run.name(node),
+            track,
+            h("b", {}, `start offset ${now.start}`),
+            ` · ${now.end - now.start} in flight · ${unread} not fetched`,
+          ),
+        ...(partition ? windowStrip(context, partition, node, now) : []),
+      ];
     });
-    const now = after(window, event);
-    if (!now) return [trackRow(run.name(node), track, "no longer loaded")];
-    const unread = Math.max(0, end - now.end);
-    return [
-      context.draws("offsets") && trackRow(run.name(node), track, h("b", {}, `start offset ${now.start}`), ` · ${now.end - now.start} in flight · ${unread} not fetched`),
-      ...(partition ? windowStrip(context, partition, node, now) : []),
-    ];
-  });
-  return h("section", {}, h("h2", {}, name, h("small", {}, ` in share group ${group}`)), context.draws("offsets") && trackAxis(context), ...rows, rows.length === 0 && h("p", {}, "No leader has loaded this share-partition yet."));
+  return h(
+    "section",
+    {},
+    h("h2", {}, name, h("small", {}, ` in share group ${group}`)),
+    context.draws("offsets") && trackAxis(context),
+    ...rows,
+    rows.length === 0 && h("p", {}, "No leader has loaded this share-partition yet."),
+  );
 }
 
 /** @param {ViewContext} context */
@@ -99,6 +116,11 @@ export function shareView(context) {
   return [
     ...all.slice(0, SHARE_PARTITIONS).map((shared) => sharePartitionSection(context, shared)),
     all.length > SHARE_PARTITIONS && h("small", {}, `and ${all.length - SHARE_PARTITIONS} more share-partitions`),
-    context.draws("acknowledgements") && h("p", { class: "key" }, "Records below the start offset are finished. Acquired: locked for one member · Available: can be delivered again · Acknowledged: accepted · Archived: rejected, aborted, removed, or at the delivery limit"),
+    context.draws("acknowledgements") &&
+      h(
+        "p",
+        { class: "key" },
+        "Records below the start offset are finished. Acquired: locked for one member · Available: can be delivered again · Acknowledged: accepted · Archived: rejected, aborted, removed, or at the delivery limit",
+      ),
   ];
 }

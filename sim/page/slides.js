@@ -18,7 +18,15 @@ export class Slides {
     this.counter = h("span", { class: "counter" });
     this.task = h("p", { class: "challenge" });
     this.tour = page.run.trace.tour;
-    this.element = h("nav", { class: "slides", "aria-label": "Slides" }, this.back, this.next, this.counter, this.contents(), this.task);
+    this.element = h(
+      "nav",
+      { class: "slides", "aria-label": "Slides" },
+      this.back,
+      this.next,
+      this.counter,
+      this.contents(),
+      this.task,
+    );
   }
 
   /** Returns the address of a lesson of the tour, if there is one with this index. @param {number} index */
@@ -32,15 +40,21 @@ export class Slides {
   get following() {
     const { tour } = this;
     if (!tour) return undefined;
-    return tour.is_served ? `../play/#open=${tour.lessons[tour.index].challenge.name}` : this.lessonAddress(tour.index + 1);
+    return tour.is_served
+      ? `../play/#open=${tour.lessons[tour.index].challenge.name}`
+      : this.lessonAddress(tour.index + 1);
   }
 
   /** Renders the table of contents of the tour. */
   contents() {
     const { tour } = this;
     if (!tour) return null;
-    const entries = tour.lessons.map(({ title }, index) => h("li", {}, h("a", { href: this.lessonAddress(index), "aria-current": index === tour.index && "page" }, title)));
-    const course = tour.is_served && h("li", { style: "display:block" }, h("a", { href: "../play/course.html" }, "All lessons and challenges"));
+    const entries = tour.lessons.map(({ title }, index) =>
+      h("li", {}, h("a", { href: this.lessonAddress(index), "aria-current": index === tour.index && "page" }, title)),
+    );
+    const course =
+      tour.is_served &&
+      h("li", { style: "display:block" }, h("a", { href: "../play/course.html" }, "All lessons and challenges"));
     return h("details", { class: "contents" }, h("summary", {}, "Contents"), h("ol", {}, ...entries, course));
   }
 
@@ -75,7 +89,11 @@ export class Slides {
     }
     page.reveal(target);
     if (by < 0 || page.player.isPlaying || prefersReducedMotion() || target.event === page.event) page.go(target);
-    else page.player.play(target, Math.min(TRAVEL, TRANSITION / (page.rows.indexOf(target) - page.rows.indexOf(page.now))));
+    else
+      page.player.play(
+        target,
+        Math.min(TRAVEL, TRANSITION / (page.rows.indexOf(target) - page.rows.indexOf(page.now))),
+      );
   }
 
   show() {

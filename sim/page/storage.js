@@ -15,7 +15,8 @@ const AT_EACH_END = 3;
 const READER_ROWS = 4;
 
 /** @param {number} index @param {number} length */
-const isAtAnEnd = (index, length) => length <= 2 * AT_EACH_END + 1 || index < AT_EACH_END || index >= length - AT_EACH_END;
+const isAtAnEnd = (index, length) =>
+  length <= 2 * AT_EACH_END + 1 || index < AT_EACH_END || index >= length - AT_EACH_END;
 
 /** Returns whether it matters in a run which batches are only in the page cache. @param {import("./run.js").Run} run */
 const isAboutCache = ({ trace }) => trace.load.length > 0 || trace.story.some(({ fact }) => fact?.kind === "LostPower");
@@ -31,27 +32,73 @@ function segmentsOf(context, partition, replica) {
   if (part === "unknown") return [h("p", {}, "What the disk has kept is unknown until the broker restarts.")];
   const copies = stored(partition, replica, event);
   const states = outcomes(replica, copies, event);
-  const [start, unflushed] = [after(replica.start, event) ?? 0, (isAboutCache(run) ? after(replica.unflushed_from ?? [], event) : null) ?? Infinity];
-  const bases = (replica.segments ?? []).filter(([from, until]) => from <= event && event < (until ?? Infinity)).map(([, , base]) => base).sort((one, other) => one - other);
-  const flags = [...(start > 0 ? [labelledFlag("stable-offset", start, "log start offset")] : []), ...(part === "down" || !context.draws("high-watermark") ? [] : [labelledFlag("high-watermark", after(replica.high_watermark, event) ?? 0, "high watermark")])];
+  const [start, unflushed] = [
+    after(replica.start, event) ?? 0,
+    (isAboutCache(run) ? after(replica.unflushed_from ?? [], event) : null) ?? Infinity,
+  ];
+  const bases = (replica.segments ?? [])
+    .filter(([from, until]) => from <= event && event < (until ?? Infinity))
+    .map(([, , base]) => base)
+    .sort((one, other) => one - other);
+  const flags = [
+    ...(start > 0 ? [labelledFlag("stable-offset", start, "log start offset")] : []),
+    ...(part === "down" || !context.draws("high-watermark")
+      ? []
+      : [labelledFlag("high-watermark", after(replica.high_watermark, event) ?? 0, "high watermark")]),
+  ];
   const removed = copiesOf(partition, replica).filter((copy) => isRemoved(copy, event));
   const rewritten = new Set(removed.filter(({ removal }) => removal === "compaction").map(({ id }) => id));
   const cell = (/** @type {Copy} */ copy) => {
-    const place = copy.last < start ? "deleted, still stored" : copy.last >= unflushed ? "page cache only" : isAboutCache(run) && "on disk";
-    return batchCell(context, partition, copy, [states.get(copy), copy.last >= unflushed && "unflushed"], [rewritten.has(copy.id) && "rewritten", place].filter(Boolean).join(", "));
+    const place =
+      copy.last < start
+        ? "deleted, still stored"
+        : copy.last >= unflushed
+          ? "page cache only"
+          : isAboutCache(run) && "on disk";
+    return batchCell(
+      context,
+      partition,
+      copy,
+      [states.get(copy), copy.last >= unflushed && "unflushed"],
+      [rewritten.has(copy.id) && "rewritten", place].filter(Boolean).join(", "),
+    );
   };
   const segments = bases.map((base, index) => {
-    if (!isAtAnEnd(index, bases.length)) return index === AT_EACH_END && h("span", { class: "from" }, `${bases.length - 2 * AT_EACH_END} more segments`);
+    if (!isAtAnEnd(index, bases.length))
+      return index === AT_EACH_END && h("span", { class: "from" }, `${bases.length - 2 * AT_EACH_END} more segments`);
     const contains = (/** @type {number} */ offset) => base <= offset && offset < (bases[index + 1] ?? Infinity);
     const own = copies.filter(({ last }) => contains(last));
-    const line = withFlags(own, flags.filter(({ offset }) => contains(offset)), (copy, place) => isAtAnEnd(place, own.length) && cell(copy));
-    return h("div", { class: "segment" }, h("small", {}, `segment ${base}${index === bases.length - 1 ? " (active)" : ""}${own.length === 0 ? ", empty" : ""}`), h("div", { class: "strip" }, ...line));
+    const line = withFlags(
+      own,
+      flags.filter(({ offset }) => contains(offset)),
+      (copy, place) => isAtAnEnd(place, own.length) && cell(copy),
+    );
+    return h(
+      "div",
+      { class: "segment" },
+      h(
+        "small",
+        {},
+        `segment ${base}${index === bases.length - 1 ? " (active)" : ""}${own.length === 0 ? ", empty" : ""}`,
+      ),
+      h("div", { class: "strip" }, ...line),
+    );
   });
   // A batch that was rewritten or fetched again is listed only once, and only if it is gone now.
   const present = new Set(copies.map(({ id }) => id));
   const gone = new Map(removed.filter(({ id }) => !present.has(id)).map((copy) => [copy.id, copy]));
-  const causes = [...grouped([...gone.values()], ({ removal }) => REMOVALS[removal ?? ""] ?? "removed")].map(([cause, own]) =>
-    h("p", { class: "removed" }, `${cause}: `, ...withFlags(own, [], (copy, index) => isAtAnEnd(index, own.length) && batchCell(context, partition, copy, ["gone"]))),
+  const causes = [...grouped([...gone.values()], ({ removal }) => REMOVALS[removal ?? ""] ?? "removed")].map(
+    ([cause, own]) =>
+      h(
+        "p",
+        { class: "removed" },
+        `${cause}: `,
+        ...withFlags(
+          own,
+          [],
+          (copy, index) => isAtAnEnd(index, own.length) && batchCell(context, partition, copy, ["gone"]),
+        ),
+      ),
   );
   return [h("div", { class: "segments" }, ...segments), ...causes, lackNote(context, partition, replica)];
 }
@@ -63,14 +110,26 @@ function segmentsOf(context, partition, replica) {
  * @param {import("./readers.js").Reader} reader
  */
 function readerRow(context, partition, { name, position, batches }) {
-  const isNearChange = (/** @type {number} */ index) => batches.slice(Math.max(0, index - 2), index + 3).some(({ state }) => state !== batches[index].state);
+  const isNearChange = (/** @type {number} */ index) =>
+    batches.slice(Math.max(0, index - 2), index + 3).some(({ state }) => state !== batches[index].state);
   const cell = (/** @type {Copy} */ copy, /** @type {number} */ index) => {
     const { state } = batches[index];
     const caption = state === "skipped" && isRemoved(copy, context.event) ? "skipped: deleted" : state;
-    return (isAtAnEnd(index, batches.length) || isNearChange(index)) && batchCell(context, partition, copy, [state], caption);
+    return (
+      (isAtAnEnd(index, batches.length) || isNearChange(index)) && batchCell(context, partition, copy, [state], caption)
+    );
   };
-  const line = withFlags(batches.map(({ copy }) => copy), [labelledFlag("reader", position, "▲ position")], cell);
-  return h("section", { "data-reader": name }, h("h2", {}, `What ${name} has read`), h("div", { class: "strip" }, ...line));
+  const line = withFlags(
+    batches.map(({ copy }) => copy),
+    [labelledFlag("reader", position, "▲ position")],
+    cell,
+  );
+  return h(
+    "section",
+    { "data-reader": name },
+    h("h2", {}, `What ${name} has read`),
+    h("div", { class: "strip" }, ...line),
+  );
 }
 
 /** @param {ViewContext} context */
@@ -78,11 +137,30 @@ export function storageView(context) {
   const { run, event, partition } = context;
   const agreed = partition && after(partition.agreed, event);
   if (!agreed) return [h("p", {}, "The partition does not exist at this time.")];
-  const logs = partition.replicas.filter(({ node }) => agreed.assigned.includes(node)).map((replica) => {
-    const { part } = run.part(replica, event);
-    const heading = h("h2", {}, `${partition.name} on ${run.name(replica.node)} `, context.draws("roles") && h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `), isrLabel(context, partition, replica));
-    return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(context, partition, replica));
-  });
-  const readers = progressOfReaders(run, partition, event).slice(0, context.draws("clients") ? READER_ROWS : 0).map((reader) => readerRow(context, partition, reader));
-  return [...logs, ...readers, isAboutCache(run) && h("p", { class: "key" }, "A batch that is only in the page cache survives a kill of the broker, but may be lost in a power failure.")];
+  const logs = partition.replicas
+    .filter(({ node }) => agreed.assigned.includes(node))
+    .map((replica) => {
+      const { part } = run.part(replica, event);
+      const heading = h(
+        "h2",
+        {},
+        `${partition.name} on ${run.name(replica.node)} `,
+        context.draws("roles") && h("small", {}, `${SHAPES[part]} ${PARTS[part]}, `),
+        isrLabel(context, partition, replica),
+      );
+      return h("section", { "data-log": run.name(replica.node) }, heading, ...segmentsOf(context, partition, replica));
+    });
+  const readers = progressOfReaders(run, partition, event)
+    .slice(0, context.draws("clients") ? READER_ROWS : 0)
+    .map((reader) => readerRow(context, partition, reader));
+  return [
+    ...logs,
+    ...readers,
+    isAboutCache(run) &&
+      h(
+        "p",
+        { class: "key" },
+        "A batch that is only in the page cache survives a kill of the broker, but may be lost in a power failure.",
+      ),
+  ];
 }

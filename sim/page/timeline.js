@@ -16,7 +16,13 @@ const ROWS = 200;
 const LATER = 2000;
 
 /** The text appended to a message, by its delivery outcome. */
-const FATES = { arrives: "", late: ", which was held back", held: " is held back", lost: " is lost in transit", open: " is in flight" };
+const FATES = {
+  arrives: "",
+  late: ", which was held back",
+  held: " is held back",
+  lost: " is lost in transit",
+  open: " is in flight",
+};
 
 /** The timeline panel: the visible rows, with the selected row highlighted. */
 export class Timeline {
@@ -40,8 +46,22 @@ export class Timeline {
     this.list = h("ol", { class: "rows" });
     this.end = h("div", { class: "end" });
     this.legend = h("small", { class: "text" });
-    const heads = lanes.map((node) => h("span", { title: run.trace.nodes[node].name }, h("span", {}, short(run.trace.nodes[node]))));
-    this.element = h("div", { class: "timeline", tabindex: 0, role: "group", "aria-label": "Events" }, h("div", { class: "lane-heads" }, h("span", { class: "time" }), h("span", { class: "lanes", style: `width:${lanes.length * LANE}px` }, ...heads), this.legend), this.list, this.end);
+    const heads = lanes.map((node) =>
+      h("span", { title: run.trace.nodes[node].name }, h("span", {}, short(run.trace.nodes[node]))),
+    );
+    this.element = h(
+      "div",
+      { class: "timeline", tabindex: 0, role: "group", "aria-label": "Events" },
+      h(
+        "div",
+        { class: "lane-heads" },
+        h("span", { class: "time" }),
+        h("span", { class: "lanes", style: `width:${lanes.length * LANE}px` }, ...heads),
+        this.legend,
+      ),
+      this.list,
+      this.end,
+    );
   }
 
   /**
@@ -71,7 +91,8 @@ export class Timeline {
       this.elements.set(row, element);
       elements.push(element);
     }
-    const more = (/** @type {string} */ words, /** @type {number} */ to) => h("li", { class: "more" }, h("button", { type: "button", onclick: () => this.go(this.rows[to]) }, words));
+    const more = (/** @type {string} */ words, /** @type {number} */ to) =>
+      h("li", { class: "more" }, h("button", { type: "button", onclick: () => this.go(this.rows[to]) }, words));
     if (from > 0) elements.unshift(more(`${from} earlier rows`, from - 1));
     if (until < this.rows.length) elements.push(more(`${this.rows.length - until} later rows`, until));
     this.list.replaceChildren(...elements);
@@ -94,7 +115,8 @@ export class Timeline {
     const { top, bottom } = element.getBoundingClientRect();
     const frame = this.element.getBoundingClientRect();
     // Scroll the selected row to a third of the height, so that earlier and later rows are both visible.
-    if (top < frame.top + 80 || bottom > frame.bottom - 40) this.element.scrollTop += top - frame.top - frame.height / 3;
+    if (top < frame.top + 80 || bottom > frame.bottom - 40)
+      this.element.scrollTop += top - frame.top - frame.height / 3;
   }
 
   /**
@@ -109,10 +131,17 @@ export class Timeline {
     const kind = storyLine ? storyLine.kind : `message ${arrow?.how ?? ""}`;
     return h(
       "li",
-      { class: kind, "data-key": row.key, onclick: (/** @type {MouseEvent} */ click) => click.target instanceof HTMLElement && !click.target.closest("form") && this.go(row) },
+      {
+        class: kind,
+        "data-key": row.key,
+        onclick: (/** @type {MouseEvent} */ click) =>
+          click.target instanceof HTMLElement && !click.target.closest("form") && this.go(row),
+      },
       h("span", { class: "time", title: inSeconds(millis) }, time),
       this.drawLanes(row),
-      storyLine ? this.words(row) : h("span", { class: "text", title: arrow?.words }, arrow?.words, h("em", {}, FATES[arrow?.how ?? "arrives"])),
+      storyLine
+        ? this.words(row)
+        : h("span", { class: "text", title: arrow?.words }, arrow?.words, h("em", {}, FATES[arrow?.how ?? "arrives"])),
     );
   }
 
@@ -125,7 +154,10 @@ export class Timeline {
       const part = replica ? this.run.part(replica, event).part : status;
       const isHere = storyLine?.node === node;
       const shape = storyLine?.kind === "fault" && isHere ? SHAPES.down : "●";
-      lanes.append(h("i", { class: `lane ${part}`, style: `left:${index * LANE + LANE / 2}px` }), isHere && h("b", { style: `left:${index * LANE + LANE / 2}px` }, shape) || "");
+      lanes.append(
+        h("i", { class: `lane ${part}`, style: `left:${index * LANE + LANE / 2}px` }),
+        (isHere && h("b", { style: `left:${index * LANE + LANE / 2}px` }, shape)) || "",
+      );
     });
     if (arrow) {
       const [from, to] = [this.lanes.indexOf(arrow.from), this.lanes.indexOf(arrow.to)];
@@ -141,16 +173,36 @@ export class Timeline {
   words(row) {
     const { storyLine } = row;
     if (!storyLine) return null;
-    const rule = storyLine.rule && h("small", { class: "rule", title: "the rule that determines this behaviour in this release" }, `${storyLine.rule.name}: ${storyLine.rule.value}`);
+    const rule =
+      storyLine.rule &&
+      h(
+        "small",
+        { class: "rule", title: "the rule that determines this behaviour in this release" },
+        `${storyLine.rule.name}: ${storyLine.rule.value}`,
+      );
     const [first, ...rest] = storyLine.text.split("\n");
-    const text = h("span", { class: "text" }, storyLine.who && h("b", {}, storyLine.who, " "), storyLine.kind === "violated" && h("b", {}, "VIOLATED "), first, ...rest.map((line) => h("span", { class: "report" }, line)), rule);
+    const text = h(
+      "span",
+      { class: "text" },
+      storyLine.who && h("b", {}, storyLine.who, " "),
+      storyLine.kind === "violated" && h("b", {}, "VIOLATED "),
+      first,
+      ...rest.map((line) => h("span", { class: "report" }, line)),
+      rule,
+    );
     if (storyLine.kind !== "asks") return text;
     const guess = this.guesses.get(row.key);
     if (guess !== undefined) {
-      text.append(guess && h("span", { class: "report" }, `Your guess: ${guess}`) || "");
+      text.append((guess && h("span", { class: "report" }, `Your guess: ${guess}`)) || "");
       return text;
     }
-    const field = h("input", { type: "text", name: "guess", "aria-label": "Your guess", placeholder: "What do you think?", autocomplete: "off" });
+    const field = h("input", {
+      type: "text",
+      name: "guess",
+      "aria-label": "Your guess",
+      placeholder: "What do you think?",
+      autocomplete: "off",
+    });
     const submit = (/** @type {SubmitEvent} */ event) => {
       event.preventDefault();
       this.guesses.set(row.key, field.value.trim());
@@ -178,14 +230,40 @@ function short({ name, kind, id }) {
  * @param {number} event
  */
 export function captionOf(run, { storyLine, arrow, event: own, place }, event) {
-  const time = own !== event && h("span", { class: "time" }, `at ${inSeconds(storyLine ? Math.floor(storyLine.time) : run.millis(own))}: `);
-  if (arrow) return [h("span", { class: "event" }, time, h("b", {}, `${run.name(arrow.from)} → ${run.name(arrow.to)} `), shortened(arrow.words), FATES[arrow.how])];
+  const time =
+    own !== event &&
+    h("span", { class: "time" }, `at ${inSeconds(storyLine ? Math.floor(storyLine.time) : run.millis(own))}: `);
+  if (arrow)
+    return [
+      h(
+        "span",
+        { class: "event" },
+        time,
+        h("b", {}, `${run.name(arrow.from)} → ${run.name(arrow.to)} `),
+        shortened(arrow.words),
+        FATES[arrow.how],
+      ),
+    ];
   if (!storyLine) return [];
-  const question = storyLine.kind === "answers" && run.trace.story.slice(0, place).filter(({ kind }) => kind === "asks").pop();
+  const question =
+    storyLine.kind === "answers" &&
+    run.trace.story
+      .slice(0, place)
+      .filter(({ kind }) => kind === "asks")
+      .pop();
   if (question) return [h("span", { class: "asked" }, `${question.text} `), storyLine.text];
-  if (["says", "asks", "answers"].includes(storyLine.kind)) return [storyLine.kind === "asks" && h("b", {}, "Question: "), storyLine.text];
+  if (["says", "asks", "answers"].includes(storyLine.kind))
+    return [storyLine.kind === "asks" && h("b", {}, "Question: "), storyLine.text];
   const subject = storyLine.who ?? (storyLine.kind === "violated" ? "VIOLATED" : "Step:");
-  return [h("span", { class: "event" }, time, h("b", {}, `${subject} `), shortened(storyLine.text.split("\n").slice(0, 2).join(": ")))];
+  return [
+    h(
+      "span",
+      { class: "event" },
+      time,
+      h("b", {}, `${subject} `),
+      shortened(storyLine.text.split("\n").slice(0, 2).join(": ")),
+    ),
+  ];
 }
 
 /** Limits a caption to about two lines, so that the view below it does not move. @param {string} text */

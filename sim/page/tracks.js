@@ -20,7 +20,9 @@ const isSameLook = (one, other) => one?.prefix === other?.prefix && one?.label =
  */
 export function timeTrack({ run, event, micros }, sources, lookAt, crosses = []) {
   const percent = (/** @type {number} */ time) => ((time - run.times[0]) / Math.max(1, run.ends - run.times[0])) * 100;
-  const events = [...new Set(sources.flatMap((changes) => changes.map(([at]) => at)))].filter((at) => at <= event).sort((one, other) => one - other);
+  const events = [...new Set(sources.flatMap((changes) => changes.map(([at]) => at)))]
+    .filter((at) => at <= event)
+    .sort((one, other) => one - other);
   /** @type {{ left: number, look: Look | null }[]} */
   const spans = [];
   for (const at of events) {
@@ -31,11 +33,26 @@ export function timeTrack({ run, event, micros }, sources, lookAt, crosses = [])
   }
   const drawn = spans.map(({ left, look }, index) => {
     const width = (spans[index + 1]?.left ?? percent(micros)) - left;
-    return look && h("span", { class: `span ${look.kind}`, style: `left:${left}%;width:${width}%`, title: look.prefix + look.label }, h("span", {}, look.label), h("span", {}, look.prefix));
+    return (
+      look &&
+      h(
+        "span",
+        { class: `span ${look.kind}`, style: `left:${left}%;width:${width}%`, title: look.prefix + look.label },
+        h("span", {}, look.label),
+        h("span", {}, look.prefix),
+      )
+    );
   });
-  const marks = crosses.filter((at) => at <= event).map((at) => h("b", { style: `left:${percent(run.times[at])}%` }, "✕"));
+  const marks = crosses
+    .filter((at) => at <= event)
+    .map((at) => h("b", { style: `left:${percent(run.times[at])}%` }, "✕"));
   const now = spans.at(-1)?.look;
-  return h("div", { class: "time-track", role: "img", "aria-label": `now: ${now ? now.prefix + now.label : "nothing"}` }, ...drawn, ...marks);
+  return h(
+    "div",
+    { class: "time-track", role: "img", "aria-label": `now: ${now ? now.prefix + now.label : "nothing"}` },
+    ...drawn,
+    ...marks,
+  );
 }
 
 /**
@@ -51,7 +68,13 @@ export function trackRow(name, track, ...now) {
 /** Renders the time axis of the tracks. @param {ViewContext} context */
 export function trackAxis({ run, micros: now }) {
   const times = [run.times[0], run.ends].map((micros) => h("span", {}, inSeconds(Math.floor(micros / 1000))));
-  return h("div", { class: "track-row axis" }, h("span"), h("div", {}, times[0], "time →", times[1]), h("span", {}, `state at ${inSeconds(Math.floor(now / 1000))}`));
+  return h(
+    "div",
+    { class: "track-row axis" },
+    h("span"),
+    h("div", {}, times[0], "time →", times[1]),
+    h("span", {}, `state at ${inSeconds(Math.floor(now / 1000))}`),
+  );
 }
 
 /** The look of a process that is not running. @param {"down" | "paused"} status @returns {Look} */

@@ -20,10 +20,20 @@ const withTenths = (micros) => `${(micros / 1e6).toFixed(1)} s`;
 export function waitParts(wait) {
   const parts = wait.parts.filter((part) => part.lasted_us >= wait.lasted_us * LEAST_SHARE);
   const colour = (/** @type {number} */ index) => `background:var(--c${index % COLOURS})`;
-  const segments = parts.map((part, index) => h("span", { style: `flex:${part.lasted_us};${colour(index)}`, title: `${withTenths(part.lasted_us)}: ${part.text}` }));
+  const segments = parts.map((part, index) =>
+    h("span", {
+      style: `flex:${part.lasted_us};${colour(index)}`,
+      title: `${withTenths(part.lasted_us)}: ${part.text}`,
+    }),
+  );
   const items = parts.map((part, index) => {
     const setting = part.setting && h("code", {}, `${part.setting.name}=${part.setting.value}`);
-    return h("li", {}, h("b", { style: colour(index) }, withTenths(part.lasted_us)), h("span", {}, part.text, " ", setting));
+    return h(
+      "li",
+      {},
+      h("b", { style: colour(index) }, withTenths(part.lasted_us)),
+      h("span", {}, part.text, " ", setting),
+    );
   });
   return h(
     "section",

@@ -13,7 +13,8 @@ const FRAMES_PER_SECOND = 12;
 /** Adds a drawn pointer, because a recording does not have the real one. */
 function drawPointer() {
   const pointer = document.createElement("div");
-  pointer.style.cssText = "position:fixed;z-index:99;left:900px;top:560px;width:16px;height:22px;background:#000;clip-path:polygon(0 0,100% 68%,46% 68%,0 100%);pointer-events:none";
+  pointer.style.cssText =
+    "position:fixed;z-index:99;left:900px;top:560px;width:16px;height:22px;background:#000;clip-path:polygon(0 0,100% 68%,46% 68%,0 100%);pointer-events:none";
   document.body.append(pointer);
   addEventListener("mousemove", ({ x, y }) => Object.assign(pointer.style, { left: `${x}px`, top: `${y}px` }));
 }
@@ -55,8 +56,27 @@ await devTools.send("Page.stopScreencast");
 await browser.close();
 server.stop();
 
-const list = frames.map(({ file, at }, index) => `file '${file}'\nduration ${Math.max(0.001, (frames[index + 1]?.at ?? at) - at)}\n`);
+const list = frames.map(
+  ({ file, at }, index) => `file '${file}'\nduration ${Math.max(0.001, (frames[index + 1]?.at ?? at) - at)}\n`,
+);
 writeFileSync(join(folder, "frames.txt"), list.join(""));
 const filter = `fps=${FRAMES_PER_SECOND},split[frames][copy];[copy]palettegen=max_colors=96[palette];[frames][palette]paletteuse=dither=none`;
-execFileSync("ffmpeg", ["-y", "-loglevel", "error", "-f", "concat", "-safe", "0", "-i", join(folder, "frames.txt"), "-filter_complex", filter, join(root, "docs/play.gif")], { stdio: "inherit" });
+execFileSync(
+  "ffmpeg",
+  [
+    "-y",
+    "-loglevel",
+    "error",
+    "-f",
+    "concat",
+    "-safe",
+    "0",
+    "-i",
+    join(folder, "frames.txt"),
+    "-filter_complex",
+    filter,
+    join(root, "docs/play.gif"),
+  ],
+  { stdio: "inherit" },
+);
 rmSync(folder, { recursive: true });

@@ -12,7 +12,14 @@ import { chromium } from "playwright-core";
 export const root = join(import.meta.dirname, "../../..");
 const command = process.env["TRIAL"] ?? join(root, "target/debug/trial");
 /** Chromium flags that disable the GPU and the browser's own network traffic. */
-const QUIET = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
+const QUIET = [
+  "--disable-gpu",
+  "--disable-quic",
+  "--no-first-run",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+];
 
 /** Runs `trial` and returns its standard output. @param {string[]} words */
 export const trial = (...words) => execFileSync(command, words, { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 });
@@ -47,10 +54,16 @@ export function linksThroughBoxes(page) {
   return page.evaluate(() => {
     const origin = document.querySelector(".diagram")?.getBoundingClientRect() ?? new DOMRect();
     const boxes = [...document.querySelectorAll(".diagram .node")].map((box) => box.getBoundingClientRect());
-    const isInside = (/** @type {DOMPoint} */ { x, y }) => boxes.some(({ left, right, top, bottom }) => origin.x + x > left + 2 && origin.x + x < right - 2 && origin.y + y > top + 2 && origin.y + y < bottom - 2);
+    const isInside = (/** @type {DOMPoint} */ { x, y }) =>
+      boxes.some(
+        ({ left, right, top, bottom }) =>
+          origin.x + x > left + 2 && origin.x + x < right - 2 && origin.y + y > top + 2 && origin.y + y < bottom - 2,
+      );
     const links = /** @type {SVGPathElement[]} */ ([...document.querySelectorAll(".links .target")]);
     if (links.length === 0) return ["there is no link"];
-    const crossing = links.filter((link) => Array.from({ length: link.getTotalLength() / 3 }, (_, step) => link.getPointAtLength(3 * step)).some(isInside));
+    const crossing = links.filter((link) =>
+      Array.from({ length: link.getTotalLength() / 3 }, (_, step) => link.getPointAtLength(3 * step)).some(isInside),
+    );
     return crossing.map((link) => link.parentElement?.querySelector("title")?.textContent);
   });
 }
@@ -76,7 +89,9 @@ function findBrowser() {
   const given = process.env["CHROMIUM"];
   if (given) return given;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
-  const found = ["chromium", "chromium-browser", "google-chrome"].flatMap((name) => folders.map((place) => join(place, name))).find((path) => existsSync(path));
+  const found = ["chromium", "chromium-browser", "google-chrome"]
+    .flatMap((name) => folders.map((place) => join(place, name)))
+    .find((path) => existsSync(path));
   assert(found, "Chromium is not on PATH: install it, or set CHROMIUM to its path");
   return found;
 }

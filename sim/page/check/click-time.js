@@ -13,7 +13,10 @@ function playedSession() {
   const moves = [];
   for (let index = 0; index < 14; index++) {
     const broker = `broker-${Math.floor(index / 2) % 3}`;
-    moves.push({ after_us: (index + 1) * 20e6 + 500e3, step: index % 2 === 0 ? { kill: broker } : { restart: broker } });
+    moves.push({
+      after_us: (index + 1) * 20e6 + 500e3,
+      step: index % 2 === 0 ? { kill: broker } : { restart: broker },
+    });
   }
   return { moves, lasts_us: FIVE_MINUTES + 30e6 };
 }
@@ -37,7 +40,9 @@ const browser = await launch();
 const page = await browser.newPage({ viewport: { width: 1400, height: 900 } });
 await page.goto(`${server.address}play/#${new URLSearchParams({ session: JSON.stringify(playedSession()) })}`);
 const slider = page.getByRole("slider");
-await slider.fill(String(Math.ceil((Number(await slider.getAttribute("max")) * FIVE_MINUTES) / playedSession().lasts_us)));
+await slider.fill(
+  String(Math.ceil((Number(await slider.getAttribute("max")) * FIVE_MINUTES) / playedSession().lasts_us)),
+);
 await page.getByRole("button", { name: "Play" }).click();
 const times = [];
 for (let click = 0; click < CLICKS; click++) {
@@ -47,6 +52,8 @@ for (let click = 0; click < CLICKS; click++) {
 }
 const clock = await page.locator(".clock").innerText();
 times.sort((one, other) => one - other);
-console.log(`from a click to the new picture: median ${times[CLICKS >> 1].toFixed(0)} ms, longest ${times[CLICKS - 1].toFixed(0)} ms (${CLICKS} clicks, until ${clock})`);
+console.log(
+  `from a click to the new picture: median ${times[CLICKS >> 1].toFixed(0)} ms, longest ${times[CLICKS - 1].toFixed(0)} ms (${CLICKS} clicks, until ${clock})`,
+);
 await browser.close();
 server.stop();

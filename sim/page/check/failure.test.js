@@ -31,7 +31,10 @@ test("the page of a lost record opens on its sequence diagram, and shows the rea
   assert.match(await page.locator(".seq .is-mistake").innerText(), /OffsetCommit[^]*the mistake/);
   assert.match(await page.locator(".seq .is-fault", { hasText: "KILLED" }).innerText(), /instance 1/);
   assert.match(await page.locator(".seq-missing").innerText(), /no Produce request had order-11/);
-  const [lane, arrow] = [await boxOf(page, ".seq-names b:text-is('instance 1')"), await boxOf(page, ".is-mistake .seq-arrow")];
+  const [lane, arrow] = [
+    await boxOf(page, ".seq-names b:text-is('instance 1')"),
+    await boxOf(page, ".is-mistake .seq-arrow"),
+  ];
   assert(Math.abs(lane.x + lane.width / 2 - arrow.x) < 2, "the commit starts at the lane of instance 1");
   assert.deepEqual(await accessibilityViolations(page), []);
 
@@ -64,17 +67,31 @@ test("the service's output is text, lies between its rows, and is folded", async
   assert(commit?.kind === "request");
   const text = `<img src=x onerror=document.title=1> ${"long ".repeat(50)}`;
   trace.failure.output = Array.from({ length: 20 }, () => ({ at: commit.at - 1, lane: commit.from, text }));
-  writeFileSync(file, html.replace(json, () => JSON.stringify(trace).replaceAll("<", "\\u003c")));
+  writeFileSync(
+    file,
+    html.replace(json, () => JSON.stringify(trace).replaceAll("<", "\\u003c")),
+  );
 
   const page = await open(file);
   const lines = page.locator(".seq-output p:visible");
   assert.equal(await page.locator("img").count(), 0);
   assert.equal(await lines.count(), 2);
-  const [output, before, after] = [await boxOf(page, ".seq-output"), await boxOf(page, ".seq-arrow"), await boxOf(page, ".is-mistake .seq-arrow")];
-  assert(before.y - 4 < output.y && output.y + output.height < after.y + 4, "the output lies between the fetch and the commit");
+  const [output, before, after] = [
+    await boxOf(page, ".seq-output"),
+    await boxOf(page, ".seq-arrow"),
+    await boxOf(page, ".is-mistake .seq-arrow"),
+  ];
+  assert(
+    before.y - 4 < output.y && output.y + output.height < after.y + 4,
+    "the output lies between the fetch and the commit",
+  );
   await press(page, "⋯ 18 more lines");
   assert.equal(await lines.count(), 20);
   await page.setViewportSize({ width: 390, height: 844 });
-  assert(await page.locator(".state").evaluate((state) => state.scrollWidth <= state.clientWidth && state.clientWidth <= 390));
+  assert(
+    await page
+      .locator(".state")
+      .evaluate((state) => state.scrollWidth <= state.clientWidth && state.clientWidth <= 390),
+  );
   await page.close();
 });

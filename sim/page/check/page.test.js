@@ -11,7 +11,13 @@ import { folder, open, view } from "./pages.js";
 /** @typedef {import("../run.js").Trace} Trace */
 
 /** The scenarios to test, from different subjects. */
-const STORIES = ["truncation/high-watermark", "quorum/quick-restart-after-kill", "groups/cooperative", "replication/min-isr", "durability/page-cache"];
+const STORIES = [
+  "truncation/high-watermark",
+  "quorum/quick-restart-after-kill",
+  "groups/cooperative",
+  "replication/min-isr",
+  "durability/page-cache",
+];
 /** The number of events to compare in each scenario. */
 const MOMENTS = 12;
 
@@ -33,14 +39,25 @@ function expectedReplicas(trace, event) {
   const is = (changes) => changes.filter(([from]) => from <= event).at(-1)?.[1];
   const partition = trace.partitions[0];
   const agreed = is(partition.agreed);
-  const drawn = partition.replicas.filter(({ node, log }) => agreed?.assigned.includes(node) || log.some(([from, until]) => from <= event && (until === null || until > event)));
+  const drawn = partition.replicas.filter(
+    ({ node, log }) =>
+      agreed?.assigned.includes(node) ||
+      log.some(([from, until]) => from <= event && (until === null || until > event)),
+  );
   const replicas = drawn.map(({ node, part, log }) => {
     const { name, life } = trace.nodes[node];
     const runs = is(life);
-    const there = log.filter(([from, until]) => from <= event && (until === null || until > event)).sort((one, other) => one[2] - other[2]);
+    const there = log
+      .filter(([from, until]) => from <= event && (until === null || until > event))
+      .sort((one, other) => one[2] - other[2]);
     const cells = there.slice(-8).map(([, , , , epoch, text]) => (epoch < 0 ? text : `${text}${epoch}`));
     const own = is(part)?.[0] ?? "neither";
-    return { name, part: runs === "up" ? own : runs === "paused" ? "paused" : own === "unknown" ? own : "down", inSync: agreed?.isr.includes(node), cells: own === "unknown" ? [] : cells };
+    return {
+      name,
+      part: runs === "up" ? own : runs === "paused" ? "paused" : own === "unknown" ? own : "down",
+      inSync: agreed?.isr.includes(node),
+      cells: own === "unknown" ? [] : cells,
+    };
   });
   return replicas.sort((one, other) => one.name.localeCompare(other.name));
 }
@@ -54,7 +71,10 @@ function shown(page, partition) {
       inSync: row.querySelector(".in") !== null,
       cells: [...row.querySelectorAll(".cell:not(.gone)")].map((cell) => cell.textContent),
     }));
-    return { event: Number(document.querySelector(".state")?.getAttribute("data-event")), replicas: rows.sort((one, other) => one.name.localeCompare(other.name)) };
+    return {
+      event: Number(document.querySelector(".state")?.getAttribute("data-event")),
+      replicas: rows.sort((one, other) => one.name.localeCompare(other.name)),
+    };
   }, partition);
 }
 
@@ -66,7 +86,8 @@ for (const story of STORIES) {
     const skip = page.getByRole("button", { name: "Skip the questions" });
     if (await skip.isVisible()) await skip.click();
     await page.getByRole("button", { name: "Cluster", exact: true }).click();
-    if (trace.partitions.length > 1) await page.getByLabel("Partition", { exact: true }).selectOption(trace.partitions[0].name);
+    if (trace.partitions.length > 1)
+      await page.getByLabel("Partition", { exact: true }).selectOption(trace.partitions[0].name);
     const rows = await page.locator(".rows > li").count();
     assert(rows > 5, `${rows} rows`);
     const next = chance();
@@ -91,7 +112,7 @@ test("the f key reaches the violation, and the page lists its causes", async () 
   for (let steps = 0; steps < 20 && !/VIOLATED/.test(await now.innerText()); steps++) await page.keyboard.press("f");
   assert.match(await now.innerText(), /VIOLATED/);
   const causes = page.locator(".why li");
-  assert(await causes.count() > 2);
+  assert((await causes.count()) > 2);
   await causes.first().getByRole("button").click();
   assert.doesNotMatch(await now.innerText(), /VIOLATED/);
   // The URL identifies the selected event, so another page opens at the same event.
@@ -122,7 +143,10 @@ test("a run with described machines has a chart for each broker, with the extrem
   assert(points && Math.max(...points) > 1);
   const page = await open(view("load/handler-threads", "html"));
   const row = page.locator('[data-chart="RequestQueueSize"] [data-process="broker-0"]');
-  assert.deepEqual((await row.locator("td").allInnerTexts()).slice(2).map(Number), [Math.min(...points), Math.max(...points)]);
+  assert.deepEqual((await row.locator("td").allInnerTexts()).slice(2).map(Number), [
+    Math.min(...points),
+    Math.max(...points),
+  ]);
   assert.equal((await row.locator("path:not(.selected)").getAttribute("d"))?.match(/H/g)?.length, points.length);
   await page.close();
 });
@@ -143,7 +167,11 @@ test("user input is shown as text, not as markup", async () => {
 
 test("the page fits a phone in landscape and portrait, and a large screen", async () => {
   const page = await open(view(STORIES[0], "html"));
-  for (const [width, height] of [[844, 390], [390, 844], [1920, 1080]]) {
+  for (const [width, height] of [
+    [844, 390],
+    [390, 844],
+    [1920, 1080],
+  ]) {
     await page.setViewportSize({ width, height });
     const wide = await page.evaluate(() => document.documentElement.scrollWidth);
     assert(wide <= width, `${wide} of ${width} px`);

@@ -36,7 +36,9 @@ async function open(address, options = {}) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 900 }, ...options });
   const { origin } = new URL(address);
   page.on("pageerror", (error) => assert.fail(error));
-  page.on("request", (sent) => assert(new URL(sent.url()).origin === origin || sent.url().startsWith("data:"), `the page loads ${sent.url()}`));
+  page.on("request", (sent) =>
+    assert(new URL(sent.url()).origin === origin || sent.url().startsWith("data:"), `the page loads ${sent.url()}`),
+  );
   await page.goto(address);
   return page;
 }
@@ -53,7 +55,10 @@ const seek = (page, seconds) => page.getByRole("slider").fill(String(2 * seconds
 
 /** Presses Save, and returns the path of the file. @param {Page} page */
 async function save(page) {
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save" }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("button", { name: "Save" }).click(),
+  ]);
   const file = join(folder, "session.json");
   await download.saveAs(file);
   return file;
@@ -77,19 +82,31 @@ test("a click kills the leader, a switch plays that again, and the saved file ha
   const page = await open(server.address);
   await page.locator(".copy.leader .cell").first().waitFor();
   const controls = page.locator(":is(a, button, select, input, summary):not(.diagram *):visible");
-  assert(await controls.count() <= 8, String(await controls.allInnerTexts()));
+  assert((await controls.count()) <= 8, String(await controls.allInnerTexts()));
   const kinds = await travellingKinds(page, 2100);
-  assert.deepEqual(["writes", "records", "fetches", "acknowledgements", "heartbeats"].filter((kind) => !kinds.includes(kind)), []);
+  assert.deepEqual(
+    ["writes", "records", "fetches", "acknowledgements", "heartbeats"].filter((kind) => !kinds.includes(kind)),
+    [],
+  );
 
   await inject(page, "Kill", "broker-0");
-  await page.locator(".sentence", { hasText: /Writes to orders-\d wait: broker-0 is down.* until the controller ends its session/ }).waitFor();
+  await page
+    .locator(".sentence", {
+      hasText: /Writes to orders-\d wait: broker-0 is down.* until the controller ends its session/,
+    })
+    .waitFor();
   assert.match(await page.getByRole("timer").innerText(), /broker\.session\.timeout\.ms = 9 s/);
   await page.locator(".faster").waitFor();
   await page.locator(".sentence", { hasText: "has elected broker-1 as the leader of orders-0" }).waitFor();
   await page.locator(".card", { hasText: / waited/ }).waitFor();
   const card = await page.locator(".card").innerText();
-  const [, seconds] = /kill broker-0[^]*?A write to orders-\d waited (\d+\.\d s)[^]*broker\.session\.timeout\.ms=9000/.exec(card) ?? [];
-  assert.match(trial("why", await save(page), "--failure", "write-wait"), new RegExp(`a write of producer-1 to orders-\\d waited ${seconds}`), card);
+  const [, seconds] =
+    /kill broker-0[^]*?A write to orders-\d waited (\d+\.\d s)[^]*broker\.session\.timeout\.ms=9000/.exec(card) ?? [];
+  assert.match(
+    trial("why", await save(page), "--failure", "write-wait"),
+    new RegExp(`a write of producer-1 to orders-\\d waited ${seconds}`),
+    card,
+  );
 
   // The page asks for a longer run as its clock goes on, so the hash to compare is that of the last run before Save.
   const hashes = await page.evaluateHandle(() => {
@@ -119,7 +136,9 @@ test("the keyboard cuts links and kills, a card names the lost records, and a fa
   await seek(page, 2);
   for (const follower of ["broker-1", "broker-2"]) {
     await page.getByRole("button", { name: `Cut the link between broker-0 and ${follower}` }).press("Enter");
-    await page.getByRole("button", { name: `Heal the link between broker-0 and ${follower}` }).waitFor({ state: "attached" });
+    await page
+      .getByRole("button", { name: `Heal the link between broker-0 and ${follower}` })
+      .waitFor({ state: "attached" });
   }
   await seek(page, 5);
   await page.getByRole("button", { name: "broker-0", exact: true }).focus();
@@ -133,7 +152,11 @@ test("the keyboard cuts links and kills, a card names the lost records, and a fa
   await seek(page, 20);
   await page.getByText("Solved.").waitFor();
   await page.locator(".cost.lost").waitFor();
-  assert.deepEqual(await page.locator(".card", { hasText: "kill broker-0" }).locator(".lost .cell").allInnerTexts(), ["#3", "#4", "#5"]);
+  assert.deepEqual(await page.locator(".card", { hasText: "kill broker-0" }).locator(".lost .cell").allInnerTexts(), [
+    "#3",
+    "#4",
+    "#5",
+  ]);
   await page.getByLabel("acks").selectOption("all");
   assert.match(await page.locator(".comparison").innerText(), /Records lost\s+3\s+0/);
 
@@ -150,7 +173,12 @@ test("the keyboard cuts links and kills, a card names the lost records, and a fa
   assert.equal(await page.locator(".is-down, .card").count(), 0);
   await inject(page, "Kill", "broker-2");
   await page.locator(".is-down").waitFor();
-  assert.deepEqual(JSON.parse(readFileSync(await save(page), "utf8")).steps.flatMap((/** @type {any} */ step) => step.kill ?? step.cut ?? []), ["broker-2"]);
+  assert.deepEqual(
+    JSON.parse(readFileSync(await save(page), "utf8")).steps.flatMap(
+      (/** @type {any} */ step) => step.kill ?? step.cut ?? [],
+    ),
+    ["broker-2"],
+  );
   await page.reload();
   await page.locator(".card", { hasText: "kill broker-2" }).waitFor();
   await page.close();
@@ -159,8 +187,25 @@ test("the keyboard cuts links and kills, a card names the lost records, and a fa
 test("a user's file opens on the partition that suffered, in the playground and in its details", async () => {
   const title = "<img src=x onerror=alert(1)> `racks`";
   const brokers = Object.fromEntries([0, 1, 2, 3, 4, 5].map((id) => [`broker-${id}`, { "broker.rack": `r${id % 3}` }]));
-  const topics = { orders: { assignment: [[0, 1, 2], [1, 2, 0], [2, 0, 1], [4, 5, 3], [0, 2, 1]] } };
-  const steps = [{ workload: { to: [0, 1, 2, 3, 4].map((number) => `orders-${number}`), every: "200ms", for: "40s" } }, { run_for: "10s" }, { kill: "broker-4" }, { run_for: "15s" }, { restart: "broker-4" }, { run_for: "10s" }];
+  const topics = {
+    orders: {
+      assignment: [
+        [0, 1, 2],
+        [1, 2, 0],
+        [2, 0, 1],
+        [4, 5, 3],
+        [0, 2, 1],
+      ],
+    },
+  };
+  const steps = [
+    { workload: { to: [0, 1, 2, 3, 4].map((number) => `orders-${number}`), every: "200ms", for: "40s" } },
+    { run_for: "10s" },
+    { kill: "broker-4" },
+    { run_for: "15s" },
+    { restart: "broker-4" },
+    { run_for: "10s" },
+  ];
   const file = join(folder, "own.json");
   writeFileSync(file, JSON.stringify({ title, cluster: { brokers, topics }, steps, verdicts: { 4.4: "holds" } }));
   const own = await serve(file);
@@ -193,19 +238,24 @@ test("the course leads through each lesson to its challenge, and a slide draws t
   const page = await open(`${server.address}play/course.html`, { reducedMotion: "reduce" });
   await page.getByRole("link", { name: "Start the first lesson" }).waitFor();
   assert.deepEqual(await accessibilityViolations(page), []);
-  const lessons = await page.locator(".lessons li > a").evaluateAll((links) => links.map((link) => /** @type {HTMLAnchorElement} */ (link).href));
+  const lessons = await page
+    .locator(".lessons li > a")
+    .evaluateAll((links) => links.map((link) => /** @type {HTMLAnchorElement} */ (link).href));
   assert.equal(lessons.length, 14);
   for (const [index, address] of lessons.entries()) {
     await page.goto(address);
     if (index === 0) assert.deepEqual(await accessibilityViolations(page), []);
     let drawsMessages = false;
-    for (const { say, ask, answer, introduce } of JSON.parse(readFileSync(join(root, address.replace(/.*(tour\/.*)\.html/, "scenarios/$1.json")), "utf8")).steps) {
+    for (const { say, ask, answer, introduce } of JSON.parse(
+      readFileSync(join(root, address.replace(/.*(tour\/.*)\.html/, "scenarios/$1.json")), "utf8"),
+    ).steps) {
       drawsMessages ||= String(introduce).includes("latest-");
       const text = ask ? `Question: ${ask}` : (say ?? answer);
       if (!text) continue;
       assert.equal(await page.locator(".caption").innerText(), text);
       assert.equal((await page.locator(".packet:visible").count()) > 0, drawsMessages, text);
-      if (text.startsWith("Every 2 s")) assert.deepEqual(await page.locator(".packet").allInnerTexts(), Array(3).fill("heartbeat"));
+      if (text.startsWith("Every 2 s"))
+        assert.deepEqual(await page.locator(".packet").allInnerTexts(), Array(3).fill("heartbeat"));
       drawsMessages = false;
       await page.keyboard.press("ArrowRight");
     }
@@ -221,7 +271,8 @@ test("trial view writes the whole tour as one file", async () => {
   await page.getByText("Contents").click();
   await page.getByRole("link", { name: "The controller replaces a failed leader" }).click();
   await page.getByText("Lesson 4 of 14").waitFor();
-  while (!(await page.getByText("trial play challenges/04-failover").isVisible())) await page.keyboard.press("ArrowRight");
+  while (!(await page.getByText("trial play challenges/04-failover").isVisible()))
+    await page.keyboard.press("ArrowRight");
   await page.getByRole("button", { name: "Next lesson" }).click();
   await page.getByText("Lesson 5 of 14, screen 1").waitFor();
   await page.close();
@@ -230,16 +281,27 @@ test("trial view writes the whole tour as one file", async () => {
 /** Returns the status of a request to the server. @param {string} path @param {Record<string, string>} headers */
 function statusOf(path, headers = {}, method = "GET") {
   const { hostname, port } = new URL(server.address);
-  return new Promise((resolve, reject) => request({ hostname, port, path, method, headers }, (response) => resolve(response.resume().statusCode)).on("error", reject).end());
+  return new Promise((resolve, reject) =>
+    request({ hostname, port, path, method, headers }, (response) => resolve(response.resume().statusCode))
+      .on("error", reject)
+      .end(),
+  );
 }
 
 test("the server refuses other hosts and origins, and serves no file from the disk", async () => {
   assert.equal(new URL(server.address).hostname, "127.0.0.1");
   assert.equal(await statusOf("/play/"), 200);
   assert.equal(await statusOf("/play/", { host: "other.example" }), 403);
-  assert.equal(await statusOf("/play/ask", { origin: "http://other.example", "content-type": "application/json" }, "POST"), 403);
+  assert.equal(
+    await statusOf("/play/ask", { origin: "http://other.example", "content-type": "application/json" }, "POST"),
+    403,
+  );
   assert.equal(await statusOf("/play/ask", { "content-type": "text/plain" }, "POST"), 415);
-  for (const path of ["/README.md", "/play/../../Cargo.toml", "/scenarios/tour/hands-on.json"]) assert.equal(await statusOf(path), 404, path);
-  assert.throws(() => trial("play", "--no-open", "--port", new URL(server.address).port), { status: 2, stderr: /cannot listen on 127\.0\.0\.1/ });
+  for (const path of ["/README.md", "/play/../../Cargo.toml", "/scenarios/tour/hands-on.json"])
+    assert.equal(await statusOf(path), 404, path);
+  assert.throws(() => trial("play", "--no-open", "--port", new URL(server.address).port), {
+    status: 2,
+    stderr: /cannot listen on 127\.0\.0\.1/,
+  });
   assert.throws(() => trial("play", "--no-open", join(folder, "missing.json")), { status: 2 });
 });

@@ -15,7 +15,14 @@ import { accessibilityViolations, inject, launch, root, trial } from "./browser.
 const site = process.env["SITE"] ?? join(root, "target/site");
 const LIVELOCK = "groups/cooperative-livelock";
 /** @type {Record<string, string>} */
-const TYPES = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".png": "image/png", ".gz": "application/gzip", ".txt": "text/plain" };
+const TYPES = {
+  ".html": "text/html",
+  ".js": "text/javascript",
+  ".css": "text/css",
+  ".png": "image/png",
+  ".gz": "application/gzip",
+  ".txt": "text/plain",
+};
 
 /** @type {import("playwright-core").Browser} */
 let browser;
@@ -51,7 +58,9 @@ async function open(place) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 900 } });
   page.on("pageerror", (error) => assert.fail(error));
   page.on("console", (message) => assert.notEqual(message.type(), "error", message.text()));
-  page.on("request", (request) => assert(request.url().startsWith(address) || /^(blob|data):/.test(request.url()), `the page loads ${request.url()}`));
+  page.on("request", (request) =>
+    assert(request.url().startsWith(address) || /^(blob|data):/.test(request.url()), `the page loads ${request.url()}`),
+  );
   page.on("response", (response) => assert(response.ok(), `${response.status()} ${response.url()}`));
   await page.goto(address + place);
   return page;
@@ -83,7 +92,11 @@ async function write(page, text) {
 test("the WebAssembly module produces the same hashes as the command line", () => {
   const module = new WebAssembly.Module(gunzipSync(readFileSync(join(site, "play/trial.wasm.gz"))));
   const own = new Trial(module, () => true);
-  for (const [name, era] of [["truncation/high-watermark", "0.10.2"], ["quorum/quick-restart-after-kill", "4.1"], ["producer/compression", "2.8.0"]]) {
+  for (const [name, era] of [
+    ["truncation/high-watermark", "0.10.2"],
+    ["quorum/quick-restart-after-kill", "4.1"],
+    ["producer/compression", "2.8.0"],
+  ]) {
     const { answer: text } = own.ask({ do: "story", name });
     const { answer } = own.ask({ do: "run", subject: { name, text, era, seed: "7" } });
     assert.equal(answer.came.hash, hashOf(name, "--era", era, "--seed", "7"), name);
@@ -100,7 +113,7 @@ test("the cooperative livelock in two releases, as on the command line", async (
   // The iframe shows the run on the page that `trial view` writes.
   const view = page.frameLocator("iframe");
   await view.getByRole("button", { name: "Skip the questions" }).click();
-  assert(await view.locator(".rows > li").count() > 5);
+  assert((await view.locator(".rows > li").count()) > 5);
   await page.close();
 });
 
@@ -132,7 +145,10 @@ test("a link contains a scenario, and opening it runs nothing", async () => {
   await other.getByText("Nothing runs until you press Run").waitFor();
   assert.equal(await other.getByLabel("Kafka").inputValue(), "0.11.0.3");
   assert.equal(await other.getByRole("button", { name: "acks=1" }).count(), 1);
-  assert.deepEqual([await other.getByLabel("Beside").inputValue(), await other.getByLabel("Profile").inputValue()], ["0.10.2", "network"]);
+  assert.deepEqual(
+    [await other.getByLabel("Beside").inputValue(), await other.getByLabel("Profile").inputValue()],
+    ["0.10.2", "network"],
+  );
   await other.waitForTimeout(500);
   assert.equal(await other.locator("iframe, .hash").count(), 0);
   assert.equal(await run(other), await run(page));
@@ -141,7 +157,12 @@ test("a link contains a scenario, and opening it runs nothing", async () => {
 
 test("an endless run can be stopped, and the page still works", async () => {
   const page = await play("edit.html");
-  const endless = { title: "Endless", cluster: { brokers: 9, topics: { orders: { partitions: 30, "replication-factor": 3 } } }, steps: [{ run_for: "24h" }], verdicts: { 2.8: "holds" } };
+  const endless = {
+    title: "Endless",
+    cluster: { brokers: 9, topics: { orders: { partitions: 30, "replication-factor": 3 } } },
+    steps: [{ run_for: "24h" }],
+    verdicts: { 2.8: "holds" },
+  };
   await write(page, JSON.stringify(endless));
   await page.getByRole("button", { name: "Run", exact: true }).click();
   await page.waitForTimeout(300);
@@ -196,7 +217,10 @@ test("random failures use the selected profile, if the release supports it", asy
   await page.getByRole("button", { name: "Stop" }).click();
   await page.getByLabel("Profile").selectOption("quorum");
   await search.click();
-  assert.match(await page.locator(".problems").innerText(), /has no KRaft controller quorum, which the profile quorum needs/);
+  assert.match(
+    await page.locator(".problems").innerText(),
+    /has no KRaft controller quorum, which the profile quorum needs/,
+  );
   await page.close();
 });
 
@@ -214,7 +238,10 @@ test("a click kills a leader, and the saved scenario has the same hash on the co
   await page.locator(".diagram .cell").first().waitFor({ timeout: 60_000 });
   await inject(page, "Kill", "broker-0");
   await page.locator(".card", { hasText: "until the controller ends its session" }).waitFor({ timeout: 60_000 });
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save" }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("button", { name: "Save" }).click(),
+  ]);
   assert.match(await page.locator(".notice").innerText(), new RegExp(hashOf(await download.path())));
   assert.deepEqual(await accessibilityViolations(page), []);
   await page.close();

@@ -34,7 +34,16 @@ export async function read(hash) {
   const [story, text] = [words.get("story"), words.get("text")];
   if (!story && !text) return null;
   const word = (/** @type {string} */ name) => words.get(name) ?? "";
-  return { name: story ?? (word("name") || "scenario.json"), text: text ? await unpacked(text) : "", era: word("era"), seed: word("seed"), rules: words.getAll("rule"), set: words.getAll("set"), beside: word("beside"), profile: word("profile") };
+  return {
+    name: story ?? (word("name") || "scenario.json"),
+    text: text ? await unpacked(text) : "",
+    era: word("era"),
+    seed: word("seed"),
+    rules: words.getAll("rule"),
+    set: words.getAll("set"),
+    beside: word("beside"),
+    profile: word("profile"),
+  };
 }
 
 /** @param {string} text */

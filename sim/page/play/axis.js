@@ -12,7 +12,13 @@ export class Axis {
     this.begins = 0;
     this.marks = h("div", { class: "marks", "aria-hidden": "true" });
     /** @type {HTMLInputElement} */
-    this.slider = h("input", { type: "range", min: 0, "aria-label": "Time", title: "Drag to go back in time", oninput: () => go(this.begins + Number(this.slider.value) * STEP) });
+    this.slider = h("input", {
+      type: "range",
+      min: 0,
+      "aria-label": "Time",
+      title: "Drag to go back in time",
+      oninput: () => go(this.begins + Number(this.slider.value) * STEP),
+    });
     this.element = h("div", { class: "time-axis" }, this.marks, this.slider);
   }
 
@@ -23,9 +29,12 @@ export class Axis {
    */
   show({ begins, ends, micros, seen }, actions, costs) {
     this.begins = begins;
-    const percent = (/** @type {number} */ time) => Math.max(0, ((Math.min(time, seen) - begins) / (ends - begins)) * 100).toFixed(2);
-    const band = (/** @type {string} */ kind, /** @type {number} */ from, /** @type {number} */ until) => h("i", { class: kind, style: `left:${percent(from)}%;right:${100 - Number(percent(until))}%` });
-    const mark = (/** @type {string} */ kind, /** @type {number} */ at) => at >= begins && at <= seen && h("b", { class: kind, style: `left:${percent(at)}%` });
+    const percent = (/** @type {number} */ time) =>
+      Math.max(0, ((Math.min(time, seen) - begins) / (ends - begins)) * 100).toFixed(2);
+    const band = (/** @type {string} */ kind, /** @type {number} */ from, /** @type {number} */ until) =>
+      h("i", { class: kind, style: `left:${percent(from)}%;right:${100 - Number(percent(until))}%` });
+    const mark = (/** @type {string} */ kind, /** @type {number} */ at) =>
+      at >= begins && at <= seen && h("b", { class: kind, style: `left:${percent(at)}%` });
     const losses = new Set(costs?.records.filter(({ kind }) => kind === "lost").map(({ at_us: at }) => at));
     patch(this.marks, [
       band("seen", begins, seen),

@@ -16,7 +16,13 @@ const MOST_NAMES = 60;
 const PART_COLOURS = 4;
 
 /** What happened to each kind of record, the worst first. @type {Record<RecordCost["kind"], string>} */
-export const RECORD_FATES = { lost: "lost", skipped: "skipped", repeated: "processed again", duplicated: "written twice", failed: "not acknowledged" };
+export const RECORD_FATES = {
+  lost: "lost",
+  skipped: "skipped",
+  repeated: "processed again",
+  duplicated: "written twice",
+  failed: "not acknowledged",
+};
 
 /** @param {number} micros */
 export const inTenths = (micros) => `${(micros / 1e6).toFixed(1)} s`;
@@ -49,14 +55,30 @@ function waitSection(wait, micros, others) {
   const subject = wait.kind === "write-wait" ? `A write to ${wait.partition}` : `A record of ${wait.partition}`;
   const object = wait.kind === "write-wait" ? "" : ` for ${wait.waiter}`;
   const items = parts.map(({ text, setting, lasted_us: time }, index) =>
-    h("li", { class: `part-${index % PART_COLOURS}` }, h("b", {}, inTenths(time)), h("span", {}, text, setting && h("small", { class: "setting" }, "depends on ", ...breakable(setting.name), `=${setting.value}`))),
+    h(
+      "li",
+      { class: `part-${index % PART_COLOURS}` },
+      h("b", {}, inTenths(time)),
+      h(
+        "span",
+        {},
+        text,
+        setting && h("small", { class: "setting" }, "depends on ", ...breakable(setting.name), `=${setting.value}`),
+      ),
+    ),
   );
   return h(
     "div",
     { class: "cost" },
     h("p", {}, `${subject} ${isOver ? "waited" : "has been waiting"} `, h("strong", {}, inTenths(lasted)), object),
     // The list says all that the bar shows.
-    h("div", { class: "parts", "aria-hidden": "true" }, ...parts.map((part, index) => h("span", { class: `part-${index % PART_COLOURS}`, style: `flex:${Math.round(part.lasted_us)}` }))),
+    h(
+      "div",
+      { class: "parts", "aria-hidden": "true" },
+      ...parts.map((part, index) =>
+        h("span", { class: `part-${index % PART_COLOURS}`, style: `flex:${Math.round(part.lasted_us)}` }),
+      ),
+    ),
     items.length > 0 && h("ol", {}, ...items),
     others.length > 0 && h("small", {}, `Also waiting, but not for longer: ${few(others)}`),
   );
@@ -72,21 +94,34 @@ function namesOf(records) {
     if (records.length > MOST_SINGLE && previous?.last === offset - 1) previous.last += count;
     else ranges.push({ first: offset, last: offset + count - 1 });
   }
-  return [...records.flatMap(({ name }) => name ?? []), ...ranges.map(({ first, last }) => (first === last ? `#${first}` : `#${first}..#${last}`))];
+  return [
+    ...records.flatMap(({ name }) => name ?? []),
+    ...ranges.map(({ first, last }) => (first === last ? `#${first}` : `#${first}..#${last}`)),
+  ];
 }
 
 /** Renders records to which the same thing has happened. @param {RecordCost[]} records */
 function recordSection(records) {
   const { kind, partition, reason } = records[0];
   const count = countOf(records);
-  const names = [...grouped(namesOf(records), (name) => name)].map(([name, same]) => (same.length > 1 ? `${name} ×${same.length}` : name));
+  const names = [...grouped(namesOf(records), (name) => name)].map(([name, same]) =>
+    same.length > 1 ? `${name} ×${same.length}` : name,
+  );
   // A record can be processed again more than once.
-  const subject = kind === "repeated" ? `${count === 1 ? "time" : "times"}, a record of ${partition} was` : `${count === 1 ? "record" : "records"} of ${partition}`;
+  const subject =
+    kind === "repeated"
+      ? `${count === 1 ? "time" : "times"}, a record of ${partition} was`
+      : `${count === 1 ? "record" : "records"} of ${partition}`;
   return h(
     "div",
     { class: `cost ${kind}` },
     h("p", {}, h("strong", {}, count), ` ${subject} ${RECORD_FATES[kind]}`),
-    h("p", { class: "names" }, ...names.slice(0, MOST_NAMES).map((name) => h("span", { class: "cell" }, name)), names.length > MOST_NAMES && ` and ${names.length - MOST_NAMES} more`),
+    h(
+      "p",
+      { class: "names" },
+      ...names.slice(0, MOST_NAMES).map((name) => h("span", { class: "cell" }, name)),
+      names.length > MOST_NAMES && ` and ${names.length - MOST_NAMES} more`,
+    ),
     h("small", {}, reason, kind === "lost" && names.length > 0 && ". New records can get their offsets."),
   );
 }
@@ -99,7 +134,9 @@ function recordSection(records) {
 function sectionsOf({ waits, records }, micros) {
   const ofWaits = [...grouped(waits, ({ kind }) => kind).values()].map((same) => {
     const longest = same.reduce((one, other) => (lastedUntil(other, micros) > lastedUntil(one, micros) ? other : one));
-    const others = new Set(same.map(({ partition }) => partition).filter((partition) => partition !== longest.partition));
+    const others = new Set(
+      same.map(({ partition }) => partition).filter((partition) => partition !== longest.partition),
+    );
     return waitSection(longest, micros, [...others]);
   });
   const worstFirst = Object.keys(RECORD_FATES).flatMap((kind) => records.filter((record) => record.kind === kind));
@@ -116,10 +153,16 @@ const CAUSES = new WeakMap();
  * @param {{ begins: number, micros: number }} time the start of the time axis, and the moment that is shown
  */
 export function cardsAt({ run, actions, costs }, { begins, micros }) {
-  const steps = grouped(actions.filter(({ at_us: at }) => at >= begins && at <= micros), ({ at_us: at }) => at);
+  const steps = grouped(
+    actions.filter(({ at_us: at }) => at >= begins && at <= micros),
+    ({ at_us: at }) => at,
+  );
   const cardOf = (/** @type {number} */ cause) => (steps.has(cause) ? cause : -Infinity);
   // A wait that ended before the axis begins is part of the start of the clients.
-  const begun = costs?.waits.filter(({ began_us: began, lasted_us: lasted }) => began + IN_FLIGHT < micros && began + lasted > begins + IN_FLIGHT) ?? [];
+  const begun =
+    costs?.waits.filter(
+      ({ began_us: began, lasted_us: lasted }) => began + IN_FLIGHT < micros && began + lasted > begins + IN_FLIGHT,
+    ) ?? [];
   const waits = grouped(begun, (wait) => cardOf(causeOfWait(wait, actions, micros)));
   const records = grouped(costs?.records.filter(({ at_us: at }) => at <= micros) ?? [], (record) => {
     const cause = CAUSES.get(record) ?? causeOfRecord(record, { run, actions, waits: costs?.waits ?? [] });
@@ -130,7 +173,14 @@ export function cardsAt({ run, actions, costs }, { begins, micros }) {
     const sections = sectionsOf({ waits: waits.get(at) ?? [], records: records.get(at) ?? [] }, micros);
     const own = steps.get(at);
     if (!own && sections.length === 0) return [];
-    const title = own ? h("h3", {}, own.length > 1 ? `${own[0].text} (and ${own.length - 1} more)` : own[0].text, h("small", {}, `at ${inTenths(at)}`)) : h("h3", {}, "from the start");
+    const title = own
+      ? h(
+          "h3",
+          {},
+          own.length > 1 ? `${own[0].text} (and ${own.length - 1} more)` : own[0].text,
+          h("small", {}, `at ${inTenths(at)}`),
+        )
+      : h("h3", {}, "from the start");
     const nothing = sections.length === 0 && h("small", {}, costs ? "No further cost so far." : "…");
     return h("article", { class: nothing ? "card calm" : "card" }, title, ...sections, nothing);
   });

@@ -13,7 +13,11 @@ const AFTERMATH = 500e3;
  * @param {ClientWait} wait
  */
 export function periodsOf({ periods, parts, began_us: began, lasted_us: lasted }) {
-  return periods.map(([from, part], index) => ({ from, until: periods[index + 1]?.[0] ?? began + lasted, part: parts[part] }));
+  return periods.map(([from, part], index) => ({
+    from,
+    until: periods[index + 1]?.[0] ?? began + lasted,
+    part: parts[part],
+  }));
 }
 
 /**
@@ -36,7 +40,9 @@ export function causeOfWait(wait, actions, micros) {
  * @param {(action: Action) => boolean} fits
  */
 function lastFault(actions, until, fits) {
-  return actions.filter((action) => action.at_us <= until && !action.is_repair && fits(action)).at(-1)?.at_us ?? -Infinity;
+  return (
+    actions.filter((action) => action.at_us <= until && !action.is_repair && fits(action)).at(-1)?.at_us ?? -Infinity
+  );
 }
 
 /**
@@ -51,9 +57,17 @@ export function causeOfRecord({ kind, at_us: at, partition, leader }, { run, act
   if (kind === "lost") {
     const isClient = (/** @type {number} */ node) => ["producer", "consumer"].includes(run.trace.nodes[node].kind);
     const ofLeader = lastFault(actions, at, ({ nodes }) => nodes.includes(leader ?? -1));
-    return ofLeader > -Infinity ? ofLeader : lastFault(actions, at, ({ nodes }) => nodes.length === 0 || !nodes.every(isClient));
+    return ofLeader > -Infinity
+      ? ofLeader
+      : lastFault(actions, at, ({ nodes }) => nodes.length === 0 || !nodes.every(isClient));
   }
   const waitKind = ["failed", "duplicated"].includes(kind) ? "write-wait" : "read-wait";
-  const wait = waits.find((one) => one.kind === waitKind && one.partition === partition && one.began_us <= at && at <= one.began_us + one.lasted_us + AFTERMATH);
+  const wait = waits.find(
+    (one) =>
+      one.kind === waitKind &&
+      one.partition === partition &&
+      one.began_us <= at &&
+      at <= one.began_us + one.lasted_us + AFTERMATH,
+  );
   return wait ? causeOfWait(wait, actions, at) : lastFault(actions, at, () => true);
 }

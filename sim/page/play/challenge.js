@@ -41,9 +41,24 @@ export class ChallengePanel {
     this.goals = h("ul", { class: "goals" });
     this.result = h("div", { role: "status" });
     const { hint, solution, own_lesson: lesson, most_changes: most } = challenge;
-    const help = h("p", { class: "row" }, solution && h("button", { type: "button", "data-do": "solution" }, "Watch a solution"), lesson && h("a", { href: `../${lesson.name}.html` }, "Read the lesson"));
-    const limit = most !== null && (most === 1 ? " Changing one switch resets the others." : ` You may change ${most} switches at a time.`);
-    this.element = h("section", { class: "challenge" }, h("h2", {}, "Your goal"), h("p", {}, about, limit), this.goals, this.result, h("details", {}, h("summary", {}, "Hint"), h("p", {}, hint), help));
+    const help = h(
+      "p",
+      { class: "row" },
+      solution && h("button", { type: "button", "data-do": "solution" }, "Watch a solution"),
+      lesson && h("a", { href: `../${lesson.name}.html` }, "Read the lesson"),
+    );
+    const limit =
+      most !== null &&
+      (most === 1 ? " Changing one switch resets the others." : ` You may change ${most} switches at a time.`);
+    this.element = h(
+      "section",
+      { class: "challenge" },
+      h("h2", {}, "Your goal"),
+      h("p", {}, about, limit),
+      this.goals,
+      this.result,
+      h("details", {}, h("summary", {}, "Hint"), h("p", {}, hint), help),
+    );
     this.show(null);
   }
 
@@ -62,8 +77,15 @@ export class ChallengePanel {
       this.solvedBy = isSolution ? "solution" : "learner";
       if (!isSolution) rememberSolved(this.name);
     }
-    const states = this.challenge.goals.map((_, index) => (this.solvedBy ? "met" : (judgement?.goals[index] ?? "open")));
-    patch(this.goals, this.challenge.goals.map((goal, index) => h("li", { class: states[index] }, h("i", { role: "img", "aria-label": STATES[states[index]] }), goal)));
+    const states = this.challenge.goals.map((_, index) =>
+      this.solvedBy ? "met" : (judgement?.goals[index] ?? "open"),
+    );
+    patch(
+      this.goals,
+      this.challenge.goals.map((goal, index) =>
+        h("li", { class: states[index] }, h("i", { role: "img", "aria-label": STATES[states[index]] }), goal),
+      ),
+    );
     patch(this.result, [this.resultOf(states)]);
   }
 
@@ -71,10 +93,26 @@ export class ChallengePanel {
   resultOf(states) {
     const { lesson, next_lesson: next, number } = this.challenge;
     if (this.solvedBy) {
-      const onwards = next ? h("a", { class: "primary", href: `../${next.name}.html` }, "Next lesson") : number !== null && h("a", { class: "primary", href: "course.html" }, "Back to the course");
-      return h("div", { class: "solved" }, h("strong", {}, this.solvedBy === "solution" ? "That is one solution." : "Solved."), lesson && h("p", {}, lesson), onwards);
+      const onwards = next
+        ? h("a", { class: "primary", href: `../${next.name}.html` }, "Next lesson")
+        : number !== null && h("a", { class: "primary", href: "course.html" }, "Back to the course");
+      return h(
+        "div",
+        { class: "solved" },
+        h("strong", {}, this.solvedBy === "solution" ? "That is one solution." : "Solved."),
+        lesson && h("p", {}, lesson),
+        onwards,
+      );
     }
-    if (states.includes("failed")) return h("p", { class: "bad" }, "A goal has failed. Start again, or drag the time axis back and do something else there: that replaces your later steps.");
-    return states.every((state) => state === "met") && h("p", {}, "All goals are met now, but one of them will not stay so for 30 s.");
+    if (states.includes("failed"))
+      return h(
+        "p",
+        { class: "bad" },
+        "A goal has failed. Start again, or drag the time axis back and do something else there: that replaces your later steps.",
+      );
+    return (
+      states.every((state) => state === "met") &&
+      h("p", {}, "All goals are met now, but one of them will not stay so for 30 s.")
+    );
   }
 }

@@ -50,7 +50,12 @@ async function post(question, onProgress, signal) {
     signal.throwIfAborted();
     throw new Error("`trial play` does not answer. Start it again, and open the address that it prints");
   };
-  const response = await fetch("ask", { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(question), signal }).catch(unreachable);
+  const response = await fetch("ask", {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(question),
+    signal,
+  }).catch(unreachable);
   if (!response.ok || !response.body) throw new Error(await response.text());
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   /** @type {Answer | undefined} */

@@ -13,10 +13,20 @@ import { beginOf } from "./session.js";
  * @param {import("./session.js").Picture} now
  */
 function switchRows(before, now) {
-  const all = [["Kafka release", before.era, now.era], ...now.switches.map(({ name, value }, index) => [name, before.switches[index].value, value])];
-  return all.filter(([, one, other]) => one !== other).map(([name, ...values]) => {
-    return h("tr", { class: "switch" }, h("th", { scope: "row" }, ...breakable(name ?? "")), ...values.map((value) => h("td", {}, ...breakable(value ?? "as in the file"))));
-  });
+  const all = [
+    ["Kafka release", before.era, now.era],
+    ...now.switches.map(({ name, value }, index) => [name, before.switches[index].value, value]),
+  ];
+  return all
+    .filter(([, one, other]) => one !== other)
+    .map(([name, ...values]) => {
+      return h(
+        "tr",
+        { class: "switch" },
+        h("th", { scope: "row" }, ...breakable(name ?? "")),
+        ...values.map((value) => h("td", {}, ...breakable(value ?? "as in the file"))),
+      );
+    });
 }
 
 /**
@@ -48,17 +58,30 @@ function recordCount({ costs }, kind) {
 export function comparisonOf(before, now, hasReadWaits) {
   /** @type {[label: string, measure: (outcome: Outcome) => { amount: number, text: string }][]} */
   const measures = [["Longest wait of a write", (outcome) => longestWait(outcome, "write-wait")]];
-  if (hasReadWaits) measures.push(["Longest time from acknowledgement to reading", (outcome) => longestWait(outcome, "read-wait")]);
+  if (hasReadWaits)
+    measures.push(["Longest time from acknowledgement to reading", (outcome) => longestWait(outcome, "read-wait")]);
   for (const [kind, fate] of Object.entries(RECORD_FATES)) {
     const occurs = [before, now].some((outcome) => recordCount(outcome, kind).amount > 0);
-    if (occurs || kind === "lost") measures.push([kind === "repeated" ? "Times a record was processed again" : `Records ${fate}`, (outcome) => recordCount(outcome, kind)]);
+    if (occurs || kind === "lost")
+      measures.push([
+        kind === "repeated" ? "Times a record was processed again" : `Records ${fate}`,
+        (outcome) => recordCount(outcome, kind),
+      ]);
   }
   const rows = measures.map(([label, measure]) => {
     const results = [measure(before), measure(now)];
     // A difference of a twentieth is within what the timing of the same faults changes.
-    const cells = results.map(({ amount, text }, index) => h("td", { class: amount > 1.05 * results[1 - index].amount ? "worse" : undefined }, text));
+    const cells = results.map(({ amount, text }, index) =>
+      h("td", { class: amount > 1.05 * results[1 - index].amount ? "worse" : undefined }, text),
+    );
     return h("tr", {}, h("th", { scope: "row" }, label), ...cells);
   });
   const head = h("tr", {}, h("td"), h("th", { scope: "col" }, "before"), h("th", { scope: "col" }, "now"));
-  return h("table", { class: "comparison" }, h("caption", {}, "Both runs, side by side"), h("thead", {}, head), h("tbody", {}, ...switchRows(before.picture, now.picture), ...rows));
+  return h(
+    "table",
+    { class: "comparison" },
+    h("caption", {}, "Both runs, side by side"),
+    h("thead", {}, head),
+    h("tbody", {}, ...switchRows(before.picture, now.picture), ...rows),
+  );
 }

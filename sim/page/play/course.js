@@ -14,12 +14,19 @@ const solved = solvedChallenges();
 function lessonEntry({ name, title, challenge }) {
   const isSolved = solved.includes(challenge.name);
   const task = h("a", { href: `./#open=${challenge.name}` }, challenge.title);
-  return h("li", { class: isSolved ? "solved" : undefined }, h("a", { href: `../${name}.html` }, title), h("small", {}, isSolved ? "✓ Solved: " : "Challenge: ", task));
+  return h(
+    "li",
+    { class: isSolved ? "solved" : undefined },
+    h("a", { href: `../${name}.html` }, title),
+    h("small", {}, isSolved ? "✓ Solved: " : "Challenge: ", task),
+  );
 }
 
 /** @param {{ name: string, about: string }} chapter */
 function chapterEntry({ name, about }) {
-  const links = stories.filter(({ chapter }) => chapter === name).map(({ story, title }) => h("li", {}, h("a", { href: `./#open=${story}` }, title)));
+  const links = stories
+    .filter(({ chapter }) => chapter === name)
+    .map(({ story, title }) => h("li", {}, h("a", { href: `./#open=${story}` }, title)));
   return h("details", {}, h("summary", {}, h("b", {}, name), `: ${about}`), h("ul", {}, ...links));
 }
 
@@ -29,8 +36,20 @@ document.body.append(
     "main",
     {},
     h("h1", {}, "Learn Kafka by breaking it"),
-    h("p", {}, "Each lesson is a few slides. It ends in a running cluster, with a challenge that Trial's checks judge."),
-    h("p", {}, h("a", { class: "start", href: `../${next.name}.html` }, next === lessons[0] ? "Start the first lesson" : `Continue with lesson ${lessons.indexOf(next) + 1}`)),
+    h(
+      "p",
+      {},
+      "Each lesson is a few slides. It ends in a running cluster, with a challenge that Trial's checks judge.",
+    ),
+    h(
+      "p",
+      {},
+      h(
+        "a",
+        { class: "start", href: `../${next.name}.html` },
+        next === lessons[0] ? "Start the first lesson" : `Continue with lesson ${lessons.indexOf(next) + 1}`,
+      ),
+    ),
     h("ol", { class: "lessons" }, ...lessons.map(lessonEntry)),
     h("h2", {}, "More stories"),
     h("p", {}, "Each one plays in the playground, where you can add your own faults."),

@@ -18,7 +18,11 @@ export class Details {
   async show(clerk, file, micros) {
     const { trace } = await answerTo(clerk, { do: "run", subject: file });
     const fragment = await written({ ...file, era: "", seed: "", rules: [], set: [], beside: "", profile: "" }, false);
-    const frame = h("iframe", { src: "run.html", title: "The run", onload: () => frame.contentWindow?.postMessage({ ...trace, opens_us: micros }, location.origin) });
+    const frame = h("iframe", {
+      src: "run.html",
+      title: "The run",
+      onload: () => frame.contentWindow?.postMessage({ ...trace, opens_us: micros }, location.origin),
+    });
     const edit = h("a", { href: `edit.html${fragment}` }, "Open it in the editor");
     this.element.replaceChildren(h("p", {}, "The whole run, including what you have not watched yet. ", edit), frame);
   }

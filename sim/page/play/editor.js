@@ -20,7 +20,16 @@ export function editor(parent, _about, check, onChange) {
   let timer;
   const showError = async () => {
     const [problem] = await check(field.value);
-    error.replaceChildren(problem ? h("span", {}, problem.line !== undefined && `Line ${problem.line}: `, [problem.what, ...problem.help].join("; ")) : "");
+    error.replaceChildren(
+      problem
+        ? h(
+            "span",
+            {},
+            problem.line !== undefined && `Line ${problem.line}: `,
+            [problem.what, ...problem.help].join("; "),
+          )
+        : "",
+    );
   };
   const changed = () => {
     clearTimeout(timer);

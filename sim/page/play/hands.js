@@ -27,7 +27,14 @@ function appliesTo(fault, kind) {
  */
 export function handsAt({ faults, nodes }, run, event, actions) {
   const isShuttingDown = (/** @type {number} */ node) => {
-    const latest = actions.filter((action) => action.at_us <= run.times[event] && ["shutdown", "restart"].includes(action.verb) && action.nodes.includes(node)).at(-1);
+    const latest = actions
+      .filter(
+        (action) =>
+          action.at_us <= run.times[event] &&
+          ["shutdown", "restart"].includes(action.verb) &&
+          action.nodes.includes(node),
+      )
+      .at(-1);
     return latest?.verb === "shutdown" && run.status(node, event) === "up";
   };
   const isAllowed = (/** @type {number} */ node) => nodes?.includes(run.name(node)) ?? true;
@@ -39,11 +46,28 @@ export function handsAt({ faults, nodes }, run, event, actions) {
       const offered = faults.filter((fault) => fault in FAULTS && appliesTo(fault, kind));
       if (offered.length === 0 || !isAllowed(node)) return null;
       const button = (/** @type {string} */ verb, /** @type {string} */ label, title = "") =>
-        h("button", { type: "button", class: verb, title: title || undefined, "aria-label": `${label} ${name}`, "data-do": "step", "data-value": JSON.stringify({ [verb]: name }) }, label);
+        h(
+          "button",
+          {
+            type: "button",
+            class: verb,
+            title: title || undefined,
+            "aria-label": `${label} ${name}`,
+            "data-do": "step",
+            "data-value": JSON.stringify({ [verb]: name }),
+          },
+          label,
+        );
       const status = run.status(node, event);
       if (status === "down") return h("div", { class: "buttons" }, button("restart", "Restart"));
       if (status === "paused") return h("div", { class: "buttons" }, button("resume", "Resume"));
-      return h("div", { class: "buttons" }, ...offered.filter((fault) => fault !== "shutdown" || !isShuttingDown(node)).map((fault) => button(fault, ...FAULTS[fault])));
+      return h(
+        "div",
+        { class: "buttons" },
+        ...offered
+          .filter((fault) => fault !== "shutdown" || !isShuttingDown(node))
+          .map((fault) => button(fault, ...FAULTS[fault])),
+      );
     },
   };
 }
@@ -64,7 +88,10 @@ export function instructionFor({ faults, nodes }) {
   const verbs = faults.filter((fault) => fault in FAULTS).map((fault) => FAULTS[fault][0].toLowerCase());
   const either = (/** @type {string[]} */ words) => new Intl.ListFormat("en", { type: "disjunction" }).format(words);
   const sentences = [];
-  if (verbs.length > 0) sentences.push(nodes ? `Point at ${either(nodes)}, and choose ${either(verbs)}.` : "Point at a box to kill or pause it.");
+  if (verbs.length > 0)
+    sentences.push(
+      nodes ? `Point at ${either(nodes)}, and choose ${either(verbs)}.` : "Point at a box to kill or pause it.",
+    );
   if (faults.includes("cut")) sentences.push("Click a line to cut it, and again to heal it.");
   return sentences.join(" ") || "Change a switch to play the run again.";
 }

@@ -44,9 +44,16 @@ export class Judge {
         if (attempt !== this.attempt) continue;
         this.judged = judgement ? JSON.stringify(request) : "";
         this.challenge?.show(judgement, isSolution);
-        patch(this.element, judgement ? findingsOf(judgement) : [h("p", { class: "finding" }, "This moment is not judged, because Trial has not answered.")]);
+        patch(
+          this.element,
+          judgement
+            ? findingsOf(judgement)
+            : [h("p", { class: "finding" }, "This moment is not judged, because Trial has not answered.")],
+        );
       }
-      await new Promise((resolve) => setTimeout(resolve, Math.max(INTERVAL, PAUSE_FACTOR * (performance.now() - began))));
+      await new Promise((resolve) =>
+        setTimeout(resolve, Math.max(INTERVAL, PAUSE_FACTOR * (performance.now() - began))),
+      );
     }
   }
 }
@@ -55,8 +62,15 @@ export class Judge {
 function findingsOf({ violates, damage, missed }) {
   const violations = violates.map(({ name, text }) => h("li", {}, text, " ", h("small", {}, name)));
   return [
-    violations.length > 0 && h("div", { class: "finding" }, h("b", { class: "bad" }, "Trial's checks have found"), h("ul", {}, ...violations)),
+    violations.length > 0 &&
+      h("div", { class: "finding" }, h("b", { class: "bad" }, "Trial's checks have found"), h("ul", {}, ...violations)),
     damage.length > 0 && h("p", { class: "finding" }, `Also seen in this run: ${damage.join("; ")}.`),
-    ...missed.map((step) => h("p", { class: "finding" }, `This step is impossible in this run, or its condition stays false: \`${JSON.stringify(step)}\``)),
+    ...missed.map((step) =>
+      h(
+        "p",
+        { class: "finding" },
+        `This step is impossible in this run, or its condition stays false: \`${JSON.stringify(step)}\``,
+      ),
+    ),
   ];
 }

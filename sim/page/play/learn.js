@@ -64,7 +64,10 @@ function replayTime(picture) {
  * @param {import("./session.js").Costs} costs
  * @param {number} micros
  */
-const costsUntil = ({ waits, records }, micros) => ({ waits: waits.filter(({ began_us: at }) => at <= micros), records: records.filter(({ at_us: at }) => at <= micros) });
+const costsUntil = ({ waits, records }, micros) => ({
+  waits: waits.filter(({ began_us: at }) => at <= micros),
+  records: records.filter(({ at_us: at }) => at <= micros),
+});
 
 export class Playground {
   /**
@@ -113,7 +116,12 @@ export class Playground {
     this.comparison = h("section");
     this.judge = new Judge(this.secondClerk, this.challenge);
     this.cards = h("div", { class: "cards" });
-    this.keeping = h("span", { class: "row" }, h("button", { type: "button", "data-do": "save" }, "Save"), h("button", { type: "button", "data-do": "reset" }, "Start again"));
+    this.keeping = h(
+      "span",
+      { class: "row" },
+      h("button", { type: "button", "data-do": "save" }, "Save"),
+      h("button", { type: "button", "data-do": "reset" }, "Start again"),
+    );
     this.details = new Details();
     this.detailsButton = h("button", { type: "button", "data-do": "details", "aria-pressed": "false" }, "Details");
     this.board = h("div", { class: "board" }, this.stage(), this.sidebar());
@@ -127,14 +135,35 @@ export class Playground {
       this.sentence,
       this.timers,
       h("div", { class: "canvas" }, this.diagram.element, this.instruction),
-      h("p", { class: "legend" }, ...legend, h("span", {}, h("i", { class: "mark" }), "high watermark"), h("span", {}, "ISR: in-sync replicas"), this.caption),
+      h(
+        "p",
+        { class: "legend" },
+        ...legend,
+        h("span", {}, h("i", { class: "mark" }), "high watermark"),
+        h("span", {}, "ISR: in-sync replicas"),
+        this.caption,
+      ),
       h("div", { class: "transport" }, this.playButton, this.clock, this.axis.element),
     );
   }
 
   sidebar() {
-    const costs = h("section", {}, h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping), this.judge.element, this.cards);
-    return h("div", { class: "sidebar" }, this.challenge?.element, this.switches.element, this.notice, this.comparison, costs);
+    const costs = h(
+      "section",
+      {},
+      h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping),
+      this.judge.element,
+      this.cards,
+    );
+    return h(
+      "div",
+      { class: "sidebar" },
+      this.challenge?.element,
+      this.switches.element,
+      this.notice,
+      this.comparison,
+      costs,
+    );
   }
 
   /** Shows the page, and starts its clock. @param {Partial<Session>} linked the session that the address has */
@@ -142,15 +171,24 @@ export class Playground {
     const { title, challenge, notes } = this.opening;
     await this.load({ ...freshSession(this.opening), ...linked }, { near: 0, timeOf: replayTime });
     document.title = withoutMarks(title);
-    const label = challenge && h("span", { class: "label" }, challenge.number ? `Challenge ${challenge.number}` : "Challenge");
-    const header = h("header", {}, h("b", { class: "brand" }, "Trial"), h("h1", {}, label, title), h("a", { href: "course.html" }, "Course"), this.detailsButton);
+    const label =
+      challenge && h("span", { class: "label" }, challenge.number ? `Challenge ${challenge.number}` : "Challenge");
+    const header = h(
+      "header",
+      {},
+      h("b", { class: "brand" }, "Trial"),
+      h("h1", {}, label, title),
+      h("a", { href: "course.html" }, "Course"),
+      this.detailsButton,
+    );
     document.body.replaceChildren(header, h("main", {}, this.board, this.details.element));
     this.say(notes.join(" "), "plain");
     this.setPlaying(true);
     addEventListener("click", ({ target }) => this.click(target));
     addEventListener("keydown", (event) => this.key(event));
     this.diagram.tiers.addEventListener("pointermove", ({ target }) => {
-      if (target instanceof Element && target.closest(".is-up:has(.buttons)")) this.aimsUntil = performance.now() + AIMING;
+      if (target instanceof Element && target.closest(".is-up:has(.buttons)"))
+        this.aimsUntil = performance.now() + AIMING;
     });
     this.diagram.tiers.addEventListener("pointerover", () => this.draw());
     addEventListener("resize", () => this.draw());
@@ -164,7 +202,10 @@ export class Playground {
     requestAnimationFrame(frame);
     this.judge.keepJudging(() => {
       const { session, picture } = this.current;
-      return { request: requestOf(this.file, cutAt(session, picture, this.micros)), isSolution: session.is_solution ?? false };
+      return {
+        request: requestOf(this.file, cutAt(session, picture, this.micros)),
+        isSolution: session.is_solution ?? false,
+      };
     });
   }
 
@@ -196,8 +237,15 @@ export class Playground {
         this.show(shown, timeOf?.(picture));
         resolve();
       };
-      const question = { do: "play", session: requestOf(this.file, session), from_us: Math.max(0, Math.floor(near - BEHIND)) };
-      answerTo(this.clerk, question, onPicture).then((costs) => shown && this.onCosts(shown, costs), (error) => (shown ? this.say(messageOf(error)) : reject(error)));
+      const question = {
+        do: "play",
+        session: requestOf(this.file, session),
+        from_us: Math.max(0, Math.floor(near - BEHIND)),
+      };
+      answerTo(this.clerk, question, onPicture).then(
+        (costs) => shown && this.onCosts(shown, costs),
+        (error) => (shown ? this.say(messageOf(error)) : reject(error)),
+      );
     });
   }
 
@@ -215,7 +263,8 @@ export class Playground {
     this.partition ||= shown.run.trace.partitions[0]?.name ?? "";
     this.switches.show(shown.picture);
     const { era, set, keeps, moves } = shown.session;
-    const isFresh = era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
+    const isFresh =
+      era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
     keepSession(isFresh ? null : shown.session, this.file.text);
     this.keeping.hidden = isFresh && shown.picture.actions.every(({ at_us: at }) => at < beginOf(shown.picture));
     this.draw();
@@ -230,8 +279,11 @@ export class Playground {
     shown.news = newsOf(shown.run, shown.picture, costs);
     // Only one partition's log is drawn in a large cluster. It is the one that suffers most.
     const longest = [...costs.waits].sort((one, other) => other.lasted_us - one.lasted_us);
-    const names = [...costs.records.filter(({ kind }) => kind === "lost"), ...longest].map(({ partition }) => partition);
-    this.partition = names.find((name) => shown.run.trace.partitions.some((partition) => partition.name === name)) ?? this.partition;
+    const names = [...costs.records.filter(({ kind }) => kind === "lost"), ...longest].map(
+      ({ partition }) => partition,
+    );
+    this.partition =
+      names.find((name) => shown.run.trace.partitions.some((partition) => partition.name === name)) ?? this.partition;
     this.draw();
     this.compare(shown, costs).catch((error) => this.say(`The faults cannot be compared: ${messageOf(error)}`));
   }
@@ -249,7 +301,13 @@ export class Playground {
     const question = { do: "play", session: requestOf(this.file, { ...session, ...before }) };
     const otherCosts = await answerTo(this.secondClerk, question, (other) => pictures.push(other));
     if (this.before !== before) return;
-    patch(this.comparison, [comparisonOf({ picture: pictures[0], costs: otherCosts }, { picture, costs }, run.trace.shares.length === 0 && run.trace.consumers.length > 0)]);
+    patch(this.comparison, [
+      comparisonOf(
+        { picture: pictures[0], costs: otherCosts },
+        { picture, costs },
+        run.trace.shares.length === 0 && run.trace.consumers.length > 0,
+      ),
+    ]);
   }
 
   /** Carries out an action after the earlier ones. If it fails, the page says why and stays as it was. @param {() => Promise<void>} action */
@@ -263,10 +321,13 @@ export class Playground {
       this.isStuck = !holdsClock;
       if (this.isStuck) this.setPlaying(false);
     };
-    this.actions = this.actions.then(action).catch(fail).finally(() => {
-      this.pendingActions--;
-      this.isHeld &&= this.pendingActions > 0;
-    });
+    this.actions = this.actions
+      .then(action)
+      .catch(fail)
+      .finally(() => {
+        this.pendingActions--;
+        this.isHeld &&= this.pendingActions > 0;
+      });
   }
 
   /** Injects a fault at the shown moment. It replaces all later ones. @param {object} step */
@@ -283,11 +344,14 @@ export class Playground {
     const isLimited = this.opening.challenge?.most_changes === 1;
     const base = isLimited ? { ...session, era: this.opening.era, set: {} } : session;
     const set = { ...base.set, [name]: value };
-    if (name === RELEASE || value === (picture.switches.find((one) => one.name === name)?.in_file ?? "")) delete set[name];
+    if (name === RELEASE || value === (picture.switches.find((one) => one.name === name)?.in_file ?? ""))
+      delete set[name];
     const next = { ...base, era: name === RELEASE ? value : base.era, set };
     const hasPast = picture.actions.length > 0 || Boolean(this.current.costs?.records.length);
     const offset = Math.max(0, this.micros - originOf(picture));
-    const time = hasPast ? { near: replayTime(picture), timeOf: replayTime } : { timeOf: (/** @type {Picture} */ other) => originOf(other) + offset };
+    const time = hasPast
+      ? { near: replayTime(picture), timeOf: replayTime }
+      : { timeOf: (/** @type {Picture} */ other) => originOf(other) + offset };
     await this.load(next, time).catch((error) => {
       throw new Error(`This run cannot be played with ${name} ${value}: ${messageOf(error)}`);
     });
@@ -310,7 +374,13 @@ export class Playground {
 
   async showSolution() {
     const solution = this.challenge?.challenge.solution;
-    if (solution) await this.restart({ ...freshSession(this.opening), ...solution, era: solution.era ?? this.opening.era, is_solution: true });
+    if (solution)
+      await this.restart({
+        ...freshSession(this.opening),
+        ...solution,
+        era: solution.era ?? this.opening.era,
+        is_solution: true,
+      });
   }
 
   /** Returns the session as a scenario file. @returns {Promise<{ text: string, hash: string }>} */
@@ -326,7 +396,8 @@ export class Playground {
 
   async toggleDetails() {
     const opens = this.details.element.hidden;
-    if (opens) await this.details.show(this.clerk, { name: "session.json", text: (await this.saved()).text }, this.micros);
+    if (opens)
+      await this.details.show(this.clerk, { name: "session.json", text: (await this.saved()).text }, this.micros);
     this.details.element.hidden = !opens;
     this.board.hidden = opens;
     this.detailsButton.setAttribute("aria-pressed", String(opens));
@@ -342,7 +413,8 @@ export class Playground {
     const actions = {
       play: () => this.setPlaying(!this.isPlaying),
       step: () => this.enqueue(() => this.inject(JSON.parse(value))),
-      link: () => this.enqueue(() => this.inject(stepOfLink(this.current.run, this.context.event, value.split(":").map(Number)))),
+      link: () =>
+        this.enqueue(() => this.inject(stepOfLink(this.current.run, this.context.event, value.split(":").map(Number)))),
       // A touch screen cannot point, and some browsers do not focus a button that is clicked.
       node: () => element?.querySelector("button")?.focus(),
       save: () => this.enqueue(() => this.save()),
@@ -359,7 +431,8 @@ export class Playground {
     if (!(target instanceof Element) || event.ctrlKey || event.metaKey || event.altKey) return;
     // A link of the diagram is not a native button.
     if (target.matches("g") && (key === "Enter" || key === " ")) this.click(target);
-    else if (key === " " && target.matches("body, [type=range]") && !this.board.hidden) this.setPlaying(!this.isPlaying);
+    else if (key === " " && target.matches("body, [type=range]") && !this.board.hidden)
+      this.setPlaying(!this.isPlaying);
     else return;
     event.preventDefault();
   }
@@ -395,7 +468,11 @@ export class Playground {
     const isEnding = this.micros > run.ends - AHEAD && session.lasts_us < LONGEST_SESSION;
     const isOutside = this.micros < from || (this.micros > until - AHEAD && until < run.ends);
     if (this.pendingActions > 0 || this.isStuck || !(isOutside || (isEnding && this.isPlaying))) return;
-    this.enqueue(() => this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session, { hasSamePast: true }), false);
+    this.enqueue(
+      () =>
+        this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session, { hasSamePast: true }),
+      false,
+    );
   }
 
   /** @param {number} elapsed the real milliseconds since the last frame */
@@ -406,7 +483,9 @@ export class Playground {
     const since = run.eventAt(this.micros);
     const factor = this.drawn.speedUp;
     const isEven = factor > 0 || prefersReducedMotion();
-    const { micros, travel } = isEven ? { micros: this.micros + elapsed * REAL_TIME * Math.max(1, factor), travel: TRAVEL } : advanceSlowly(episodes, this.micros, elapsed);
+    const { micros, travel } = isEven
+      ? { micros: this.micros + elapsed * REAL_TIME * Math.max(1, factor), travel: TRAVEL }
+      : advanceSlowly(episodes, this.micros, elapsed);
     this.micros = Math.max(this.micros, Math.min(micros, run.ends, picture.window_us[1]));
     this.seen = Math.max(this.seen, this.micros);
     const event = run.eventAt(this.micros);
@@ -423,11 +502,26 @@ export class Playground {
     const { run, picture } = this.current;
     const event = run.eventAt(this.micros);
     const partition = run.trace.partitions.find(({ name }) => name === this.partition);
-    const cells = Math.max(2, Math.min(6, Math.floor(this.diagram.element.clientWidth / run.ofKind("broker").length / 64)));
+    const cells = Math.max(
+      2,
+      Math.min(6, Math.floor(this.diagram.element.clientWidth / run.ofKind("broker").length / 64)),
+    );
     const hands = handsAt(this.opening, run, event, picture.actions);
     // A batch that was added or removed stands out for a moment.
     const since = run.eventAt(this.micros - 300e3);
-    return { run, event, micros: this.micros, since, meant: new Set(), draws: (part) => part !== "offsets", partition, group: undefined, record: undefined, cells, hands };
+    return {
+      run,
+      event,
+      micros: this.micros,
+      since,
+      meant: new Set(),
+      draws: (part) => part !== "offsets",
+      partition,
+      group: undefined,
+      record: undefined,
+      cells,
+      hands,
+    };
   }
 
   draw() {
@@ -446,20 +540,37 @@ export class Playground {
     this.drawn = { event: context.event, at: performance.now(), speedUp: factor };
 
     patch(this.sentence, [sentence.text]);
-    patch(this.timers, [timer?.element, factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`)]);
+    patch(this.timers, [
+      timer?.element,
+      factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`),
+    ]);
     patch(this.clock, [inTenths(micros)]);
     this.axis.show({ begins, ends: run.ends, micros, seen: this.seen }, actions, costs);
     const cards = cardsAt({ run, actions, costs }, { begins, micros });
-    patch(this.cards, cards.length > 0 ? cards : [h("p", { class: "empty" }, "After each fault, a card here shows who waited and why, and which records were lost or repeated.")]);
+    patch(
+      this.cards,
+      cards.length > 0
+        ? cards
+        : [
+            h(
+              "p",
+              { class: "empty" },
+              "After each fault, a card here shows who waited and why, and which records were lost or repeated.",
+            ),
+          ],
+    );
     this.diagram.show(context);
     const aimed = this.diagram.element.querySelector(".buttons [title]:is(:hover, :focus-visible)");
-    patch(this.instruction, [aimed ? `${aimed.textContent}: ${aimed.getAttribute("title")}` : instructionFor(this.opening)]);
+    patch(this.instruction, [
+      aimed ? `${aimed.textContent}: ${aimed.getAttribute("title")}` : instructionFor(this.opening),
+    ]);
     patch(this.caption, [this.captionOf(run)]);
   }
 
   /** Explains what the brokers' boxes show. @param {Run} run */
   captionOf(run) {
-    if (isGrouped(run)) return `Roles and lines are those of ${this.partition}; the counts are of partitions that a broker leads and follows`;
+    if (isGrouped(run))
+      return `Roles and lines are those of ${this.partition}; the counts are of partitions that a broker leads and follows`;
     return `#7: an offset, coloured by leader epoch${run.trace.partitions.length > 3 ? `; only ${this.partition} is drawn` : ""}`;
   }
 }

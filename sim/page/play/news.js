@@ -44,7 +44,12 @@ function newsOfLinks(run) {
     const isCut = now.length > before.length;
     const [longer, shorter] = isCut ? [now, before] : [before, now];
     const link = longer.find((ends) => !shorter.some((other) => String(other) === String(ends)));
-    return link && [RANKS.process, `The link between ${run.name(link[0])} and ${run.name(link[1])} ${isCut ? "is cut" : "works again"}.`];
+    return (
+      link && [
+        RANKS.process,
+        `The link between ${run.name(link[0])} and ${run.name(link[1])} ${isCut ? "is cut" : "works again"}.`,
+      ]
+    );
   });
 }
 
@@ -57,13 +62,24 @@ function newsOfPartition(run, partition) {
     const leader = partition.replicas.find(({ node }) => node === now.leader);
     if (now.leader !== before.leader) {
       if (!leader) return [RANKS.leader, `${name} has no leader, so nobody can write or read it.`];
-      const how = wasElectedOutsideIsr(partition, leader, event) ? ", although it was not in sync: an unclean election" : "";
+      const how = wasElectedOutsideIsr(partition, leader, event)
+        ? ", although it was not in sync: an unclean election"
+        : "";
       return [RANKS.leader, `The controller has elected ${run.name(leader.node)} as the leader of ${name}${how}.`];
     }
     const left = before.isr.filter((node) => !now.isr.includes(node));
-    if (left.length > 0) return [RANKS.isr, `${names(left)} ${left.length === 1 ? "is" : "are"} no longer in the ISR of ${name}: the replicas that are in sync.`];
+    if (left.length > 0)
+      return [
+        RANKS.isr,
+        `${names(left)} ${left.length === 1 ? "is" : "are"} no longer in the ISR of ${name}: the replicas that are in sync.`,
+      ];
     const joined = now.isr.filter((node) => !before.isr.includes(node));
-    return joined.length > 0 ? [RANKS.isr, `${names(joined)} ${joined.length === 1 ? "has" : "have"} caught up, and joined the ISR of ${name}.`] : undefined;
+    return joined.length > 0
+      ? [
+          RANKS.isr,
+          `${names(joined)} ${joined.length === 1 ? "has" : "have"} caught up, and joined the ISR of ${name}.`,
+        ]
+      : undefined;
   });
 }
 
@@ -71,7 +87,9 @@ function newsOfPartition(run, partition) {
 function newsOfOwner(run, { node, owns }) {
   return newsOfChanges(run, owns, (before, now) => {
     const isNew = now?.partitions.some((partition) => !before?.partitions.includes(partition));
-    return now && isNew ? [RANKS.owner, `Group ${now.group} has rebalanced: ${run.name(node)} is assigned ${few(now.partitions)}.`] : undefined;
+    return now && isNew
+      ? [RANKS.owner, `Group ${now.group} has rebalanced: ${run.name(node)} is assigned ${few(now.partitions)}.`]
+      : undefined;
   });
 }
 
@@ -79,15 +97,21 @@ function newsOfOwner(run, { node, owns }) {
 function newsOfRecords(records) {
   return records.flatMap(({ kind, at_us: at, partition, reason }) => {
     if (kind === "lost") return { at, rank: RANKS.records, text: `${partition} has lost records: ${reason}.` };
-    return kind === "skipped" ? { at, rank: RANKS.records, text: `Records of ${partition} are skipped: ${reason}.` } : [];
+    return kind === "skipped"
+      ? { at, rank: RANKS.records, text: `Records of ${partition} are skipped: ${reason}.` }
+      : [];
   });
 }
 
 /** @param {Run} run @param {import("../run.js").Group} group */
 function newsOfGroup(run, { name, state }) {
   return newsOfChanges(run, state, (before, now) => {
-    const gone = before?.members.find(([node]) => node !== null && now?.members.every(([other]) => other !== node))?.[0];
-    return typeof gone === "number" ? [RANKS.process, `${run.name(gone)} is no longer a member of group ${name}.`] : undefined;
+    const gone = before?.members.find(
+      ([node]) => node !== null && now?.members.every(([other]) => other !== node),
+    )?.[0];
+    return typeof gone === "number"
+      ? [RANKS.process, `${run.name(gone)} is no longer a member of group ${name}.`]
+      : undefined;
   });
 }
 
@@ -95,19 +119,27 @@ function newsOfGroup(run, { name, state }) {
 function newsOfTransaction(run, { id, state }) {
   return newsOfChanges(run, state, (before, now) => {
     const isAborted = now?.state === "CompleteAbort" && before?.state === "PrepareAbort";
-    return isAborted ? [RANKS.leader, `The transaction of ${id} is aborted: consumers with read_committed skip its records.`] : undefined;
+    return isAborted
+      ? [RANKS.leader, `The transaction of ${id} is aborted: consumers with read_committed skip its records.`]
+      : undefined;
   });
 }
 
 /** @param {Run} run @param {import("../run.js").SharePartition} share */
 function newsOfShare(run, { partition, leaders }) {
-  const holdings = (/** @type {import("../run.js").ShareWindow | null} */ window) => window?.records.filter(([, , state]) => state === "acquired") ?? [];
+  const holdings = (/** @type {import("../run.js").ShareWindow | null} */ window) =>
+    window?.records.filter(([, , state]) => state === "acquired") ?? [];
   return leaders.flatMap(({ window }) =>
     newsOfChanges(run, window, (before, now) => {
-      const acquired = holdings(now).find((range) => !holdings(before).some((known) => String(known) === String(range)));
+      const acquired = holdings(now).find(
+        (range) => !holdings(before).some((known) => String(known) === String(range)),
+      );
       if (!acquired) return undefined;
       const [first, , , count, holder] = acquired;
-      return [count > 1 ? RANKS.leader : RANKS.action, `${holder} has acquired #${first} of ${partition}${count > 1 ? `, in delivery ${count}` : ""}.`];
+      return [
+        count > 1 ? RANKS.leader : RANKS.action,
+        `${holder} has acquired #${first} of ${partition}${count > 1 ? `, in delivery ${count}` : ""}.`,
+      ];
     }),
   );
 }
@@ -124,7 +156,9 @@ export function newsOf(run, picture, costs) {
   const hasRun = (/** @type {import("../run.js").Process} */ { life }) => after(life, 0) !== "down";
   const all = [
     ...picture.actions.map(({ at_us: at, text }) => ({ at, rank: RANKS.action, text: `Step: ${text}.` })),
-    ...nodes.filter((process) => process.kind !== "operator" && hasRun(process)).flatMap((process) => newsOfProcess(run, process)),
+    ...nodes
+      .filter((process) => process.kind !== "operator" && hasRun(process))
+      .flatMap((process) => newsOfProcess(run, process)),
     ...newsOfLinks(run),
     ...partitions.flatMap((partition) => newsOfPartition(run, partition)),
     ...owners.flatMap((owner) => newsOfOwner(run, owner)).filter(({ at }) => at > beginOf(picture) + FIRST_ASSIGNMENT),

@@ -34,7 +34,9 @@ export function episodesOf(run) {
     const latency = run.times[ended] - from;
     const last = episodes.at(-1);
     if (last && from < last.from + EPISODE_GAP) {
-      const belongs = ["records", "acknowledgements", "rejections"].includes(kind ?? "") && run.times[ended] <= last.from + HOPS * HOP * last.rate;
+      const belongs =
+        ["records", "acknowledgements", "rejections"].includes(kind ?? "") &&
+        run.times[ended] <= last.from + HOPS * HOP * last.rate;
       if (belongs) last.until = Math.max(last.until, run.times[ended]);
     } else if (kind === "writes" && latency > 0 && latency <= SLOWEST_WRITE) {
       episodes.push({ from, until: from + latency, rate: latency / HOP });
@@ -57,7 +59,11 @@ export function countdownFor(context, { period }) {
   // A part that lasts until the run ends has no known end.
   if (!period || !setting || period.until >= context.run.ends || period.until <= context.micros) return undefined;
   const time = { left: period.until - context.micros, length: period.until - period.from };
-  return { ends_us: period.until, length_us: time.length, element: countdown("part", time, "until this part of the wait ends", `depends on ${setting.name}=${setting.value}`) };
+  return {
+    ends_us: period.until,
+    length_us: time.length,
+    element: countdown("part", time, "until this part of the wait ends", `depends on ${setting.name}=${setting.value}`),
+  };
 }
 
 /**
@@ -80,7 +86,8 @@ export function speedUp(timer, micros) {
  */
 export function advanceSlowly(episodes, micros, elapsed) {
   const episode = episodes.find(({ until }) => until > micros);
-  if (episode && episode.from <= micros) return { micros: Math.min(episode.until, micros + elapsed * episode.rate), travel: HOP };
+  if (episode && episode.from <= micros)
+    return { micros: Math.min(episode.until, micros + elapsed * episode.rate), travel: HOP };
   const later = micros + elapsed * QUIET_RATE;
   return episode && episode.from <= later ? { micros: episode.from, travel: HOP } : { micros: later, travel: TRAVEL };
 }

@@ -40,8 +40,17 @@ export class Results {
    */
   problems(problems, goTo = () => {}) {
     this.say("The scenario cannot run:", true);
-    const place = (/** @type {Problem} */ { line, column, from }) => line !== undefined && h("button", { type: "button", onclick: () => goTo(from ?? 0) }, `line ${line}:${column}`);
-    this.rest.append(h("ul", { class: "problems" }, ...problems.map((problem) => h("li", {}, place(problem), " ", problem.what, ...problem.help.map((help) => h("p", {}, help))))));
+    const place = (/** @type {Problem} */ { line, column, from }) =>
+      line !== undefined && h("button", { type: "button", onclick: () => goTo(from ?? 0) }, `line ${line}:${column}`);
+    this.rest.append(
+      h(
+        "ul",
+        { class: "problems" },
+        ...problems.map((problem) =>
+          h("li", {}, place(problem), " ", problem.what, ...problem.help.map((help) => h("p", {}, help))),
+        ),
+      ),
+    );
   }
 
   /**
@@ -55,12 +64,19 @@ export class Results {
     this.said.replaceChildren(
       ...verdict(came),
       " ",
-      h("button", { type: "button", title: "Save this run as a self-contained HTML page", onclick: () => savePage(trace) }, "Save the page"),
+      h(
+        "button",
+        { type: "button", title: "Save this run as a self-contained HTML page", onclick: () => savePage(trace) },
+        "Save the page",
+      ),
       ...(beside ? [`\nSecond run${set.length > 0 ? `, with ${set.join(" ")}` : ""}: `, ...verdict(beside)] : []),
     );
     const frame = h("iframe", { src: "run.html", title: "The run" });
     const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
-    this.rest.replaceChildren(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre", {}, new Text(story))));
+    this.rest.replaceChildren(
+      frame,
+      h("details", {}, h("summary", {}, "The story as text"), h("pre", {}, new Text(story))),
+    );
     // On a narrow screen the results are below the editor.
     this.said.scrollIntoView({ block: "nearest" });
     await loaded;
@@ -79,7 +95,14 @@ export class Results {
     /** @type {Map<string, { count: number, cell: HTMLElement, runs: HTMLElement }>} */
     const rows = new Map();
     const body = h("tbody");
-    this.rest.append(h("table", { class: "groups" }, h("thead", {}, h("tr", {}, h("th", {}, what), h("th", {}, "runs"), h("th", {}, which))), body));
+    this.rest.append(
+      h(
+        "table",
+        { class: "groups" },
+        h("thead", {}, h("tr", {}, h("th", {}, what), h("th", {}, "runs"), h("th", {}, which))),
+        body,
+      ),
+    );
     let count = 0;
     return {
       /** Shows notes that apply to all runs above the table. @param {string[]} lines */
@@ -98,7 +121,8 @@ export class Results {
           body.append(h("tr", { class: isBroken ? "bad" : "good" }, h("td", {}, came), row.cell, row.runs));
         }
         row.cell.textContent = String(++row.count);
-        if (run !== null && row.count <= BUTTONS) row.runs.append(h("button", { type: "button", onclick: () => open(run) }, run), " ");
+        if (run !== null && row.count <= BUTTONS)
+          row.runs.append(h("button", { type: "button", onclick: () => open(run) }, run), " ");
         else if (run !== null && row.count === BUTTONS + 1) row.runs.append("…");
         this.said.textContent = `${count} so far`;
       },
@@ -113,12 +137,18 @@ export class Results {
  */
 function verdict(came) {
   const { in_words, is_broken, as_expected, differences } = came;
-  const isWritten = as_expected === null ? "" : as_expected ? ", as the file expects" : `, which the file does not expect: ${differences.join("; ")}`;
+  const isWritten =
+    as_expected === null
+      ? ""
+      : as_expected
+        ? ", as the file expects"
+        : `, which the file does not expect: ${differences.join("; ")}`;
   return [h("b", { class: is_broken ? "bad" : "good" }, in_words), isWritten, identity(came)];
 }
 
 /** @param {{ era: string, seed: number, hash: string }} came */
-const identity = ({ era, seed, hash }) => h("small", {}, ` Kafka ${era}, seed ${seed}, hash `, h("code", { class: "hash" }, hash));
+const identity = ({ era, seed, hash }) =>
+  h("small", {}, ` Kafka ${era}, seed ${seed}, hash `, h("code", { class: "hash" }, hash));
 
 /**
  * Downloads the page with its trace embedded, as `trial view` writes it.

@@ -37,13 +37,18 @@ function latestNews(news, micros) {
  * @returns {Sentence | undefined}
  */
 function currentWait(waits, since, micros) {
-  const weight = (/** @type {ClientWait} */ wait) => (wait.began_us + IN_FLIGHT >= since ? 2 : 0) + (wait.kind === "write-wait" ? 1 : 0);
+  const weight = (/** @type {ClientWait} */ wait) =>
+    (wait.began_us + IN_FLIGHT >= since ? 2 : 0) + (wait.kind === "write-wait" ? 1 : 0);
   const running = waits.filter(({ began_us: began, lasted_us: lasted }) => began <= micros && micros < began + lasted);
   const wait = running.sort((one, other) => weight(other) - weight(one) || other.lasted_us - one.lasted_us)[0];
   if (!wait) return undefined;
   const readable = periodsOf(wait).filter(({ from, until }) => until - from >= SHORTEST_PART);
-  const period = readable.filter(({ from }) => from <= micros).at(-1) ?? periodsOf(wait).find(({ until }) => until > micros);
-  const subject = wait.kind === "write-wait" ? `Writes to ${wait.partition} wait` : `Records of ${wait.partition} wait for ${wait.waiter}`;
+  const period =
+    readable.filter(({ from }) => from <= micros).at(-1) ?? periodsOf(wait).find(({ until }) => until > micros);
+  const subject =
+    wait.kind === "write-wait"
+      ? `Writes to ${wait.partition} wait`
+      : `Records of ${wait.partition} wait for ${wait.waiter}`;
   return { text: period ? `${subject}: ${period.part.text}.` : `${subject}.`, kind: "wait", period };
 }
 
@@ -52,11 +57,19 @@ const listed = (names) => (names.length > 3 ? few(names) : new Intl.ListFormat("
 
 /** Describes the running brokers that have a role in none of their partitions. @param {import("../run.js").ViewContext} context */
 function startingBrokers({ run, event }) {
-  const assigned = run.trace.partitions.flatMap(({ agreed, replicas }) => replicas.filter(({ node }) => after(agreed, event)?.assigned.includes(node)));
-  const hasRestarted = (/** @type {number} */ node) => run.trace.nodes[node].life.some(([at, status]) => at <= event && status === "down");
-  const starting = [...grouped(assigned, ({ node }) => node)].filter(([node, own]) => hasRestarted(node) && own.every((replica) => run.part(replica, event).part === "neither"));
+  const assigned = run.trace.partitions.flatMap(({ agreed, replicas }) =>
+    replicas.filter(({ node }) => after(agreed, event)?.assigned.includes(node)),
+  );
+  const hasRestarted = (/** @type {number} */ node) =>
+    run.trace.nodes[node].life.some(([at, status]) => at <= event && status === "down");
+  const starting = [...grouped(assigned, ({ node }) => node)].filter(
+    ([node, own]) => hasRestarted(node) && own.every((replica) => run.part(replica, event).part === "neither"),
+  );
   const names = starting.map(([node]) => run.name(node));
-  return names.length > 0 && `${listed(names)} ${names.length === 1 ? "has started, and waits" : "have started, and wait"} to be accepted by the controller.`;
+  return (
+    names.length > 0 &&
+    `${listed(names)} ${names.length === 1 ? "has started, and waits" : "have started, and wait"} to be accepted by the controller.`
+  );
 }
 
 /**
@@ -65,7 +78,9 @@ function startingBrokers({ run, event }) {
  * @param {RecordCost[]} records
  */
 function troubledGroup({ run, event, micros }, records) {
-  const repeated = records.find(({ kind, at_us: at }) => kind === "repeated" && at <= micros && at > micros - REPEATING);
+  const repeated = records.find(
+    ({ kind, at_us: at }) => kind === "repeated" && at <= micros && at > micros - REPEATING,
+  );
   if (repeated) return `Records of ${repeated.partition} are processed again: ${repeated.reason}.`;
   const rebalancing = run.trace.groups.find(({ state }) => after(state, event)?.state === "PreparingRebalance");
   return rebalancing && `Group ${rebalancing.name} is rebalancing: its coordinator waits for the members to join.`;
@@ -80,18 +95,25 @@ function stateOfCluster({ run, event, micros }, records) {
   const { nodes, partitions, cuts } = run.trace;
   const sentences = [];
   for (const status of ["down", "paused"]) {
-    const names = nodes.filter(({ kind, life }) => kind !== "operator" && after(life, 0) !== "down" && after(life, event) === status).map(({ name }) => name);
+    const names = nodes
+      .filter(({ kind, life }) => kind !== "operator" && after(life, 0) !== "down" && after(life, event) === status)
+      .map(({ name }) => name);
     if (names.length > 0) sentences.push(`${listed(names)} ${names.length === 1 ? "is" : "are"} ${status}`);
   }
   if (after(cuts, event)?.length) sentences.push("the network is cut");
   const existing = partitions.filter(({ agreed }) => after(agreed, event));
   const leaderless = existing.filter((partition) => run.leader(partition, event) === null).map(({ name }) => name);
-  const isFull = existing.every(({ agreed }) => after(agreed, event)?.isr.length === after(agreed, event)?.assigned.length);
+  const isFull = existing.every(
+    ({ agreed }) => after(agreed, event)?.isr.length === after(agreed, event)?.assigned.length,
+  );
   const lost = countOf(records.filter(({ kind, at_us: at }) => kind === "lost" && at <= micros));
   if (lost > 0) sentences.push(`${lost} ${lost === 1 ? "record is" : "records are"} lost`);
   if (leaderless.length > 0) sentences.push(`no leader is running for ${listed(leaderless)}`);
   else if (sentences.length > 0) sentences.push("every partition has a running leader");
-  else return isFull ? "Every partition has a leader, and all its replicas are in sync." : "Every partition has a leader, but some replicas are not in sync.";
+  else
+    return isFull
+      ? "Every partition has a leader, and all its replicas are in sync."
+      : "Every partition has a leader, but some replicas are not in sync.";
   const last = sentences.pop();
   const text = sentences.length > 0 ? `${sentences.join(", ")}, and ${last}.` : `${last}.`;
   return text.replace(/^(the|no) /, (word) => word[0].toUpperCase() + word.slice(1));
@@ -107,7 +129,11 @@ export function sentenceAt(context, { news, costs, actions }) {
   const { micros } = context;
   const change = latestNews(news, micros);
   if (change) return { text: change, kind: "news" };
-  const wait = currentWait(costs?.waits ?? [], actions.filter(({ at_us: at }) => at <= micros).at(-1)?.at_us ?? 0, micros);
+  const wait = currentWait(
+    costs?.waits ?? [],
+    actions.filter(({ at_us: at }) => at <= micros).at(-1)?.at_us ?? 0,
+    micros,
+  );
   if (wait) return wait;
   const text = startingBrokers(context) || troubledGroup(context, costs?.records ?? []);
   return text ? { text, kind: "wait" } : { text: stateOfCluster(context, costs?.records ?? []), kind: "state" };

@@ -59,7 +59,11 @@ export function cutAt(session, { breaks }, micros) {
  * @param {object} step
  * @returns {Session}
  */
-export const withMove = (session, step) => ({ ...session, moves: [...session.moves, { after_us: session.lasts_us, step }], lasts_us: session.lasts_us + LOOKAHEAD });
+export const withMove = (session, step) => ({
+  ...session,
+  moves: [...session.moves, { after_us: session.lasts_us, step }],
+  lasts_us: session.lasts_us + LOOKAHEAD,
+});
 
 /**
  * Returns a session as a request has it.

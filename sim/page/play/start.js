@@ -35,7 +35,11 @@ async function start(address) {
     const playground = new Playground(clerk, file, await answerTo(clerk, { do: "open", subject: file }));
     await playground.begin(keptSession(file.text));
   } catch (error) {
-    status.replaceChildren(h("h1", {}, "This scenario cannot be played"), h("p", { role: "alert" }, messageOf(error)), h("a", { href: `#open=${HANDS_ON}` }, "Open a healthy cluster"));
+    status.replaceChildren(
+      h("h1", {}, "This scenario cannot be played"),
+      h("p", { role: "alert" }, messageOf(error)),
+      h("a", { href: `#open=${HANDS_ON}` }, "Open a healthy cluster"),
+    );
     document.body.replaceChildren(status);
   }
 }

@@ -23,7 +23,8 @@ export class Switches {
    * @param {import("./session.js").Picture} picture
    */
   show({ era, switches }) {
-    const release = this.releases.length > 1 ? [{ name: RELEASE, values: this.releases, value: era, in_file: era }] : [];
+    const release =
+      this.releases.length > 1 ? [{ name: RELEASE, values: this.releases, value: era, in_file: era }] : [];
     for (const { name, values, value, in_file: inFile } of [...switches, ...release]) {
       const select = this.selects.get(name) ?? this.add(name);
       const offered = values.includes(inFile ?? "") ? values : [inFile ?? "", ...values];

@@ -22,7 +22,11 @@ function wasm() {
   if (given) return readFileSync(given);
   const target = resolve(root, process.env["CARGO_TARGET_DIR"] ?? "target");
   // RUSTFLAGS is cleared because the flags in the repository's Cargo configuration are for native programs.
-  execFileSync("cargo", ["build", "--quiet", "-p", "trial-browser", "--profile", "browser", "--target", "wasm32-unknown-unknown"], { cwd: root, env: { ...process.env, RUSTFLAGS: "", CARGO_TARGET_DIR: target }, stdio: "inherit" });
+  execFileSync(
+    "cargo",
+    ["build", "--quiet", "-p", "trial-browser", "--profile", "browser", "--target", "wasm32-unknown-unknown"],
+    { cwd: root, env: { ...process.env, RUSTFLAGS: "", CARGO_TARGET_DIR: target }, stdio: "inherit" },
+  );
   return readFileSync(join(target, "wasm32-unknown-unknown/browser/trial_browser.wasm"));
 }
 
@@ -53,7 +57,8 @@ write(MARK, `${JSON.stringify({ written_by: "trial", version: about.version })}\
 
 /** The files that `trial play` serves. @type {[string, string][]} */
 const served = ask({ do: "files" }).map((/** @type {string} */ path) => [path, ask({ do: "file", path })]);
-for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }), ask({ do: "lists" }), served)) write(name, content);
+for (const [name, content] of pages(root, about.stories, ask({ do: "matrix" }), ask({ do: "lists" }), served))
+  write(name, content);
 write("play/start.json", "null\n");
 write("play/trial.wasm.gz", gzipSync(module, { level: 9 }));
 // These modules replace those that need the command.
@@ -68,11 +73,18 @@ const { metafile } = await build({
   absWorkingDir: root,
 });
 // The bundled npm packages must be distributed with their licences.
-const packages = new Set(Object.keys(metafile.inputs).flatMap((input) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input) ?? []));
+const packages = new Set(
+  Object.keys(metafile.inputs).flatMap((input) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(input) ?? []),
+);
 const licences = [...packages].sort().map((folder) => {
   const file = readdirSync(join(root, folder)).find((name) => /^licen[cs]e/i.test(name));
   return `${relative("sim/page/node_modules", folder)}\n\n${file ? readFileSync(join(root, folder, file), "utf8") : ""}`;
 });
 write("play/licences.txt", licences.join("\n\n"));
-write("site.css", ["../theme.css", "../frame.css", "site.css"].map((name) => readFileSync(join(own, name), "utf8")).join(""));
-console.log(`written to ${relative(process.cwd(), site) || site}: serve it with any web server, as in \`python3 -m http.server -d ${relative(process.cwd(), site)}\``);
+write(
+  "site.css",
+  ["../theme.css", "../frame.css", "site.css"].map((name) => readFileSync(join(own, name), "utf8")).join(""),
+);
+console.log(
+  `written to ${relative(process.cwd(), site) || site}: serve it with any web server, as in \`python3 -m http.server -d ${relative(process.cwd(), site)}\``,
+);

@@ -19,7 +19,11 @@ const SEARCH_TIME = 60_000;
 async function loadModule() {
   const bytes = await (await fetchFile("trial.wasm.gz")).arrayBuffer();
   const isPacked = new Uint8Array(bytes)[0] === 0x1f;
-  return WebAssembly.compile(isPacked ? await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer() : bytes);
+  return WebAssembly.compile(
+    isPacked
+      ? await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer()
+      : bytes,
+  );
 }
 
 /** The module that all workers share. @type {Promise<WebAssembly.Module> | undefined} */
@@ -58,7 +62,8 @@ export class Clerk {
    */
   now(module, question, onProgress) {
     const worker = (this.worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" }));
-    const wait = () => setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s without progress: the run may never end`), SILENCE);
+    const wait = () =>
+      setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s without progress: the run may never end`), SILENCE);
     let late = wait();
     /** @type {Promise<Answer>} */
     const answer = new Promise((resolve, reject) => {

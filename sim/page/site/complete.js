@@ -15,7 +15,15 @@ import { syntaxTree } from "@codemirror/language";
 function variants(root, schema, depth = 0) {
   if (typeof schema !== "object" || depth > 12) return [];
   const { $ref, anyOf = [], oneOf = [], allOf = [], ...own } = schema;
-  const named = typeof $ref === "string" ? [$ref.split("/").slice(1).reduce((/** @type {any} */ at, key) => at?.[key], root)] : [];
+  const named =
+    typeof $ref === "string"
+      ? [
+          $ref
+            .split("/")
+            .slice(1)
+            .reduce((/** @type {any} */ at, key) => at?.[key], root),
+        ]
+      : [];
   return [own, ...[...named, ...anyOf, ...oneOf, ...allOf].flatMap((one) => variants(root, one, depth + 1))];
 }
 
@@ -27,7 +35,9 @@ function variants(root, schema, depth = 0) {
 function allowed(root, path) {
   let all = variants(root, root);
   for (const part of path) {
-    const next = all.flatMap(({ properties, additionalProperties, prefixItems, items }) => (typeof part === "number" ? [prefixItems?.[part] ?? items] : [properties?.[part] ?? additionalProperties]));
+    const next = all.flatMap(({ properties, additionalProperties, prefixItems, items }) =>
+      typeof part === "number" ? [prefixItems?.[part] ?? items] : [properties?.[part] ?? additionalProperties],
+    );
     all = next.flatMap((schema) => variants(root, schema));
   }
   return all;
@@ -82,20 +92,32 @@ export function completion(schema, settings) {
     const isWord = node.name === "String" || (node.name === "Property" && context.explicit);
     if (!isKey && !isWord) return null;
     const isQuoted = node.name === "PropertyName" || node.name === "String";
-    const path = isKey ? pathOf(node.name === "Object" ? node : (node.parent?.parent ?? node), text) : pathOf(node.name === "Property" ? (node.lastChild ?? node) : node, text);
+    const path = isKey
+      ? pathOf(node.name === "Object" ? node : (node.parent?.parent ?? node), text)
+      : pathOf(node.name === "Property" ? (node.lastChild ?? node) : node, text);
     const all = allowed(schema, path);
     /** @type {Map<string, Completion>} */
     const options = new Map();
     const add = (/** @type {string} */ word, /** @type {string | undefined} */ info, /** @type {string} */ type) => {
-      if (!options.has(word)) options.set(word, { label: word, apply: isQuoted ? word : `"${word}"`, info: info ?? "", type });
+      if (!options.has(word))
+        options.set(word, { label: word, apply: isQuoted ? word : `"${word}"`, info: info ?? "", type });
     };
     for (const { properties = {}, enum: words = [], const: word, description } of all) {
-      if (isKey) Object.entries(properties).forEach(([key, of]) => add(key, variants(schema, of).find((one) => one["description"])?.["description"], "property"));
-      else [...words, word].filter((one) => typeof one === "string").forEach((one) => add(one, description, "constant"));
+      if (isKey)
+        Object.entries(properties).forEach(([key, of]) =>
+          add(key, variants(schema, of).find((one) => one["description"])?.["description"], "property"),
+        );
+      else
+        [...words, word].filter((one) => typeof one === "string").forEach((one) => add(one, description, "constant"));
     }
     if (isKey) settings[whose(path)]?.forEach((name) => add(name, undefined, "property"));
     if (options.size === 0) return null;
     const from = isQuoted ? node.from + 1 : context.pos;
-    return { from, to: isQuoted ? Math.max(from, text(node.to - 1, node.to) === '"' ? node.to - 1 : node.to) : context.pos, options: [...options.values()], validFor: /^[\w.-]*$/ };
+    return {
+      from,
+      to: isQuoted ? Math.max(from, text(node.to - 1, node.to) === '"' ? node.to - 1 : node.to) : context.pos,
+      options: [...options.values()],
+      validFor: /^[\w.-]*$/,
+    };
   };
 }

@@ -29,7 +29,12 @@ export function editor(parent, { schema, settings }, check, onChange) {
   const marks = async (/** @type {EditorView} */ view) => {
     const length = view.state.doc.length;
     const problems = await check(view.state.doc.toString());
-    return problems.map(({ what, help, from = 0, to = from }) => ({ from: Math.min(from, length), to: Math.min(Math.max(to, from), length), severity: /** @type {const} */ ("error"), message: [what, ...help].join("\n") }));
+    return problems.map(({ what, help, from = 0, to = from }) => ({
+      from: Math.min(from, length),
+      to: Math.min(Math.max(to, from), length),
+      severity: /** @type {const} */ ("error"),
+      message: [what, ...help].join("\n"),
+    }));
   };
   const view = new EditorView({
     parent,
@@ -50,7 +55,12 @@ export function editor(parent, { schema, settings }, check, onChange) {
   return {
     text: () => view.state.doc.toString(),
     /** Replaces the text, as a change that can be undone. @param {string} text */
-    fill: (text) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: 0 }, scrollIntoView: true }),
+    fill: (text) =>
+      view.dispatch({
+        changes: { from: 0, to: view.state.doc.length, insert: text },
+        selection: { anchor: 0 },
+        scrollIntoView: true,
+      }),
     /** @param {number} at */
     goTo: (at) => {
       view.dispatch({ selection: { anchor: Math.min(at, view.state.doc.length) }, scrollIntoView: true });

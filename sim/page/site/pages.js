@@ -10,17 +10,23 @@ import { Marked, Renderer } from "marked";
 /** Returns whether a built-in scenario is a lesson of the tour. @param {string} story */
 const isLesson = (story) => /^tour\/\d/.test(story);
 
-const escaped = (/** @type {string} */ text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
+const escaped = (/** @type {string} */ text) =>
+  text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 
 /** Returns the site path of a repository file, or null if the file is not published. @param {string} path */
 function placeOf(path) {
   if (path === "README.md") return "index.html";
   if (path === "docs/README.md") return "manual.html";
-  const page = /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path) ?? /^(packages\/[^/]+)\/README\.md$/.exec(path);
+  const page =
+    /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path) ?? /^(packages\/[^/]+)\/README\.md$/.exec(path);
   if (page) return `${page[1].toLowerCase()}.html`;
   const story = /^scenarios\/(.+)\.json$/.exec(path);
   if (story) return isLesson(story[1]) ? `${story[1]}.html` : `stories/${story[1]}.html`;
-  return /^docs\/.+\.(png|gif)$/.test(path) ? path.slice("docs/".length) : path === "scenarios" ? "reference/course.html" : null;
+  return /^docs\/.+\.(png|gif)$/.test(path)
+    ? path.slice("docs/".length)
+    : path === "scenarios"
+      ? "reference/course.html"
+      : null;
 }
 
 /** Returns the relative path from a page to the root of the site. @param {string} place */
@@ -34,7 +40,14 @@ const rootFrom = (place) => "../".repeat(place.split("/").length - 1);
  */
 function page(place, title, body) {
   const top = rootFrom(place);
-  const links = [["index.html", "Trial"], ["play/", "Playground"], ["play/course.html", "Course"], ["reference/course.html", "Stories"], ["reference/matrix.html", "What breaks where"], ["manual.html", "Manual"]];
+  const links = [
+    ["index.html", "Trial"],
+    ["play/", "Playground"],
+    ["play/course.html", "Course"],
+    ["reference/course.html", "Stories"],
+    ["reference/matrix.html", "What breaks where"],
+    ["manual.html", "Manual"],
+  ];
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -56,7 +69,14 @@ ${body}
 }
 
 /** Returns the anchor that GitHub generates for a heading. @param {string} text */
-const anchor = (text) => text.toLowerCase().replace(/<[^>]*>/g, "").replace(/&#?\w+;/g, "").replace(/[^\p{L}\p{N}\s_-]/gu, "").trim().replaceAll(" ", "-");
+const anchor = (text) =>
+  text
+    .toLowerCase()
+    .replace(/<[^>]*>/g, "")
+    .replace(/&#?\w+;/g, "")
+    .replace(/[^\p{L}\p{N}\s_-]/gu, "")
+    .trim()
+    .replaceAll(" ", "-");
 
 /**
  * Converts a Markdown file of the repository to HTML, and rewrites its links to point into the site.
@@ -131,11 +151,19 @@ function table({ releases, letters, stories }) {
       const address = `../play/edit.html#story=${encodeURIComponent(story)}&amp;era=${release}`;
       return `<td class="${/[·-]/.test(cell[1]) ? "" : "bad"}"><a href="${address}" title="${escaped(`${story} in ${release}: ${cell[2]}`)}">${escaped(cell[1])}</a></td>`;
     });
-    const head = chapter(story) === last ? "" : `<tr><th class="chapter" colspan="${releases.length + 1}">${escaped((last = chapter(story)))}</th></tr>\n`;
+    const head =
+      chapter(story) === last
+        ? ""
+        : `<tr><th class="chapter" colspan="${releases.length + 1}">${escaped((last = chapter(story)))}</th></tr>\n`;
     return `${head}<tr><th><a href="../stories/${story}.html">${escaped(story.split("/").pop() ?? story)}</a></th>${own.join("")}</tr>`;
   });
   const sorted = [...letters].sort(([one], [other]) => (one < other ? -1 : 1));
-  const legend = [["·", "holds"], ["-", "only loses records that the settings put at risk"], ...sorted, ["+", "more properties are violated"]];
+  const legend = [
+    ["·", "holds"],
+    ["-", "only loses records that the settings put at risk"],
+    ...sorted,
+    ["+", "more properties are violated"],
+  ];
   return `<p>Each cell opens the story in that release. A dot (·) means that the scenario holds, a dash (-) that it only loses records that its settings put at risk, and a letter that a property is violated.</p>
 <details><summary>What the letters mean</summary>
 <ul class="legend">${legend.map(([sign, means]) => `<li><b>${escaped(sign)}</b> ${escaped(means)}</li>`).join("\n")}</ul></details>
@@ -158,7 +186,9 @@ ${rows.join("\n")}
 export function pages(root, stories, matrix, lists, served) {
   /** @type {Map<string, string | Uint8Array>} */
   const all = new Map(served);
-  const docs = readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true }).map((name) => name.replaceAll(sep, "/")).sort();
+  const docs = readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true })
+    .map((name) => name.replaceAll(sep, "/"))
+    .sort();
   /** Functions that add site-only content to a page. @type {Record<string, (body: string) => string>} */
   const more = {
     "README.md": (body) => body.replace("</p>", '</p>\n<p><a class="run" href="play/">Try it in your browser</a></p>'),
@@ -176,7 +206,9 @@ export function pages(root, stories, matrix, lists, served) {
     all.set(place, page(place, title, more[path]?.(body) ?? body));
   }
   stories.forEach((story) => all.set(...storyPage(root, story)));
-  docs.filter((name) => /\.(png|gif)$/.test(name)).forEach((name) => all.set(name, readFileSync(join(root, "docs", name))));
+  docs
+    .filter((name) => /\.(png|gif)$/.test(name))
+    .forEach((name) => all.set(name, readFileSync(join(root, "docs", name))));
   for (const link of brokenLinks(all)) throw new Error(`broken link: ${link}`);
   return all;
 }

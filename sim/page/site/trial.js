@@ -11,9 +11,11 @@ export class Trial {
   constructor(module, onProgress) {
     /** @type {Answer} */
     this.ended = {};
-    const text = (/** @type {number} */ at, /** @type {number} */ length) => new TextDecoder().decode(new Uint8Array(this.memory.buffer, at, length));
+    const text = (/** @type {number} */ at, /** @type {number} */ length) =>
+      new TextDecoder().decode(new Uint8Array(this.memory.buffer, at, length));
     const page = {
-      tell: (/** @type {number} */ at, /** @type {number} */ length) => Number(onProgress(JSON.parse(text(at, length)))),
+      tell: (/** @type {number} */ at, /** @type {number} */ length) =>
+        Number(onProgress(JSON.parse(text(at, length)))),
       end: (/** @type {number} */ at, /** @type {number} */ length, /** @type {number} */ isBroken) => {
         if (isBroken) throw new Error(text(at, length));
         this.ended = JSON.parse(text(at, length));
