@@ -70,7 +70,11 @@ function sparkline(points, top, selected) {
   return chart;
 }
 
-/** Returns whether a chart from 0 to `top` would show more than a flat line. @param {number[]} points @param {number} top */
+/**
+ * Returns whether a chart from 0 to `top` would show more than a flat line.
+ * @param {number[]} points
+ * @param {number} top
+ */
 const varies = (points, top) => points.length > 0 && Math.max(...points) - Math.min(...points) > top / 20;
 
 /**

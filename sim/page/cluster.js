@@ -40,7 +40,10 @@ export class Diagram {
   }
 }
 
-/** Counts each topic's partitions by their state. Each count selects one such partition. @param {ViewContext} context */
+/**
+ * Counts each topic's partitions by their state. Each count selects one such partition.
+ * @param {ViewContext} context
+ */
 function topicSummary({ run, event }) {
   const stateOf = (/** @type {import("./run.js").Partition} */ partition) => {
     const agreed = after(partition.agreed, event);

@@ -39,7 +39,10 @@ const TIMER_NOTES = {
   transaction: "; checked periodically",
 };
 
-/** Returns the timers that run at the selected moment, the one that ends first at the front. @param {import("./run.js").ViewContext} context */
+/**
+ * Returns the timers that run at the selected moment, the one that ends first at the front.
+ * @param {import("./run.js").ViewContext} context
+ */
 export function runningTimers({ run, event }) {
   const timers = after(run.trace.timers, event) ?? [];
   // Several nodes can wait for the same thing. The timer that ends first stands for the others.

@@ -1,5 +1,5 @@
-// Pictures of a broker's internals, from the story's events: the acceptor, the timing wheels, the way of a byte, and the
-// cost of partitions. A run has these events only if its scenario asks for them.
+// Pictures of a broker's internals, from the story's events: the acceptor, the timing wheels, the way of a byte, and
+// the cost of partitions. A run has these events only if its scenario asks for them.
 
 import { few, grouped, h, inSeconds } from "./dom.js";
 
@@ -120,7 +120,10 @@ function ways(context) {
   return rows.length > 0 && h("section", {}, h("h2", {}, "The way of the bytes"), ...rows);
 }
 
-/** Lists what their partitions have cost the brokers. Equal costs at one time are listed once. @param {ViewContext} context */
+/**
+ * Lists what their partitions have cost the brokers. Equal costs at one time are listed once.
+ * @param {ViewContext} context
+ */
 function costs(context) {
   const all = eventsOf(context, "Footprint", "PartitionsApplied", "LogsLoaded").map(({ line }) => line);
   const rows = [...grouped(all, ({ time, text }) => `${Math.floor(time)} ${text}`).values()].map(

@@ -36,7 +36,11 @@ const MESSAGE_PARTS = {
 const partsOfSlide = (run, remark) =>
   run.trace.picture?.introduced.filter(([, remarks]) => remarks === remark).map(([part]) => part) ?? [];
 
-/** Returns whether a slide shows the diagram, whatever the view of its lesson. @param {Run} run @param {number} remark */
+/**
+ * Returns whether a slide shows the diagram, whatever the view of its lesson.
+ * @param {Run} run
+ * @param {number} remark
+ */
 export const needsDiagram = (run, remark) =>
   partsOfSlide(run, remark).some((part) => part === "diagram" || part in MESSAGE_PARTS);
 

@@ -29,7 +29,8 @@ const linkKey = (one, other) => `${Math.min(one, other)}:${Math.max(one, other)}
 function isHeld(run, { sent, ended, from, to }, event) {
   if (event < sent || event >= (ended ?? Infinity) || [from, to].some((node) => run.status(node, event) === "down"))
     return false;
-  // A message whose connection has closed never arrives, so only `holds` tells that it was released. Older traces lack it.
+  // A message whose connection has closed never arrives, so only `holds` tells that it was released. Older traces lack
+  // it.
   const { holds } = run.trace;
   return !holds || (after(holds, event) ?? []).some((link) => link[0] === from && link[1] === to);
 }
@@ -37,7 +38,10 @@ function isHeld(run, { sent, ended, from, to }, event) {
 /** @type {WeakMap<import("./run.js").Run, { directions: import("./run.js").Changes<Sent>[], held: Sent[] }>} */
 const INDEXES = new WeakMap();
 
-/** Returns the messages of each direction of each link, and those that were held back. @param {import("./run.js").Run} run */
+/**
+ * Returns the messages of each direction of each link, and those that were held back.
+ * @param {import("./run.js").Run} run
+ */
 function indexOf(run) {
   const known = INDEXES.get(run);
   if (known) return known;
@@ -70,7 +74,10 @@ function linksOfLeader(run, partition, event) {
   return [...agreed.assigned, ...producers, ...consumers].map((node) => [leader, node]);
 }
 
-/** Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition. @param {ViewContext} context */
+/**
+ * Returns the ends of the links that are in use. In a grouped cluster, only those of the selected partition.
+ * @param {ViewContext} context
+ */
 function linksInUse({ run, event, micros, partition, hands }) {
   // At the start of the run, no message has been sent yet.
   const until = Math.max(event, run.eventAt(run.times[0] + 1e6));

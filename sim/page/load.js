@@ -85,7 +85,10 @@ function requestsOf({ run, event }, { requests = [] }, areQueued) {
     });
 }
 
-/** Lists the latest reports of overload, and the partitions whose ISR is not full. @param {import("./run.js").ViewContext} context */
+/**
+ * Lists the latest reports of overload, and the partitions whose ISR is not full.
+ * @param {import("./run.js").ViewContext} context
+ */
 function symptoms({ run, event }) {
   const reports = run.trace.story.filter((line) => line.event <= event && OVERLOADS.includes(line.fact?.kind ?? ""));
   const latest = [

@@ -9,7 +9,10 @@ import { isAbortedByApplication, isCleanup, isRemoved, isUnnamed } from "./recor
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
 /** @typedef {import("./records.js").Copy} Copy */
-/** A line between two batches, before the record at `offset`. @typedef {{ offset: number, element: HTMLElement }} Flag */
+/**
+ * A line between two batches, before the record at `offset`.
+ * @typedef {{ offset: number, element: HTMLElement }} Flag
+ */
 
 /** The number of batches that the table of replicas shows from the end of a log. */
 const CELLS = 12;
@@ -28,7 +31,8 @@ export const PARTS = {
 };
 
 /**
- * Renders a batch as a button that follows it. Its colour shows its leader epoch or, in a lesson without epochs, its key.
+ * Renders a batch as a button that follows it. Its colour shows its leader epoch or, in a lesson without epochs, its
+ * key.
  * @param {ViewContext} context
  * @param {Partition} partition
  * @param {Copy} copy

@@ -22,10 +22,22 @@ import { Slides } from "./slides.js";
 /** @typedef {import("./rows.js").Row} Row */
 /**
  * What the reader has chosen to see.
- * @typedef {{ view: string, partition: string, group: string, record: string | null, story: boolean, slides: boolean, metrics: boolean, allMetrics: boolean }} Choices
+ * @typedef {{
+ *   view: string,
+ *   partition: string,
+ *   group: string,
+ *   record: string | null,
+ *   story: boolean,
+ *   slides: boolean,
+ *   metrics: boolean,
+ *   allMetrics: boolean,
+ * }} Choices
  */
 
-/** Returns the title of a run. A failed test is named for its failure, and not for its cluster. @param {import("./run.js").Trace} trace */
+/**
+ * Returns the title of a run. A failed test is named for its failure, and not for its cluster.
+ * @param {import("./run.js").Trace} trace
+ */
 const titleOf = ({ head, failure }) => (failure ? `Failed test: ${failure.headline}` : head.title);
 
 /** The page of a run. */
@@ -385,7 +397,10 @@ export class Page {
     else this.choose({ view });
   }
 
-  /** Performs the action that an element names in `data-do`, with the argument in `data-value`. @param {Element} element */
+  /**
+   * Performs the action that an element names in `data-do`, with the argument in `data-value`.
+   * @param {Element} element
+   */
   act(element) {
     const { choices, filter, slides } = this;
     const value = element.getAttribute("data-value") ?? "";
@@ -557,7 +572,10 @@ addEventListener("resize", () => shownPage?.show());
 // Render all rows for printing, because paper cannot load more.
 addEventListener("beforeprint", () => shownPage?.timeline.render(0, shownPage.rows.length));
 
-/** The trace of one run, or those of all lessons of the tour. @type {import("./run.js").Trace | { lessons: import("./run.js").Trace[] } | null} */
+/**
+ * The trace of one run, or those of all lessons of the tour.
+ * @type {import("./run.js").Trace | { lessons: import("./run.js").Trace[] } | null}
+ */
 const given = JSON.parse(document.getElementById("trace")?.textContent ?? "null");
 
 /** Shows what the URL fragment names. */

@@ -31,7 +31,10 @@ export function metrics({ run, event }, all) {
   const sample = samples.filter((at) => at <= event).pop();
   const isOld = (/** @type {string} */ metric) =>
     sample !== event && (sample === undefined || sampled.includes(metric));
-  /** The processes and metrics of each table, by its heading. @type {Map<string, { processes: Set<number>, names: Set<string> }>} */
+  /**
+   * The processes and metrics of each table, by its heading.
+   * @type {Map<string, { processes: Set<number>, names: Set<string> }>}
+   */
   const tables = new Map();
   const valueOf = (/** @type {number} */ node, /** @type {string} */ metric, /** @type {number} */ at) =>
     run.status(node, at) === "down" ? null : (after(measured[run.name(node)][metric] ?? [], at) ?? null);

@@ -42,7 +42,8 @@ export class Overview {
    * @param {number} until the end of the time axis, in microseconds
    * @param {string} name the label of the run, if two runs are compared
    * @param {(micros: number) => void} go
-   * @param {{ hasAxis: boolean, partition: string }} options whether the slider and the times are drawn, and the partition that must have a bar
+   * @param {{ hasAxis: boolean, partition: string }} options
+   *   whether the slider and the times are drawn, and the partition that must have a bar
    */
   constructor(run, until, name, go, { hasAxis, partition: wanted }) {
     this.run = run;

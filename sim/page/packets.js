@@ -35,7 +35,10 @@ export class Packets {
   constructor(links) {
     this.links = links;
     this.element = h("div", { class: "link-labels", "aria-hidden": "true" });
-    /** The directions and kinds of the messages that are moving. A further one of the same is left out. @type {Set<string>} */
+    /**
+     * The directions and kinds of the messages that are moving. A further one of the same is left out.
+     * @type {Set<string>}
+     */
     this.moving = new Set();
     /** Identifies the messages of the slide, and the layout for which they were placed. */
     this.repeated = "";

@@ -5,7 +5,9 @@ import { grouped } from "./dom.js";
 import { copiesOf, isRemoved, latestLeader, outcomes } from "./records.js";
 
 /** @typedef {import("./records.js").Copy} Copy */
-/** @typedef {{ name: string, position: number, batches: { copy: Copy, state: "read" | "skipped" | "unread" }[] }} Reader */
+/**
+ * @typedef {{ name: string, position: number, batches: { copy: Copy, state: "read" | "skipped" | "unread" }[] }} Reader
+ */
 
 /**
  * Returns the readers of a partition, each with the batches from its first position on. The batches are those of the

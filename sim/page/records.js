@@ -8,7 +8,17 @@ import { few } from "./dom.js";
 /** @typedef {import("./run.js").Replica} Replica */
 /**
  * A batch in the log of one replica. `id` is its index in the partition's `batches`, if the trace has it.
- * @typedef {{ from: number, until: number | null, base: number, last: number, epoch: number, name: string, id: number | null, batch?: import("./run.js").Batch, removal?: string }} Copy
+ * @typedef {{
+ *   from: number,
+ *   until: number | null,
+ *   base: number,
+ *   last: number,
+ *   epoch: number,
+ *   name: string,
+ *   id: number | null,
+ *   batch?: import("./run.js").Batch,
+ *   removal?: string,
+ * }} Copy
  */
 
 /** How a batch left a log, by the cause in the trace. @type {Record<string, string>} */
@@ -162,7 +172,10 @@ export function isAbortedByApplication(run, batch, event) {
   });
 }
 
-/** The last result of `lacking` for each replica. Several views need it in each frame. @type {WeakMap<Replica, { event: number, copies: Copy[] }>} */
+/**
+ * The last result of `lacking` for each replica. Several views need it in each frame.
+ * @type {WeakMap<Replica, { event: number, copies: Copy[] }>}
+ */
 const LACKING = new WeakMap();
 
 /**

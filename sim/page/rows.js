@@ -10,12 +10,26 @@ const LANES = 12;
 
 /**
  * A message in the timeline, drawn at the event where it arrives, is held back or is lost.
- * @typedef {{ from: number, to: number, words: string, how: "arrives" | "late" | "held" | "lost" | "open", sent: number }} Arrow
+ * @typedef {{
+ *   from: number,
+ *   to: number,
+ *   words: string,
+ *   how: "arrives" | "late" | "held" | "lost" | "open",
+ *   sent: number,
+ * }} Arrow
  */
 /**
  * A timeline row. `key` is its URL fragment: the event number, and the row's index among the rows of that event. A row
  * of a second run, after the end of the first, has its own time in `micros`.
- * @typedef {{ event: number, micros?: number, key: string, storyLine: StoryLine | null, place: number, arrow: Arrow | null, matters: boolean }} Row
+ * @typedef {{
+ *   event: number,
+ *   micros?: number,
+ *   key: string,
+ *   storyLine: StoryLine | null,
+ *   place: number,
+ *   arrow: Arrow | null,
+ *   matters: boolean,
+ * }} Row
  */
 
 /** Returns the time of a row, in microseconds. @param {Run} run @param {Row} row */

@@ -8,27 +8,177 @@
 /** @typedef {{ leader: number | null, epoch: number, isr: number[], assigned: number[] }} Agreed */
 /** @typedef {[from: number, until: number | null, base: number, last: number, epoch: number, name: string]} Cell */
 /** @typedef {"leader" | "follower" | "neither" | "down" | "unknown"} Part */
-/** @typedef {{ node: number, part: Changes<[Part, number]>, high_watermark: Changes<number>, last_stable_offset?: Changes<number | null>, open_transactions?: Changes<[id: number, epoch: number, first: number][]>, start: Changes<number>, log: Cell[], batches?: (number | null)[], removals?: Record<number, string>, segments?: [from: number, until: number | null, base: number][], unflushed_from?: Changes<number | null> }} Replica */
-/** @typedef {{ sender: number, sent_us?: number, acks?: string, acked?: number, duplicates?: number, producer_id?: number, marker?: string, key?: string, reads: [event: number, node: number, from: number, to: number][] }} Batch */
+/**
+ * @typedef {{
+ *   node: number,
+ *   part: Changes<[Part, number]>,
+ *   high_watermark: Changes<number>,
+ *   last_stable_offset?: Changes<number | null>,
+ *   open_transactions?: Changes<[id: number, epoch: number, first: number][]>,
+ *   start: Changes<number>,
+ *   log: Cell[],
+ *   batches?: (number | null)[],
+ *   removals?: Record<number, string>,
+ *   segments?: [from: number, until: number | null, base: number][],
+ *   unflushed_from?: Changes<number | null>,
+ * }} Replica
+ */
+/**
+ * @typedef {{
+ *   sender: number,
+ *   sent_us?: number,
+ *   acks?: string,
+ *   acked?: number,
+ *   duplicates?: number,
+ *   producer_id?: number,
+ *   marker?: string,
+ *   key?: string,
+ *   reads: [event: number, node: number, from: number, to: number][],
+ * }} Batch
+ */
 /** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[], batches?: Batch[] }} Partition */
-/** @typedef {{ name: string, kind: string, id: number | null, rack?: string | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
-/** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: { kind: string, decides?: boolean, partition?: string | null, values?: { call?: string, error?: string | null } } }} StoryLine */
+/**
+ * @typedef {{
+ *   name: string,
+ *   kind: string,
+ *   id: number | null,
+ *   rack?: string | null,
+ *   release: string,
+ *   life: Changes<"up" | "down" | "paused">,
+ * }} Process
+ */
+/**
+ * @typedef {{
+ *   event: number,
+ *   time: number,
+ *   kind: string,
+ *   text: string,
+ *   node?: number,
+ *   who?: string,
+ *   rule?: { name: string, value: string },
+ *   fact?: {
+ *     kind: string,
+ *     decides?: boolean,
+ *     partition?: string | null,
+ *     values?: { call?: string, error?: string | null },
+ *   },
+ * }} StoryLine
+ */
 /** @typedef {[since: number, from: number, to: number, words: number, took: number | null, marks?: number]} Message */
 /** @typedef {{ event: number, what: string, node: number | null, mends: boolean }} Fault */
-/** @typedef {{ begins_us: number, interval_us: number, metrics: { name: string, points: Record<string, (number | null)[]> }[] }} Charts */
+/**
+ * @typedef {{
+ *   begins_us: number,
+ *   interval_us: number,
+ *   metrics: { name: string, points: Record<string, (number | null)[]> }[],
+ * }} Charts
+ */
 /** @typedef {{ group: string, partitions: string[] }} Owns */
-/** @typedef {{ name: string, state: Changes<{ coordinator: number, state: string, generation: number, type?: string, members: [node: number | null, hasJoined: boolean][], revoking?: string[] } | null>, committed: Record<string, Changes<number | null>> }} Group */
-/** @typedef {{ node: number, reads_committed: boolean, positions: Record<string, Changes<number | null>>, activity: Changes<string | null>, processed: Record<string, [event: number, from: number, to: number][]>, failed_commits: number[] }} Consumer */
+/**
+ * @typedef {{
+ *   name: string,
+ *   state: Changes<{
+ *     coordinator: number,
+ *     state: string,
+ *     generation: number,
+ *     type?: string,
+ *     members: [node: number | null, hasJoined: boolean][],
+ *     revoking?: string[],
+ *   } | null>,
+ *   committed: Record<string, Changes<number | null>>,
+ * }} Group
+ */
+/**
+ * @typedef {{
+ *   node: number,
+ *   reads_committed: boolean,
+ *   positions: Record<string, Changes<number | null>>,
+ *   activity: Changes<string | null>,
+ *   processed: Record<string, [event: number, from: number, to: number][]>,
+ *   failed_commits: number[],
+ * }} Consumer
+ */
 /** @typedef {[first: number, last: number, state: string, count: number, holder: string | null]} InFlightRange */
 /** @typedef {{ start: number, end: number, limit?: number, records: InFlightRange[] }} ShareWindow */
-/** @typedef {{ group: string, partition: string, leaders: { node: number, window: Changes<ShareWindow | null> }[] }} SharePartition */
-/** @typedef {{ id: string, state: Changes<{ coordinator: number, state: string, producer_id: number, epoch: number, partitions: string[] } | null> }} Transaction */
-/** @typedef {{ role: string, epoch: number, leader: number | null, voted: number | null, granted: number[], is_voter: boolean }} QuorumState */
-/** A message, with the events in which it was sent and in which it arrived or was lost. @typedef {{ sent: number, ended: number | null, from: number, to: number, words: string, marks: number, kind?: string }} Sent */
-/** @typedef {{ at: number, event: number, kind: "request", from: number, to: number, label: string, outcome: "ok" | "error" | "unanswered", answer: string | null, tag?: string | null, is_mistake?: boolean, text: string }} FailureRequest */
-/** @typedef {{ at: number, event: number, kind: "fault" | "note", lane: number | null, is_mistake?: boolean, text: string }} FailureMark */
+/**
+ * @typedef {{
+ *   group: string,
+ *   partition: string,
+ *   leaders: { node: number, window: Changes<ShareWindow | null> }[],
+ * }} SharePartition
+ */
+/**
+ * @typedef {{
+ *   id: string,
+ *   state: Changes<{
+ *     coordinator: number,
+ *     state: string,
+ *     producer_id: number,
+ *     epoch: number,
+ *     partitions: string[],
+ *   } | null>,
+ * }} Transaction
+ */
+/**
+ * @typedef {{
+ *   role: string,
+ *   epoch: number,
+ *   leader: number | null,
+ *   voted: number | null,
+ *   granted: number[],
+ *   is_voter: boolean,
+ * }} QuorumState
+ */
+/**
+ * A message, with the events in which it was sent and in which it arrived or was lost.
+ * @typedef {{
+ *   sent: number,
+ *   ended: number | null,
+ *   from: number,
+ *   to: number,
+ *   words: string,
+ *   marks: number,
+ *   kind?: string,
+ * }} Sent
+ */
+/**
+ * @typedef {{
+ *   at: number,
+ *   event: number,
+ *   kind: "request",
+ *   from: number,
+ *   to: number,
+ *   label: string,
+ *   outcome: "ok" | "error" | "unanswered",
+ *   answer: string | null,
+ *   tag?: string | null,
+ *   is_mistake?: boolean,
+ *   text: string,
+ * }} FailureRequest
+ */
+/**
+ * @typedef {{
+ *   at: number,
+ *   event: number,
+ *   kind: "fault" | "note",
+ *   lane: number | null,
+ *   is_mistake?: boolean,
+ *   text: string,
+ * }} FailureMark
+ */
 /** @typedef {FailureRequest | FailureMark} FailureRow */
-/** Why a run of `trial test` failed. Times are in microseconds. @typedef {{ headline: string, record: string | null, lanes: { name: string, kind: string }[], rows: FailureRow[], remark: string | null, mistake: string | null, output: { at: number, lane: number, text: string }[] }} Failure */
+/**
+ * Why a run of `trial test` failed. Times are in microseconds.
+ * @typedef {{
+ *   headline: string,
+ *   record: string | null,
+ *   lanes: { name: string, kind: string }[],
+ *   rows: FailureRow[],
+ *   remark: string | null,
+ *   mistake: string | null,
+ *   output: { at: number, lane: number, text: string }[],
+ * }} Failure
+ */
 /**
  * What a view shows.
  * @typedef {object} ViewContext
@@ -40,7 +190,8 @@
  * @property {(part: string) => boolean} draws whether a part of the picture is drawn; a lesson must first introduce it
  * @property {Partition | undefined} partition
  * @property {Group | undefined} group
- * @property {string | null | undefined} record the followed batch, as PARTITION:INDEX; undefined if none can be followed
+ * @property {string | null | undefined} record
+ *   the followed batch, as PARTITION:INDEX; undefined if none can be followed
  * @property {number} [cells] the number of batches that a replica in the diagram shows
  * @property {Hands} [hands] only where a click injects a fault
  */
@@ -53,12 +204,34 @@
  */
 /** @typedef {{ name: string, title: string, challenge: { name: string, title: string } }} Lesson */
 /** @typedef {{ text: string, lasted_us: number, setting: { name: string, value: string } | null }} WaitPart */
-/** @typedef {{ kind: string, text: string, partition: string, began_us: number, lasted_us: number, is_open: boolean, parts: WaitPart[] }} Wait */
+/**
+ * @typedef {{
+ *   kind: string,
+ *   text: string,
+ *   partition: string,
+ *   began_us: number,
+ *   lasted_us: number,
+ *   is_open: boolean,
+ *   parts: WaitPart[],
+ * }} Wait
+ */
 /**
  * @typedef {object} Trace
  * @property {string} format
  * @property {number} version
- * @property {{ trial: string, file: string, title: string, about: string[], lesson: string | null, era: string, seed: number, set: string[], rules: { name: string, value: string }[], hash: string, events: number }} head
+ * @property {{
+ *   trial: string,
+ *   file: string,
+ *   title: string,
+ *   about: string[],
+ *   lesson: string | null,
+ *   era: string,
+ *   seed: number,
+ *   set: string[],
+ *   rules: { name: string, value: string }[],
+ *   hash: string,
+ *   events: number,
+ * }} head
  * @property {number} first_event
  * @property {number} begins_us
  * @property {number[]} times
@@ -86,16 +259,34 @@
  * @property {Consumer[]} consumers
  * @property {SharePartition[]} shares
  * @property {Transaction[]} transactions
- * @property {{ node: number, state: Changes<QuorumState>, offsets: Changes<[end: number, highWatermark: number | null, applied: number]> }[]} quorum
- * @property {{ node: number, state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null>, requests?: Changes<[api: string, client: number, isQueued: boolean, since: number][] | null> }[]} load
- * @property {{ point: { view: string, partition: string | null, time_us: number, event?: number, remarks: number } | null, introduced: [part: string, remarks: number][] }} [picture]
+ * @property {{
+ *   node: number,
+ *   state: Changes<QuorumState>,
+ *   offsets: Changes<[end: number, highWatermark: number | null, applied: number]>,
+ * }[]} quorum
+ * @property {{
+ *   node: number,
+ *   state: Changes<[network: number[], requests: number, handlers: number[], responses: number] | null>,
+ *   requests?: Changes<[api: string, client: number, isQueued: boolean, since: number][] | null>,
+ * }[]} load
+ * @property {{
+ *   point: { view: string, partition: string | null, time_us: number, event?: number, remarks: number } | null,
+ *   introduced: [part: string, remarks: number][],
+ * }} [picture]
  * @property {Record<string, number[]>} [traffic]
  * @property {string | null} [worst_partition]
  * @property {number} [opens_us] added by the playground: the time that the learner was watching
- * @property {{ index: number, lessons: Lesson[], is_served: boolean }} [tour] only in a lesson of the whole tour; `is_served` says whether the playground is beside the page
+ * @property {{ index: number, lessons: Lesson[], is_served: boolean }} [tour]
+ *   only in a lesson of the whole tour; `is_served` says whether the playground is beside the page
  * @property {Failure} [failure] only in the session of a failed `trial test`
  * @property {Trace} [beside] a second run
- * @property {{ verdict: string, in_full: string, is_broken: boolean, clients: string, audit: [string, string, string, string][] } | null} end
+ * @property {{
+ *   verdict: string,
+ *   in_full: string,
+ *   is_broken: boolean,
+ *   clients: string,
+ *   audit: [string, string, string, string][],
+ * } | null} end
  */
 
 /** The newest version of the trace format that this page can read. */

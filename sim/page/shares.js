@@ -1,4 +1,5 @@
-// The view of share groups: the start offset of each share-partition over time, and the states of its in-flight records.
+// The view of share groups: the start offset of each share-partition over time, and the states of its in-flight
+// records.
 
 import { after } from "./run.js";
 import { few, h } from "./dom.js";

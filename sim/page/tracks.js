@@ -3,7 +3,10 @@
 import { h, inSeconds } from "./dom.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
-/** How a state is drawn. A span that is too narrow for `prefix` shows only `label`. @typedef {{ kind: string, prefix: string, label: string }} Look */
+/**
+ * How a state is drawn. A span that is too narrow for `prefix` shows only `label`.
+ * @typedef {{ kind: string, prefix: string, label: string }} Look
+ */
 
 /** A span narrower than this percentage of its track is drawn only if it shows a problem, or is the last one. */
 const NARROWEST = 0.1;

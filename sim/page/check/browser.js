@@ -72,7 +72,10 @@ export function launch() {
   return chromium.launch({ executablePath: findBrowser(), args: QUIET });
 }
 
-/** Runs axe with a light and a dark colour scheme, and returns its findings. @param {import("playwright-core").Page} page */
+/**
+ * Runs axe with a light and a dark colour scheme, and returns its findings.
+ * @param {import("playwright-core").Page} page
+ */
 export async function accessibilityViolations(page) {
   await page.evaluate(axe.source);
   const found = [];

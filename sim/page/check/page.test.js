@@ -30,7 +30,8 @@ function chance(seed = 1) {
 }
 
 /**
- * Returns the replica states after an event. It reads the trace as docs/internals/trace.md specifies, without the page's code.
+ * Returns the replica states after an event. It reads the trace as docs/internals/trace.md specifies, without the
+ * page's code.
  * @param {Trace} trace
  * @param {number} event
  */

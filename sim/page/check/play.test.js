@@ -43,14 +43,22 @@ async function open(address, options = {}) {
   return page;
 }
 
-/** Opens the playground, and waits for its cluster. @param {string} fragment @param {import("playwright-core").BrowserContextOptions} options */
+/**
+ * Opens the playground, and waits for its cluster.
+ * @param {string} fragment
+ * @param {import("playwright-core").BrowserContextOptions} options
+ */
 async function play(fragment = "", options = {}) {
   const page = await open(`${server.address}play/${fragment}`, options);
   await page.locator(".node").first().waitFor();
   return page;
 }
 
-/** Moves the time axis to some seconds after its start, which stops the clock. @param {Page} page @param {number} seconds */
+/**
+ * Moves the time axis to some seconds after its start, which stops the clock.
+ * @param {Page} page
+ * @param {number} seconds
+ */
 const seek = (page, seconds) => page.getByRole("slider").fill(String(2 * seconds));
 
 /** Presses Save, and returns the path of the file. @param {Page} page */

@@ -66,7 +66,10 @@ async function open(place) {
   return page;
 }
 
-/** Opens the editor, by its own address or by a link of an earlier version, and waits until it is ready. @param {string} place */
+/**
+ * Opens the editor, by its own address or by a link of an earlier version, and waits until it is ready.
+ * @param {string} place
+ */
 async function play(place) {
   const page = await open(`play/${place}`);
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();

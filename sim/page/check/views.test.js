@@ -58,7 +58,10 @@ async function layoutProblems(page) {
   return problems;
 }
 
-/** A story, a row of it, the view on which it opens, and what that view says. @type {[string, string, string, RegExp[]][]} */
+/**
+ * A story, a row of it, the view on which it opens, and what that view says.
+ * @type {[string, string, string, RegExp[]][]}
+ */
 const SUBJECTS = [
   [
     "tour/06-unclean-election",

@@ -1,7 +1,21 @@
 // Encodes a scenario in the URL fragment (after `#`), which browsers do not send to the server.
 
-/** The scenario and options that the user chose. Mirrors `Subject` in sim/src/analysis/playground/subject.rs. @typedef {{ name: string, text: string, era: string, seed: string, rules: string[], set: string[], beside: string }} Subject */
-/** A `Subject` with the profile for random failures, which is empty for the default profile. @typedef {Subject & { profile: string }} Choices */
+/**
+ * The scenario and options that the user chose. Mirrors `Subject` in sim/src/analysis/playground/subject.rs.
+ * @typedef {{
+ *   name: string,
+ *   text: string,
+ *   era: string,
+ *   seed: string,
+ *   rules: string[],
+ *   set: string[],
+ *   beside: string,
+ * }} Subject
+ */
+/**
+ * A `Subject` with the profile for random failures, which is empty for the default profile.
+ * @typedef {Subject & { profile: string }} Choices
+ */
 
 /** The maximum URL length. Mail and chat programs truncate longer URLs. */
 export const LONGEST = 8000;

@@ -23,7 +23,8 @@ export class Axis {
   }
 
   /**
-   * @param {{ begins: number, ends: number, micros: number, seen: number }} time `seen` is the latest time that was shown
+   * @param {{ begins: number, ends: number, micros: number, seen: number }} time
+   *   `seen` is the latest time that was shown
    * @param {import("./session.js").Action[]} actions
    * @param {import("./session.js").Costs | null} costs
    */

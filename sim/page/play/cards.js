@@ -33,7 +33,11 @@ export const countOf = (records) => records.reduce((sum, { count }) => sum + cou
 /** @param {ClientWait} wait @param {number} micros */
 const lastedUntil = (wait, micros) => Math.min(wait.lasted_us, micros - wait.began_us);
 
-/** Returns the parts of a wait as far as it has come, one for each cause. @param {ClientWait} wait @param {number} micros */
+/**
+ * Returns the parts of a wait as far as it has come, one for each cause.
+ * @param {ClientWait} wait
+ * @param {number} micros
+ */
 function partsUntil(wait, micros) {
   const begun = periodsOf(wait).filter(({ from }) => from < micros);
   return [...grouped(begun, ({ part }) => part.text).values()].map((periods) => {
@@ -149,7 +153,11 @@ const CAUSES = new WeakMap();
 
 /**
  * Renders the cards, newest first.
- * @param {{ run: import("../run.js").Run, actions: import("./session.js").Action[], costs: import("./session.js").Costs | null }} history `costs` is null while they are computed
+ * @param {{
+ *   run: import("../run.js").Run,
+ *   actions: import("./session.js").Action[],
+ *   costs: import("./session.js").Costs | null,
+ * }} history `costs` is null while they are computed
  * @param {{ begins: number, micros: number }} time the start of the time axis, and the moment that is shown
  */
 export function cardsAt({ run, actions, costs }, { begins, micros }) {

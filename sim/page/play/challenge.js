@@ -36,7 +36,10 @@ export class ChallengePanel {
   constructor(name, about, challenge) {
     this.name = name;
     this.challenge = challenge;
-    /** Who has solved the challenge. That lasts while the learner tries its switches. @type {"learner" | "solution" | null} */
+    /**
+     * Who has solved the challenge. That lasts while the learner tries its switches.
+     * @type {"learner" | "solution" | null}
+     */
     this.solvedBy = null;
     this.goals = h("ul", { class: "goals" });
     this.result = h("div", { role: "status" });

@@ -1,6 +1,9 @@
 // Sends requests to `trial play`. The site replaces this module with site/clerk.js, which runs Trial in the browser.
 
-/** An error in a request or in its scenario. @typedef {{ what: string, help: string[], line?: number, column?: number, from?: number, to?: number }} Problem */
+/**
+ * An error in a request or in its scenario.
+ * @typedef {{ what: string, help: string[], line?: number, column?: number, from?: number, to?: number }} Problem
+ */
 /** @typedef {{ answer?: any, problems?: Problem[], text?: string }} Answer */
 
 /** Whether Trial runs as WebAssembly. */

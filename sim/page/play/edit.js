@@ -8,7 +8,17 @@ import { download, fetchFile, messageOf } from "./files.js";
 import { Results } from "./results.js";
 
 /** @typedef {import("./address.js").Subject} Subject */
-/** @typedef {{ releases: string[], profiles: { name: string, about: string }[], rules: { name: string, about: string, values: string[] }[], stories: { story: string, chapter: string, title: string, first: boolean }[], schema: object, settings: Record<string, string[]>, version: string }} About */
+/**
+ * @typedef {{
+ *   releases: string[],
+ *   profiles: { name: string, about: string }[],
+ *   rules: { name: string, about: string, values: string[] }[],
+ *   stories: { story: string, chapter: string, title: string, first: boolean }[],
+ *   schema: object,
+ *   settings: Record<string, string[]>,
+ *   version: string,
+ * }} About
+ */
 
 /** The number of seeds, or of random plans, to try. */
 const SEEDS = 200;

@@ -32,7 +32,10 @@ export class Judge {
     patch(this.element, []);
   }
 
-  /** Never returns. @param {() => { request: object, isSolution: boolean }} shown returns the session up to the shown moment */
+  /**
+   * Never returns.
+   * @param {() => { request: object, isSolution: boolean }} shown returns the session up to the shown moment
+   */
   async keepJudging(shown) {
     for (;;) {
       const began = performance.now();

@@ -310,7 +310,10 @@ export class Playground {
     ]);
   }
 
-  /** Carries out an action after the earlier ones. If it fails, the page says why and stays as it was. @param {() => Promise<void>} action */
+  /**
+   * Carries out an action after the earlier ones. If it fails, the page says why and stays as it was.
+   * @param {() => Promise<void>} action
+   */
   enqueue(action, holdsClock = true) {
     this.pendingActions++;
     this.isHeld ||= holdsClock;

@@ -7,7 +7,10 @@ import { wasElectedOutsideIsr } from "../alerts.js";
 import { beginOf } from "./session.js";
 
 /** @typedef {import("../run.js").Run} Run */
-/** A change. Of those that happen together, the one with the highest `rank` is told. @typedef {{ at: number, rank: number, text: string }} News */
+/**
+ * A change. Of those that happen together, the one with the highest `rank` is told.
+ * @typedef {{ at: number, rank: number, text: string }} News
+ */
 
 /** The members of a group get their first assignment within this many microseconds after the preparation. */
 const FIRST_ASSIGNMENT = 100e3;

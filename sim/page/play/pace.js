@@ -4,7 +4,10 @@
 import { countdown, countdownOf, dependsOn, runningTimers } from "../countdowns.js";
 import { TRAVEL } from "../packets.js";
 
-/** A time during which the clock is slow. `rate` is in virtual microseconds per real millisecond. @typedef {{ from: number, until: number, rate: number }} Episode */
+/**
+ * A time during which the clock is slow. `rate` is in virtual microseconds per real millisecond.
+ * @typedef {{ from: number, until: number, rate: number }} Episode
+ */
 
 /** The rate at which virtual time equals real time. */
 export const REAL_TIME = 1000;

@@ -9,7 +9,11 @@ import { IN_FLIGHT, periodsOf } from "./causes.js";
 /** @typedef {import("./session.js").RecordCost} RecordCost */
 /**
  * A sentence tells a change, a wait or only the state. For a wait of a client, `period` is the part that it names.
- * @typedef {{ text: string, kind: "news" | "wait" | "state", period?: { from: number, until: number, part: import("./session.js").Part } }} Sentence
+ * @typedef {{
+ *   text: string,
+ *   kind: "news" | "wait" | "state",
+ *   period?: { from: number, until: number, part: import("./session.js").Part },
+ * }} Sentence
  */
 
 /** A change is told for this many virtual microseconds. */
@@ -55,7 +59,10 @@ function currentWait(waits, since, micros) {
 /** @param {string[]} names */
 const listed = (names) => (names.length > 3 ? few(names) : new Intl.ListFormat("en").format(names));
 
-/** Describes the running brokers that have a role in none of their partitions. @param {import("../run.js").ViewContext} context */
+/**
+ * Describes the running brokers that have a role in none of their partitions.
+ * @param {import("../run.js").ViewContext} context
+ */
 function startingBrokers({ run, event }) {
   const assigned = run.trace.partitions.flatMap(({ agreed, replicas }) =>
     replicas.filter(({ node }) => after(agreed, event)?.assigned.includes(node)),
@@ -122,7 +129,11 @@ function stateOfCluster({ run, event, micros }, records) {
 /**
  * Returns the sentence for a moment.
  * @param {import("../run.js").ViewContext} context
- * @param {{ news: import("./news.js").News[], costs: import("./session.js").Costs | null, actions: import("./session.js").Action[] }} history
+ * @param {{
+ *   news: import("./news.js").News[],
+ *   costs: import("./session.js").Costs | null,
+ *   actions: import("./session.js").Action[],
+ * }} history
  * @returns {Sentence}
  */
 export function sentenceAt(context, { news, costs, actions }) {

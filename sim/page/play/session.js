@@ -12,18 +12,84 @@
  * @property {boolean} [is_solution] whether it began as the solution of a challenge, which the learner has asked for
  */
 /** @typedef {{ name: string, text: string }} ScenarioFile */
-/** A place between the file's steps. If the next step `waits`, a fault can interrupt it. @typedef {{ keeps: number, at_us: number, waits: boolean }} Break */
+/**
+ * A place between the file's steps. If the next step `waits`, a fault can interrupt it.
+ * @typedef {{ keeps: number, at_us: number, waits: boolean }} Break
+ */
 /** @typedef {{ name: string, values: string[], value: string | null, in_file: string | null }} Switch */
 /** @typedef {{ at_us: number, text: string, verb: string, nodes: number[], is_repair: boolean }} Action */
-/** What Trial reports first about a session. @typedef {{ era: string, switches: Switch[], actions: Action[], breaks: Break[], window_us: [number, number], trace: import("../run.js").Trace }} Picture */
-/** `fault_us` is the time of the step that `trial why` names for the part. @typedef {import("../run.js").WaitPart & { fault_us: number | null }} Part */
-/** @typedef {Omit<import("../run.js").Wait, "parts"> & { waiter: string, parts: Part[], periods: [began: number, part: number][] }} ClientWait */
-/** @typedef {{ kind: "lost" | "failed" | "duplicated" | "repeated" | "skipped", at_us: number, partition: string, name: string | null, offset: number | null, count: number, reason: string, leader: number | null }} RecordCost */
+/**
+ * What Trial reports first about a session.
+ * @typedef {{
+ *   era: string,
+ *   switches: Switch[],
+ *   actions: Action[],
+ *   breaks: Break[],
+ *   window_us: [number, number],
+ *   trace: import("../run.js").Trace,
+ * }} Picture
+ */
+/**
+ * `fault_us` is the time of the step that `trial why` names for the part.
+ * @typedef {import("../run.js").WaitPart & { fault_us: number | null }} Part
+ */
+/**
+ * @typedef {Omit<import("../run.js").Wait, "parts"> & {
+ *   waiter: string,
+ *   parts: Part[],
+ *   periods: [began: number, part: number][],
+ * }} ClientWait
+ */
+/**
+ * @typedef {{
+ *   kind: "lost" | "failed" | "duplicated" | "repeated" | "skipped",
+ *   at_us: number,
+ *   partition: string,
+ *   name: string | null,
+ *   offset: number | null,
+ *   count: number,
+ *   reason: string,
+ *   leader: number | null,
+ * }} RecordCost
+ */
 /** @typedef {{ waits: ClientWait[], records: RecordCost[] }} Costs */
-/** @typedef {{ violates: { name: string, text: string }[], damage: string[], missed: object[], goals: ("met" | "open" | "failed")[], is_solved: boolean }} Judgement */
+/**
+ * @typedef {{
+ *   violates: { name: string, text: string }[],
+ *   damage: string[],
+ *   missed: object[],
+ *   goals: ("met" | "open" | "failed")[],
+ *   is_solved: boolean,
+ * }} Judgement
+ */
 /** @typedef {{ name: string, title: string }} LessonLink */
-/** @typedef {{ goals: string[], hint: string, lesson: string | null, most_changes: number | null, solution: { era: string | null, set: Record<string, string>, moves: Move[], lasts_us: number } | null, number: number | null, own_lesson: LessonLink | null, next_lesson: LessonLink | null }} Challenge */
-/** What a learner may do with a file. @typedef {{ title: string, about: string, notes: string[], era: string, releases: string[], faults: string[], nodes: string[] | null, keeps: number, lasts_us: number, challenge: Challenge | null }} Opening */
+/**
+ * @typedef {{
+ *   goals: string[],
+ *   hint: string,
+ *   lesson: string | null,
+ *   most_changes: number | null,
+ *   solution: { era: string | null, set: Record<string, string>, moves: Move[], lasts_us: number } | null,
+ *   number: number | null,
+ *   own_lesson: LessonLink | null,
+ *   next_lesson: LessonLink | null,
+ * }} Challenge
+ */
+/**
+ * What a learner may do with a file.
+ * @typedef {{
+ *   title: string,
+ *   about: string,
+ *   notes: string[],
+ *   era: string,
+ *   releases: string[],
+ *   faults: string[],
+ *   nodes: string[] | null,
+ *   keeps: number,
+ *   lasts_us: number,
+ *   challenge: Challenge | null,
+ * }} Opening
+ */
 
 /** How far the run reaches beyond a fault, in microseconds. It is extended by as much when the learner gets there. */
 export const LOOKAHEAD = 30e6;

@@ -5,7 +5,13 @@ import { dirname, join, posix, sep } from "node:path";
 import { Marked, Renderer } from "marked";
 
 /** @typedef {{ story: string, title: string, lesson: string, read: string[] }} Story */
-/** @typedef {{ releases: string[], letters: [string, string][], stories: { story: string, cells: [number, string, string][] }[] }} Matrix */
+/**
+ * @typedef {{
+ *   releases: string[],
+ *   letters: [string, string][],
+ *   stories: { story: string, cells: [number, string, string][] }[],
+ * }} Matrix
+ */
 
 /** Returns whether a built-in scenario is a lesson of the tour. @param {string} story */
 const isLesson = (story) => /^tour\/\d/.test(story);

@@ -2,7 +2,10 @@
 
 import { Trial } from "./trial.js";
 
-/** A request to the worker, with its time limit in milliseconds. @typedef {{ module: WebAssembly.Module, question: object, time: number }} Order */
+/**
+ * A request to the worker, with its time limit in milliseconds.
+ * @typedef {{ module: WebAssembly.Module, question: object, time: number }} Order
+ */
 
 /** @type {Trial | undefined} */
 let trial;
