@@ -354,7 +354,8 @@ class Security(Script):
 
         def acl_filter() -> Struct:
             pattern = {"ResourceNameFilter": name("t0"), "PatternTypeFilter": self.pick(ANY, MATCH, LITERAL, PREFIXED)}
-            return self.acl_filter("User:" + other) | self.pick({}, pattern, {"Operation": 8}, {"HostFilter": "*"})
+            conditions: list[Struct] = [{}, pattern, {"Operation": 8}, {"HostFilter": "*"}]
+            return self.acl_filter("User:" + other) | self.pick(*conditions)
 
         def add_acls() -> None:
             self.ask(
