@@ -1,6 +1,7 @@
 package trialkafka
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -15,10 +16,7 @@ import (
 // processes, at least one sees the other. The claim ends with release, or with the process.
 func claim(controlURL string) (release func(), err error) {
 	// Under `trial test`, seeds run side by side with equal addresses, but each has its own directory.
-	parent := os.Getenv("TRIAL_INSTANCE_DIR")
-	if parent == "" {
-		parent = os.TempDir()
-	}
+	parent := cmp.Or(os.Getenv("TRIAL_INSTANCE_DIR"), os.TempDir())
 	directory := filepath.Join(parent, fmt.Sprint("trial-kafka-", os.Getuid()))
 	prefix := url.QueryEscape(controlURL) + "+"
 	// Errors are ignored, because tests that run one at a time must also work without a writable directory.

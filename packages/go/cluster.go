@@ -78,7 +78,7 @@ func (c *Cluster) Steps(steps string) {
 // Any goroutine may call it while the test runs: an error fails the test, but does not end it.
 func (c *Cluster) Report(report Report) {
 	c.t.Helper()
-	body, err := json.Marshal(report.fields())
+	body, err := json.Marshal(report)
 	if err == nil {
 		err = c.call(http.MethodPost, "/report", body, &struct{}{})
 	}

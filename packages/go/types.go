@@ -2,28 +2,14 @@ package trialkafka
 
 // Report has the ids of records. An id is a record's key, unless --record-id says otherwise.
 type Report struct {
-	Acknowledged []string // The records whose acknowledgement the application has received.
-	Processed    []string // The processed records. Unlike nil, an empty list says that none was processed.
-	Group        string   // The consumer group that has processed the records. Optional.
-	Topic        string   // The topic that the records were written to or read from. Optional.
-}
-
-// fields returns the fields that are set. The tag omitempty would also leave out an empty list.
-func (r Report) fields() map[string]any {
-	fields := map[string]any{}
-	if r.Acknowledged != nil {
-		fields["acknowledged"] = r.Acknowledged
-	}
-	if r.Processed != nil {
-		fields["processed"] = r.Processed
-	}
-	if r.Group != "" {
-		fields["group"] = r.Group
-	}
-	if r.Topic != "" {
-		fields["topic"] = r.Topic
-	}
-	return fields
+	// The records whose acknowledgement the application has received.
+	Acknowledged []string `json:"acknowledged,omitzero"`
+	// The processed records. Unlike nil, an empty list says that none was processed.
+	Processed []string `json:"processed,omitzero"`
+	// The consumer group that has processed the records. Optional.
+	Group string `json:"group,omitzero"`
+	// The topic that the records were written to or read from. Optional.
+	Topic string `json:"topic,omitzero"`
 }
 
 // State has the main fields of the control API's GET /state.
