@@ -5,6 +5,7 @@
   <artifactId>driver</artifactId>
   <version>1</version>
   <properties>
+    <!-- The driver is compiled with the JDK that runs the brokers, and Kafka before 4.0 needs that of Java 17. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -14,6 +15,7 @@
       <artifactId>kafka-clients</artifactId>
       <version>4.4.0</version>
     </dependency>
+    <!-- The driver takes these two from the Kafka release that it tests, so it must compile with old versions. -->
     <dependency>
       <groupId>org.apache.zookeeper</groupId>
       <artifactId>zookeeper</artifactId>
@@ -31,11 +33,11 @@
     <plugins>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
-        <version>3.3.1</version>
+        <version>3.5.0</version>
       </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
-        <version>3.14.0</version>
+        <version>3.16.0</version>
         <configuration>
           <compilerArgs>
             <!-- ZooKeeper's class files have annotations whose jar it does not depend on. -->

@@ -105,7 +105,7 @@ final class Servers {
             return serve(binary, arguments);
         }
         List<String> withoutDelay = new ArrayList<>(arguments);
-        withoutDelay.add(0, "--set=" + INITIAL_DELAY + "=0");
+        withoutDelay.addFirst("--set=" + INITIAL_DELAY + "=0");
         try {
             return serve(binary, withoutDelay);
         } catch (TrialException e) {
@@ -122,7 +122,7 @@ final class Servers {
         try {
             return argument.contains(INITIAL_DELAY)
                     || argument.endsWith(".json") && Files.readString(Path.of(argument)).contains(INITIAL_DELAY);
-        } catch (IOException e) {
+        } catch (IOException _) {
             // The server reports a scenario file that cannot be read.
             return false;
         }
@@ -141,9 +141,10 @@ final class Servers {
         String bootstrapServers = readAddress(output(server), "bootstrap.servers=");
         String controlUrl = readAddress(output(server), "control=");
         // The thread also keeps `server` reachable, so that garbage collection cannot close its input.
-        Thread forwarder = new Thread(() -> output(server).lines().forEach(System.err::println), "trial-output");
-        forwarder.setDaemon(true);
-        forwarder.start();
+        Thread.ofPlatform()
+                .name("trial-output")
+                .daemon()
+                .start(() -> output(server).lines().forEach(System.err::println));
         return new Cluster(bootstrapServers, controlUrl, false);
     }
 

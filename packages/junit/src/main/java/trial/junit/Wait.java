@@ -5,7 +5,7 @@ import java.util.function.BooleanSupplier;
 
 /** Polls a condition. */
 final class Wait {
-    private static final long INTERVAL_MILLIS = 25;
+    private static final Duration INTERVAL = Duration.ofMillis(25);
 
     private Wait() {}
 
@@ -17,7 +17,7 @@ final class Wait {
                 return false;
             }
             try {
-                Thread.sleep(INTERVAL_MILLIS);
+                Thread.sleep(INTERVAL);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new TrialException("interrupted while waiting for the application's clients", e);

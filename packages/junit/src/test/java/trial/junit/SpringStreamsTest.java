@@ -69,7 +69,7 @@ class SpringStreamsTest {
         @Bean
         KStream<String, String> orders(StreamsBuilder builder) {
             KStream<String, String> orders = builder.stream("orders", Consumed.with(Serdes.String(), Serdes.String()));
-            orders.groupByKey().count().toStream().foreach((customer, count) -> counts.add(count));
+            orders.groupByKey().count().toStream().foreach((_, count) -> counts.add(count));
             return orders;
         }
     }
