@@ -9,7 +9,7 @@
 //!
 //! Criterion then times a batch of runs.
 //!
-//! Peak memory does not grow with the number of runs, because [`trial::explore::trial::BUDGET`] limits the size of each
+//! Peak memory does not grow with the number of runs, because [`simulator::search::explore::trial::BUDGET`] limits the size of each
 //! run. Peak memory is the operating system's `VmHWM`. It includes the program's code and the memory that the allocator
 //! holds in reserve.
 
@@ -17,13 +17,13 @@ mod timing;
 
 use criterion::{Criterion, Throughput};
 use kafka::era::Era;
+use simulator::scenarios::file::Phases;
+use simulator::search::explore::base_cluster::BaseCluster;
+use simulator::search::explore::plan;
+use simulator::search::explore::profile::Profile;
+use simulator::search::explore::trial::Question;
 use std::hint::black_box;
 use timing::shortest;
-use trial::explore::ground::BaseCluster;
-use trial::explore::plan;
-use trial::explore::profile::Profile;
-use trial::explore::trial::Question;
-use trial::scenario::file::Phases;
 
 /// The number of randomly generated test runs (trials) that are timed together as one batch. Their seeds start at 0.
 const TRIALS: u64 = 40;
@@ -32,20 +32,13 @@ const ROUNDS: usize = 5;
 
 fn explore(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("explore");
-    for profile in Profile::ALL {
-        let era = Era::parse("3.9").expect("a release");
-        let question = Question {
-            era,
-            rules: Vec::new(),
-            profile,
-            properties: Vec::new(),
-            phases: Phases::Drawn,
-            ground: BaseCluster::default(),
-        };
+    let era = Era::parse("3.9").expect("a release");
+    for profile in Profile::ALL.into_iter().filter(|profile| profile.check(&era).is_ok()) {
+        let question = Question::new(era.clone(), profile);
         let batch = || (0..TRIALS).map(|seed| question.trial(seed).events).sum::<u64>();
         let draw = || {
             for seed in 0..TRIALS {
-                black_box(plan::draw(&question.era, &[], profile, seed));
+                black_box(plan::generate(&question, seed));
             }
         };
         let events = batch();

@@ -11,13 +11,13 @@ mod support;
 mod timing;
 
 use bytes::Buf;
+use simulator::scenarios::run::{first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
 use std::hint::black_box;
 use support::{Client, Server, string};
 use timing::{busy, busy_children};
-use trial::scenario::parse::parse;
-use trial::scenario::run::{first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
 
 /// The command that `support` starts.
 const TRIAL: &str = env!("CARGO_BIN_EXE_benchmarked-trial");

@@ -25,8 +25,6 @@
 //!
 //! The default feature `cli` has the command line, and `test` for code that uses a real client.
 //! A library user can turn it off with `default-features = false`, and then compiles fewer dependencies.
-//!
-//! These pages show the whole documented API. Other items of earlier releases keep working, but are hidden.
 
 #![cfg_attr(
     not(feature = "cli"),
@@ -59,28 +57,16 @@ mod gateway;
 mod harness;
 
 #[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod cli;
-
-mod compat;
+mod cli;
 
 #[cfg(not(target_family = "wasm"))]
 pub mod library;
 
-/// The working code that Trial's own integration tests call.
-///
-/// Internal: not covered by the compatibility promise.
-#[cfg(feature = "cli")]
 #[doc(hidden)]
-pub mod internal {
-    pub use crate::scenarios::output::report::summary;
-    pub use crate::search::catalogue::planted::{Planted, PlantedTrial, found_by, mutations};
-    pub use crate::search::jobs::in_order;
-}
+pub mod internal;
 
-pub use compat::*;
-/// The simulated Kafka: brokers, controllers and clients.
-pub use kafka;
+#[cfg(not(target_family = "wasm"))]
+pub use library::modules::*;
 #[cfg(all(feature = "proptest", not(target_family = "wasm")))]
 pub use library::strategies;
 #[cfg(feature = "cli")]

@@ -3,5 +3,5 @@
 use allocator as _;
 
 fn main() -> std::process::ExitCode {
-    trial::cli::main()
+    trial::internal::main()
 }

@@ -15,12 +15,12 @@ mod timed;
 
 use libtest_mimic::Failed;
 use serde_json::{Value, json};
+use simulator::scenarios::source::Source;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use trial::recording::compare::{Comparison, compare, compare_within};
-use trial::recording::file::Recording;
-use trial::recording::report;
-use trial::scenario::source::Source;
+use trial::internal::recording::Recording;
+use trial::internal::recording::report;
+use trial::internal::recording::{Comparison, compare, compare_within};
 
 // The allocator of the `trial` command, which is faster than the system's for a simulation.
 #[cfg(feature = "cli")]

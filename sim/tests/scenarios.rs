@@ -20,20 +20,21 @@ mod timed;
 
 use kafka::era::RELEASES;
 use libtest_mimic::Failed;
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::eras;
+use simulator::scenarios::run::compare::differences;
+use simulator::scenarios::run::{Budget, RunResult, run, run_prepared, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::simulation::World;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use trial::museum::flaws::{FLAWS, Mender};
-use trial::scenario::compare::differences;
-use trial::scenario::decisive::{self, Deciding};
-use trial::scenario::eras;
-use trial::scenario::parse;
-use trial::scenario::report::{era_table, story};
-use trial::scenario::run::{Budget, RunResult, run, run_prepared, seed_of};
-use trial::scenario::validate::Ready;
-use trial::scenario::what_if;
-use trial::trace::Zoom;
-use trial::world::World;
+use trial::internal::deciding_rule;
+use trial::internal::deciding_rule::Deciding;
+use trial::internal::museum::{FLAWS, FixedBy};
+use trial::internal::parse;
+use trial::internal::report::{era_table, story};
+use trial::internal::what_if;
 
 // The allocator of the `trial` command, which is faster than the system's for a simulation.
 #[cfg(feature = "cli")]
@@ -44,7 +45,7 @@ const SEEDS: RangeInclusive<u64> = 1..=1;
 
 fn main() -> std::process::ExitCode {
     snapshot::set_up();
-    trial::tracing_log::set_up_from_environment();
+    trial::internal::log::set_up_from_environment();
     // Change to the repository root, so that messages show paths relative to it wherever the test is started.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
     std::env::set_current_dir(root).expect("the repository exists");
@@ -89,10 +90,10 @@ fn may_select(filter: &str, name: &str) -> bool {
 
 /// Returns the seeds that an environment variable such as `TRIAL_SEEDS` selects, or else the default seeds.
 fn seeds() -> Result<RangeInclusive<u64>, String> {
-    Ok(trial::library::seeds::asked().map_err(|problem| problem.to_string())?.unwrap_or(SEEDS))
+    Ok(trial::internal::asked_seeds().map_err(|problem| problem.to_string())?.unwrap_or(SEEDS))
 }
 
-fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<(), Failed> {
+fn one_era(ready: &ValidScenario, index: usize, seeds: RangeInclusive<u64>) -> Result<(), Failed> {
     let era = &ready.eras[index];
     let is_recomputed = can_be_recomputed(ready, index);
     let prepare = |world: &mut World| {
@@ -122,7 +123,7 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
 
 /// Returns whether this run should verify the property checkers by recomputing their state from scratch. Recomputing is
 /// slow, so the longest scenarios do it only in their first Kafka release (`index` 0).
-fn can_be_recomputed(ready: &Ready, index: usize) -> bool {
+fn can_be_recomputed(ready: &ValidScenario, index: usize) -> bool {
     if json_files::is_long(Path::new(&ready.parsed.source.name)) {
         return index == 0;
     }
@@ -131,7 +132,7 @@ fn can_be_recomputed(ready: &Ready, index: usize) -> bool {
 }
 
 /// Fails unless the run has the result that its scenario file expects (`verdicts`).
-fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
+fn as_written(ready: &ValidScenario, result: &RunResult) -> Result<(), Failed> {
     let lines = differences(ready.verdict(&result.era), result);
     if lines.is_empty() {
         return Ok(());
@@ -143,7 +144,7 @@ fn as_written(ready: &Ready, result: &RunResult) -> Result<(), Failed> {
 
 /// Returns the path of the snapshot that holds a run's printed timeline. A scenario may print timelines for several
 /// Kafka releases. The first of these releases uses `x.snap`, and the others use names such as `x.2.8.2.snap`.
-fn story_snapshot(ready: &Ready, index: usize, name: &str) -> Option<PathBuf> {
+fn story_snapshot(ready: &ValidScenario, index: usize, name: &str) -> Option<PathBuf> {
     let release = ready.eras[index].release;
     let traced: Vec<_> = match &ready.scenario().trace {
         Some(names) => names
@@ -189,7 +190,7 @@ const ELIGIBLE_REPLICAS: &str = "new clusters have eligible leader replicas from
 const NO_ZOOKEEPER: &str = "without ZooKeeper every broker reads each change in the metadata log, in order";
 const CONSUMERS_TIME_OUT: &str = "consumers wait 30 s for a response from 2.0 on, and 305 s before (KIP-266)";
 
-fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
+fn table(ready: &ValidScenario, name: &str) -> Result<(), Failed> {
     let mut results = Vec::new();
     for (index, era) in ready.eras.iter().enumerate() {
         let result = run(ready, era, seed_of(ready, None), true).map_err(|problem| problem.render(false))?;
@@ -218,8 +219,8 @@ fn table(ready: &Ready, name: &str) -> Result<(), Failed> {
 
 /// If the scenario's outcome differs between two consecutive Kafka releases, checks that a modelled change in Kafka's
 /// behaviour explains the difference. `MORE_THAN_RULES` lists the exceptions.
-fn differences_are_explained(ready: &Ready, name: &str, results: &[RunResult]) -> Result<(), Failed> {
-    for (earlier, later, deciding) in decisive::differences(ready, results) {
+fn differences_are_explained(ready: &ValidScenario, name: &str, results: &[RunResult]) -> Result<(), Failed> {
+    for (earlier, later, deciding) in deciding_rule::differences(ready, results) {
         in_the_museum(ready, [&results[earlier], &results[later]], &deciding)?;
         let later = results[later].era.release.to_string();
         let is_known = MORE_THAN_RULES.iter().any(|(known, era, _)| *known == name && *era == later);
@@ -240,7 +241,7 @@ fn differences_are_explained(ready: &Ready, name: &str, results: &[RunResult]) -
 /// The check applies only if the scenario violates a property in the `earlier` release and none in the `later` one. A
 /// modelled change in Kafka's behaviour must also explain that difference.
 fn in_the_museum(
-    ready: &Ready,
+    ready: &ValidScenario,
     [earlier, later]: [&RunResult; 2],
     deciding: &Deciding,
 ) -> Result<(), Failed> {
@@ -251,7 +252,7 @@ fn in_the_museum(
     let values = later.era.rules.values();
     let is_listed = |rule: &&str| {
         let mut own = values.iter().filter(|(name, _)| name == rule);
-        own.any(|(name, value)| FLAWS.iter().any(|flaw| flaw.mended_by == Mender::Rule(name, value)))
+        own.any(|(name, value)| FLAWS.iter().any(|flaw| flaw.mended_by == FixedBy::Rule(name, value)))
     };
     match deciding.rules.iter().any(is_listed) {
         true => Ok(()),
@@ -262,6 +263,6 @@ fn in_the_museum(
 }
 
 /// Compares a text about a scenario with its snapshot.
-fn compare(ready: &Ready, path: &Path, text: &str) {
+fn compare(ready: &ValidScenario, path: &Path, text: &str) {
     snapshot::at(path, Path::new(&ready.parsed.source.name), |name| insta::assert_snapshot!(name, text));
 }

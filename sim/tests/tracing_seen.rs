@@ -14,7 +14,7 @@ use tracing_subscriber::fmt::MakeWriter;
 fn tracing_does_not_change_the_run_and_shows_virtual_time() {
     let unseen = run(&mut workload(2), 2, |_, _| ());
     let seen = Output::default();
-    let subscriber = trial::tracing_log::subscriber("trace", seen.clone()).unwrap();
+    let subscriber = trial::internal::log::subscriber("trace", seen.clone()).unwrap();
     let traced = tracing::subscriber::with_default(subscriber, || run(&mut workload(2), 2, |_, _| ()));
     assert_eq!(traced, unseen);
     let text = String::from_utf8(seen.0.lock().unwrap().clone()).unwrap();

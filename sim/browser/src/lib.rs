@@ -1,5 +1,5 @@
 //! Trial as a WebAssembly module, for use in a web page. The page sends requests by calling the exported function
-//! `ask`, and receives results through two callbacks. `trial::playground` defines the requests.
+//! `ask`, and receives results through two callbacks. `sim/src/analysis/playground/` defines the requests.
 //!
 //! 1. The page calls the exported function `room` to allocate a buffer. It writes its request into the buffer in UTF-8,
 //!    and calls `ask`.
@@ -41,7 +41,7 @@ pub unsafe extern "C" fn ask(at: *mut u8, length: usize) {
     // SAFETY: the caller guarantees that `at` and `length` describe a buffer from the allocation function `room`. Only
     // this call frees that buffer.
     let question = unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(at, length)) };
-    let answer = trial::playground::answer(&String::from_utf8_lossy(&question), &mut |told| {
+    let answer = trial::internal::answer(&String::from_utf8_lossy(&question), &mut |told| {
         let told = told.to_string();
         tell(told.as_ptr(), told.len()) != 0
     });

@@ -1,6 +1,6 @@
 //! The simulated world of Trial: time, network and disks, the checkers, scenario files, and the search.
 //!
-//! This package is a part of `trial`. Only the items that `trial` exports are covered by its compatibility promise.
+//! This package is a part of `trial`. Users import only what `trial` exports.
 
 // `cargo test NAME` compiles the tests of a library in spite of `test = false`. With optimization that takes minutes,
 // so the crate is empty then. Its tests are in `sim/tests/simulator/`.
@@ -26,5 +26,3 @@ pub mod simulation;
 pub mod scenarios;
 
 pub mod search;
-
-pub mod compat;

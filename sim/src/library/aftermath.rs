@@ -7,15 +7,14 @@
 //!
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
-use crate::compat::shrink::Shrunk;
+use super::{problem, scenario_file};
 use crate::scenarios::output::report;
 use crate::search::explore::found::Found;
 use crate::search::processors::Processors;
-use crate::search::shrink::order::Order;
+use crate::search::shrink::order::{Order, Shrunk};
 use crate::search::shrink::shrink;
 use kafka::era::Era;
 use simulator::base::facts::EventId;
-use simulator::compat::convert::Convert;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::file::Scenario;
@@ -32,7 +31,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The default number of candidate scenarios that the shrinker tries. Running that many takes a few seconds.
-pub const TRIES: u64 = 400;
+const TRIES: u64 = 400;
 
 /// The number of lines from the run's printed event log that a failure report includes.
 const LAST: usize = 30;
@@ -41,7 +40,7 @@ const LAST: usize = 30;
 macro_rules! failure_files {
     () => {
         /// Sets how many simplified versions of a failing run the shrinker may try; 0 turns shrinking off. The default
-        /// is [`crate::library::aftermath::TRIES`]. By default, a test of [`crate::cluster()`] also stops after 5 s.
+        /// is 400. By default, a test of [`crate::cluster()`] also stops after 5 s.
         pub fn shrink(mut self, tries: u64) -> Self {
             self.aftermath.tries = tries;
             self.aftermath.patience = None;
@@ -58,38 +57,19 @@ macro_rules! failure_files {
 }
 pub(super) use failure_files;
 
-/// Defines the method `check`, which the test builders `ExploreCheck` and `ScenarioCheck` both have.
-///
-/// The macro's argument is a function that takes the result of a passing test and may return a message. `check` prints
-/// that message.
-macro_rules! failing {
-    ($remark:expr) => {
-        /// Runs the check, and panics with a report at the first failure, like an assertion.
-        ///
-        /// # Panics
-        /// If a run fails, or if the check's parameters are invalid.
-        #[track_caller]
-        pub fn check(&self) {
-            match self.try_check() {
-                Ok(passed) => {
-                    if let Some(remark) = $remark(&passed) {
-                        eprintln!("{remark}");
-                    }
-                }
-                Err(failed) => panic!("{failed}"),
-            }
-        }
-    };
-}
-pub(super) use failing;
-
 /// The reason why a simulation that a Rust test started did not pass.
 pub enum Failed {
     /// The Rust test passed an invalid parameter to Trial: an unknown profile, Kafka release or property, or a file
     /// that is not a scenario.
-    BadInput(Box<Problem>),
+    BadInput(Box<problem::Problem>),
     /// One of the simulation runs that the Rust test started has failed.
     Run(Box<Finding>),
+}
+
+impl Failed {
+    pub(super) fn bad_input(problem: Problem) -> Failed {
+        Failed::BadInput(Box::new(problem::Problem::of(problem)))
+    }
 }
 
 impl fmt::Display for Failed {
@@ -111,8 +91,9 @@ impl fmt::Debug for Failed {
 
 impl std::error::Error for Failed {}
 
-/// A failed simulation run, with the scenario files written for it and the smallest scenario found that fails in the
-/// same way. Its `Display` text is the panic message of `check()`.
+/// A failed simulation run, with the scenario files written for it.
+///
+/// Its `Display` text is the panic message of `check()`.
 #[derive(Clone, Debug)]
 pub struct Finding {
     /// The names of the checks that the run failed. These are usually properties, such as `acked-durable`. A test of
@@ -125,11 +106,8 @@ pub struct Finding {
     /// The `trial` command line that reproduces the failed run.
     pub line: String,
     /// The scenario of the failed run. Its expected result (`verdicts`) is set to the result that the run actually had.
-    pub scenario: simulator::compat::grammar::Scenario,
-    /// The smallest scenario with the same failure that the shrinker found within its limit of attempts.
-    #[doc(hidden)]
-    pub shrunk: Option<Box<Shrunk>>,
-    /// The scenario files that were written for this failure.
+    pub scenario: scenario_file::Scenario,
+    /// The scenario files that were written for this failure: the run, and then its shrunk form if it has one.
     pub files: Vec<PathBuf>,
     pub(super) text: String,
 }
@@ -165,7 +143,7 @@ pub(super) struct Saved {
     pub files: Vec<PathBuf>,
     /// The lines of the report that describe the files, the result of shrinking, and any error in either.
     pub notes: Vec<String>,
-    pub shrunk: Option<Box<crate::search::shrink::order::Shrunk>>,
+    pub shrunk: Option<Box<Shrunk>>,
 }
 
 /// The options for writing a failing scenario to a file and for shrinking that scenario.
@@ -230,7 +208,7 @@ impl Aftermath {
                         "the shrinker tried {tries} smaller versions of the failing scenario{how_to_continue}",
                         tries = shrunk.tries
                     ));
-                    // The released `Shrunk` can hold only a violation or a loss. The file has any other result.
+                    // The report shows the events before a violation or a loss. The file has any other result.
                     shrunk.failure.is_of_verdict().then(|| Box::new(shrunk))
                 }
                 Err(problem) => {
@@ -279,8 +257,7 @@ impl Aftermath {
         for note in notes.iter().flat_map(|note| wrapped(note, PAGE)) {
             text += &format!("{note}\n");
         }
-        let (scenario, shrunk) = Convert::from_working((scenario, shrunk));
-        Finding { fails_by, seed, hash, line, scenario, shrunk, files, text }
+        Finding { fails_by, seed, hash, line, scenario: scenario_file::Scenario::of(scenario), files, text }
     }
 }
 

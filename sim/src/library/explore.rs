@@ -1,13 +1,11 @@
 //! The builder with which a Rust test configures and runs randomly generated scenarios, and the types of its results.
 //! [`crate::explore()`] returns this builder.
 
-use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing, failure_files};
-use super::seeds;
-use crate::compat::explore::search::Summary;
-use crate::compat::explore::trial as released;
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failure_files};
+use super::results::{self, FailedTrial};
+use super::{problem, seeds};
 use crate::search::explore::found::{name, replay_line, titled};
 use crate::search::processors::Processors;
-use simulator::compat::convert::Convert;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
@@ -15,7 +13,7 @@ use simulator::search::causes::case::Case;
 use simulator::search::causes::executor::Executor;
 use simulator::search::causes::failure::Failure;
 use simulator::search::explore::base_cluster::BaseCluster;
-use simulator::search::explore::search::FIRST_SEED;
+use simulator::search::explore::search::{FIRST_SEED, Summary};
 use simulator::search::explore::trial::{Outcome, Question};
 use std::ops::RangeInclusive;
 use std::panic::Location;
@@ -46,11 +44,10 @@ pub struct ExploreCheck {
 /// The results of all trials.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Statistics of all the trials: how often each property was violated, the data losses that Kafka's settings
-    /// permit, and the test coverage.
-    pub summary: Summary,
+    /// The totals of all trials.
+    pub summary: results::Summary,
     /// The trials that failed, each with a scenario that contains the steps that actually ran.
-    pub failing: Vec<released::Outcome>,
+    pub failing: Vec<FailedTrial>,
 }
 
 impl ExploreCheck {
@@ -122,7 +119,19 @@ impl ExploreCheck {
     }
 
     failure_files!();
-    failing!(known_flaws);
+
+    /// Runs the check, and panics with a report at the first failure, like an assertion.
+    ///
+    /// # Panics
+    /// If a run fails, or if the check's parameters are invalid.
+    #[track_caller]
+    pub fn check(&self) {
+        match self.until_a_failure() {
+            Ok(summary) if summary.failing > 0 => eprintln!("{}", known_flaws(&summary)),
+            Ok(_) => {}
+            Err(failed) => panic!("{failed}"),
+        }
+    }
 
     /// Runs trials until one fails. If none fails, returns the summary, which also counts the runs that hit known Kafka
     /// bugs.
@@ -130,8 +139,12 @@ impl ExploreCheck {
     /// # Errors
     /// Returns the first failing run, after its scenario was shrunk and written to a file. Also returns an error if a
     /// parameter that was set on this builder is invalid.
-    pub fn try_check(&self) -> Result<Summary, Failed> {
-        let (question, seeds) = self.asked().map_err(|problem| Failed::BadInput(Box::new(problem)))?;
+    pub fn try_check(&self) -> Result<results::Summary, Failed> {
+        self.until_a_failure().map(|summary| results::Summary::of(&summary))
+    }
+
+    fn until_a_failure(&self) -> Result<Summary, Failed> {
+        let (question, seeds) = self.asked().map_err(Failed::bad_input)?;
         let mut summary = Summary::default();
         let judge = |seed| match self.known_flaws_fail {
             true => question.trial(seed),
@@ -139,7 +152,7 @@ impl ExploreCheck {
         };
         let mut failed = None;
         self.each(&question, seeds, &judge, &mut |outcome| {
-            summary.take(&Convert::from_working(outcome.clone()));
+            summary.take(&outcome);
             if !outcome.is_only_known() {
                 failed = self.finding(&question, &summary, &outcome);
             }
@@ -152,18 +165,15 @@ impl ExploreCheck {
     ///
     /// # Errors
     /// If a parameter that was set on this builder is invalid.
-    pub fn run(&self) -> Result<Report, Problem> {
-        let (question, seeds) = self.asked()?;
-        let mut report = Report { summary: Summary::default(), failing: Vec::new() };
+    pub fn run(&self) -> Result<Report, problem::Problem> {
+        let (question, seeds) = self.asked().map_err(problem::Problem::of)?;
+        let (mut summary, mut failing) = (Summary::default(), Vec::new());
         self.each(&question, seeds, &|seed| question.trial(seed), &mut |outcome| {
-            let outcome = released::Outcome::from_working(outcome);
-            report.summary.take(&outcome);
-            if outcome.fails() {
-                report.failing.push(outcome);
-            }
+            summary.take(&outcome);
+            failing.extend(FailedTrial::of(outcome));
             true
         });
-        Ok(report)
+        Ok(Report { summary: results::Summary::of(&summary), failing })
     }
 
     /// Validates the parameters that the user set on this builder. Returns the parameters for generating the trials,
@@ -268,18 +278,16 @@ impl ExploreCheck {
 }
 
 /// Returns a one-line message that says how many trials failed only because of known Kafka bugs, and names those bugs.
-/// The message is printed when the user's test passes. Returns `None` if no run failed.
-fn known_flaws(summary: &Summary) -> Option<String> {
+/// The message is printed when the user's test passes.
+fn known_flaws(summary: &Summary) -> String {
     let all = summary.causes.iter().map(|(kafka_bug, kind)| {
         format!("{kafka_bug} (first seen in the run with seed {seed})", seed = kind.first)
     });
     let all: Vec<String> = all.collect();
-    (summary.failing > 0).then(|| {
-        format!(
-            "trial: {failed} of {total} trials fail only because of known Kafka bugs: {bugs}",
-            failed = summary.failing,
-            total = summary.trials,
-            bugs = all.join("; ")
-        )
-    })
+    format!(
+        "trial: {failed} of {total} trials fail only because of known Kafka bugs: {bugs}",
+        failed = summary.failing,
+        total = summary.trials,
+        bugs = all.join("; ")
+    )
 }

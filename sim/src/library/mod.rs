@@ -11,11 +11,10 @@
 //! - `try_check()` returns the failure as a [`Failed`] error.
 //! - `run()` continues after failures, and returns all results. [`ClusterCheck`] does not have it.
 //!
-//! [`aftermath`] handles a failure. It writes the scenario next to the test, shrinks it, and reports the command that
-//! reproduces it.
+//! After a failure, a check writes the scenario next to the test, shrinks it, and reports the command that reproduces it.
 //!
 //! The environment variable `TRIAL_SEED=7` runs only that seed, and `TRIAL_SEEDS=0..100` runs that range.
-//! `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` also work: see [`seeds`].
+//! `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` apply if neither is set.
 //!
 //! A check always reports the same failing run. Trials run in parallel on all processors, but are evaluated in seed
 //! order. Only the shrinking of a [`ClusterCheck`] is limited by time, unless the test gives a number of tries.
@@ -23,19 +22,22 @@
 //! With the feature `proptest`, the module `strategies` generates random scenarios as data, for testing your own
 //! properties.
 
-#[doc(hidden)]
-pub mod aftermath;
+mod aftermath;
 pub mod clients;
 mod cluster;
 mod executor;
 mod explore;
+pub(crate) mod modules;
+mod problem;
 #[cfg(feature = "cli")]
 mod program;
+mod results;
 mod scenario;
-#[doc(hidden)]
-pub mod seeds;
+mod scenario_file;
+pub(crate) mod seeds;
 #[cfg(feature = "proptest")]
 pub mod strategies;
+mod world;
 
 pub use aftermath::{Failed, Finding};
 pub use cluster::{Cluster, ClusterCheck, Node, Record, Replica, State};

@@ -1,8 +1,8 @@
 //! The builder with which a Rust test configures and runs a scenario file, and the types of its results.
 //! [`crate::scenario()`] returns this builder.
 
-use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing, failure_files};
-use super::seeds;
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failure_files};
+use super::{problem, results, seeds};
 use crate::scenarios::output::report;
 use crate::scenarios::text::parse;
 use kafka::era::Era;
@@ -40,7 +40,7 @@ pub struct ScenarioRun {
     /// result is as expected.
     pub differences: Vec<String>,
     /// The full result of running the scenario with one Kafka release and one seed.
-    pub result: RunResult,
+    pub result: results::RunResult,
 }
 
 impl ScenarioCheck {
@@ -91,7 +91,17 @@ impl ScenarioCheck {
     }
 
     failure_files!();
-    failing!(|_: &u64| None::<String>);
+
+    /// Runs the check, and panics with a report at the first failure, like an assertion.
+    ///
+    /// # Panics
+    /// If a run fails, or if the check's parameters are invalid.
+    #[track_caller]
+    pub fn check(&self) {
+        if let Err(failed) = self.try_check() {
+            panic!("{failed}");
+        }
+    }
 
     /// Runs the scenario with each selected Kafka release and seed, and stops at the first run with an unexpected
     /// result. If every result is as expected, returns the number of runs.
@@ -101,11 +111,11 @@ impl ScenarioCheck {
     /// returns an error if a parameter that was set on this builder is invalid.
     pub fn try_check(&self) -> Result<u64, Failed> {
         let mut finding = None;
-        let runs = self.each(&mut |validated, one| {
-            finding = (!one.differences.is_empty()).then(|| self.finding(validated, &one));
+        let runs = self.each(|validated, differences, result| {
+            finding = (!differences.is_empty()).then(|| self.finding(validated, &differences, result));
             finding.is_none()
         });
-        let runs = runs.map_err(|problem| Failed::BadInput(Box::new(problem)))?;
+        let runs = runs.map_err(Failed::bad_input)?;
         finding.map_or(Ok(runs), |finding| Err(Failed::Run(Box::new(finding))))
     }
 
@@ -114,16 +124,22 @@ impl ScenarioCheck {
     ///
     /// # Errors
     /// If the parameters that were given to this builder are invalid.
-    pub fn run(&self) -> Result<Vec<ScenarioRun>, Problem> {
+    pub fn run(&self) -> Result<Vec<ScenarioRun>, problem::Problem> {
         let mut runs = Vec::new();
-        self.each(&mut |_, one| {
-            runs.push(one);
+        self.each(|_, differences, result| {
+            runs.push(ScenarioRun { differences, result: results::RunResult::of(result) });
             true
-        })?;
+        })
+        .map_err(problem::Problem::of)?;
         Ok(runs)
     }
 
-    fn each(&self, take: &mut dyn FnMut(&ValidScenario, ScenarioRun) -> bool) -> Result<u64, Problem> {
+    /// Passes each run to `take`, with its differences from the expected result, until `take` returns false. Returns the
+    /// number of runs.
+    fn each(
+        &self,
+        mut take: impl FnMut(&ValidScenario, Vec<String>, &RunResult) -> bool,
+    ) -> Result<u64, Problem> {
         let asked = self.era.as_deref().map(eras::read).transpose();
         let asked = asked.map_err(|problem| self.aftermath.bad_input(problem))?;
         let validated = parse::read_with(&self.file, asked.as_ref(), &self.rules, &self.settings)
@@ -154,10 +170,7 @@ impl ScenarioCheck {
                     has_reported_damage = true;
                 }
                 runs += 1;
-                if !take(
-                    &validated,
-                    ScenarioRun { differences: self.differences(&validated, era, &result), result },
-                ) {
+                if !take(&validated, self.differences(&validated, era, &result), &result) {
                     return Ok(runs);
                 }
             }
@@ -185,8 +198,7 @@ impl ScenarioCheck {
         line
     }
 
-    fn finding(&self, validated: &ValidScenario, one: &ScenarioRun) -> Finding {
-        let ScenarioRun { differences, result } = one;
+    fn finding(&self, validated: &ValidScenario, differences: &[String], result: &RunResult) -> Finding {
         let (era, seed) = (&result.era, result.seed);
         let demanded = validated.verdict(era).filter(|_| !self.holds);
         let is_new = |failure: &&Failure| {

@@ -24,21 +24,22 @@
 //!
 //! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
-use crate::compat::scenario::file as released;
+use super::results::RunResult;
+use super::world::World;
+use super::{problem, scenario_file};
 use crate::search::shrink::{cluster, records, steps, waits};
 use kafka::era::Era;
 use proptest::arbitrary::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-use simulator::compat::convert::Convert;
 use simulator::scenarios::eras::Override;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, first_era, realise, seed_of};
+use simulator::scenarios::run::{first_era, realise, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::write::write;
 use simulator::search::explore::trial::{BUDGET, Question};
-use simulator::simulation::World;
+use simulator::simulation;
 use std::fmt;
 use std::panic::Location;
 
@@ -101,15 +102,13 @@ impl Strategy for Plans {
 /// A generated scenario that is valid and can be run.
 #[derive(Clone, PartialEq)]
 pub struct Plan {
-    scenario: Scenario,
-    /// The same scenario in the form that [`Plan::scenario`] returns.
-    released: released::Scenario,
+    scenario: scenario_file::Scenario,
 }
 
 /// Prints the generated scenario as the text of a scenario file.
 impl fmt::Debug for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "\n{}", write(&self.scenario))
+        write!(f, "\n{}", write(&self.scenario.whole()))
     }
 }
 
@@ -118,18 +117,18 @@ impl Plan {
     ///
     /// # Errors
     /// If the scenario is not valid.
-    pub fn of(scenario: released::Scenario) -> Result<Plan, Problem> {
-        Plan::new(scenario.into_working())
+    pub fn of(scenario: scenario_file::Scenario) -> Result<Plan, problem::Problem> {
+        Plan::new(scenario.whole()).map_err(problem::Problem::of)
     }
 
     fn new(scenario: Scenario) -> Result<Plan, Problem> {
         ValidScenario::of(scenario.clone(), "plan")?;
-        Ok(Plan { released: Convert::from_working(scenario.clone()), scenario })
+        Ok(Plan { scenario: scenario_file::Scenario::of(scenario) })
     }
 
     /// Returns the generated scenario: its cluster, settings and steps.
-    pub fn scenario(&self) -> &released::Scenario {
-        &self.released
+    pub fn scenario(&self) -> &scenario_file::Scenario {
+        &self.scenario
     }
 
     /// Returns the Kafka release of the generated scenario, including any overrides of that release's behaviour.
@@ -139,27 +138,25 @@ impl Plan {
 
     /// Runs the generated scenario to its end. A step that is impossible when its turn comes is skipped.
     pub fn run(&self) -> RunResult {
-        self.run_watched(&mut |_| true)
+        self.run_with(&mut |_| true)
     }
 
     /// Runs the generated scenario like [`Plan::run`], and calls the callback `onlooker` after every simulation event.
     /// The run stops when `onlooker` returns false.
     pub fn run_watched(&self, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
+        self.run_with(&mut |world| onlooker(&World::of(world)))
+    }
+
+    fn run_with(&self, onlooker: &mut dyn FnMut(&simulation::World) -> bool) -> RunResult {
         let validated = self.validated();
-        let mut observe = |world: &World| onlooker(world);
-        realise(
-            &validated,
-            first_era(&validated),
-            seed_of(&validated, None),
-            false,
-            BUDGET,
-            Some(&mut observe),
-        )
-        .0
+        let (era, seed) = (first_era(&validated), seed_of(&validated, None));
+        let mut observe = |world: &simulation::World| onlooker(world);
+        let (result, _) = realise(&validated, era, seed, false, BUDGET, Some(&mut observe));
+        RunResult::of(&result)
     }
 
     fn validated(&self) -> ValidScenario {
-        ValidScenario::of(self.scenario.clone(), "plan")
+        ValidScenario::of(self.scenario.whole(), "plan")
             .expect("a generated scenario is validated when it is created")
     }
 }
@@ -228,20 +225,21 @@ impl PlanTree {
     }
 
     fn fill(&mut self) {
-        self.left = PASSES[self.pass](&self.held.scenario);
+        self.left = PASSES[self.pass](&self.held.scenario.whole());
         self.left.reverse();
     }
 
     /// Selects the next smaller scenario to test, skipping invalid scenarios. Returns false if none is left.
     fn next(&mut self) -> bool {
         self.tried = None;
+        let held = self.held.scenario.whole();
         loop {
             while let Some(scenario) = self.left.pop() {
                 // Skip a candidate that has more steps than the smallest failing scenario found so far. If scenarios
                 // could grow, shrinking might never end.
-                let is_smaller = scenario.steps.len() <= self.held.scenario.steps.len();
+                let is_smaller = scenario.steps.len() <= held.steps.len();
                 if is_smaller
-                    && scenario != self.held.scenario
+                    && scenario != held
                     && let Ok(plan) = Plan::new(scenario)
                 {
                     self.tried = Some(plan);

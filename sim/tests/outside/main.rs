@@ -3,9 +3,8 @@
 //! tests supply Trial to the example in two ways:
 //!
 //! - As packaged crates, as a registry would serve them. This detects files that are missing from a package.
-//!   Simulations in the example must have the same run hashes as in this repository's build. The example from each
-//!   earlier Trial release must also pass, without changes to its source. This build is not optimized, which halves
-//!   its time, so the examples' longest searches are only compiled.
+//!   Simulations in the example must have the same run hashes as in this repository's build. This build is not
+//!   optimized, which halves its time, so the examples' longest searches are only compiled.
 //! - As a git URL. This uses the last commit of this repository, and runs all tests.
 //!
 //! These tests take minutes, because everything is compiled again. `.ci/long packages` runs the first.
@@ -19,13 +18,6 @@ const EXAMPLE: &str = "sim/examples/own-tests";
 /// The text in the example crate's `Cargo.toml` that gives the path of its `trial` dependency. The tests replace this
 /// text with the path of a packaged crate or with a git URL.
 const PATH: &str = "path = \"../..\"";
-
-/// The part of a dependency that switches off the feature `cli`.
-const WITHOUT_CLI: &str = "default-features = false";
-
-/// The git commits of Trial's releases (see `docs/promises.md`). The example crate from each commit must still build
-/// with the current Trial.
-const RELEASES: [&str; 6] = ["84ecf9e", "1d314af2", "a7dca66f", "ef072fcf", "2382022f", "6dc82344e"];
 
 /// How many random simulations are run to check that builds inside and outside the repository compute the same hashes.
 /// The count applies to each combination of Kafka release and `trial explore` profile, such as `elections`.
@@ -109,31 +101,15 @@ fn repository() -> &'static Path {
 /// Copies the example crate `own-tests` to a temporary directory outside the repository, and edits the copy's
 /// `Cargo.toml`.
 ///
-/// - `commit`: the git commit to copy from, or `None` for the working tree.
 /// - `from`: the new source of the `trial` dependency, such as `git = "..."`.
 /// - `more`: text to append to `Cargo.toml`.
-fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
+fn example(from: &str, more: &str) -> tempfile::TempDir {
     let outside = tempfile::tempdir().expect("a directory");
-    if let Some(commit) = commit {
-        let archive = outside.path().join("example.tar").display().to_string();
-        run("git", repository(), &["archive", "--output", &archive, &format!("{commit}:{EXAMPLE}")]);
-        run("tar", outside.path(), &["-xmf", &archive]);
-        // Give the earlier release's example crate the current `Cargo.lock`. With other dependency versions, Cargo
-        // would have to recompile the simulator.
-        let lock = repository().join(EXAMPLE).join("Cargo.lock");
-        std::fs::copy(lock, outside.path().join("Cargo.lock")).expect("the lock file is copied");
-    } else {
-        copy(&repository().join(EXAMPLE), outside.path());
-    }
+    copy(&repository().join(EXAMPLE), outside.path());
     let manifest = outside.path().join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest");
     assert!(text.contains(PATH), "the example depends on trial by its path");
-    // No example needs Trial's command line, which those of earlier releases do not switch off.
-    let mut from = from.to_owned();
-    if !text.contains(WITHOUT_CLI) {
-        from = format!("{from}, {WITHOUT_CLI}");
-    }
-    std::fs::write(&manifest, text.replace(PATH, &from) + more).expect("the manifest is written");
+    std::fs::write(&manifest, text.replace(PATH, from) + more).expect("the manifest is written");
     outside
 }
 
@@ -200,14 +176,7 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
     let from = format!("path = {:?}", trial.display().to_string());
     let unoptimized =
         |directory: &Path, arguments: &[&str]| cargo(directory, &[&UNOPTIMIZED[..], arguments].concat());
-    // The current example is built below, so a release that has the same code needs no build of its own.
-    let differs = |commit: &&str| {
-        !run("git", repository(), &["diff", "--name-only", commit, "--", EXAMPLE, ":!*.md"]).is_empty()
-    };
-    for commit in RELEASES.into_iter().filter(differs) {
-        unoptimized(example(Some(commit), &from, &patch).path(), &SHORT_TESTS);
-    }
-    let outside = example(None, &from, &patch);
+    let outside = example(&from, &patch);
     let cargo = |arguments: &[&str]| unoptimized(outside.path(), arguments);
     let messages = cargo(&["test", "--quiet", "--no-run", "--message-format", "json"]);
     let warning = messages.lines().find(|message| message.contains(r#""level":"warning""#));
@@ -243,6 +212,6 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
 #[test]
 #[ignore = "compiles everything once more"]
 fn the_example_passes_with_a_git_url() {
-    let outside = example(None, &format!("git = \"file://{}\"", repository().display()), "");
+    let outside = example(&format!("git = \"file://{}\"", repository().display()), "");
     cargo(outside.path(), &["test", "--quiet"]);
 }

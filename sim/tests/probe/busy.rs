@@ -5,8 +5,9 @@ use super::world;
 use kafka::command::Command;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
-use trial::kernel::entropy::mix;
-use trial::world::{MessageFate, MessageMatch, Side, Survives, World};
+use simulator::base::facts::{MessageFate, MessageMatch, Side, Survives};
+use simulator::engine::schedule::entropy::mix;
+use simulator::simulation::World;
 
 pub const NODES: u64 = 4;
 
@@ -60,7 +61,7 @@ pub fn interfere(world: &mut World, draw: u64) {
                 [(draw >> 32) as usize % 3];
             world.add_message_rule(matches, fate);
         }
-        12 => world.remove_message_rule(trial::world::MessageRuleId((draw >> 8) as u32 % 8)),
+        12 => world.remove_message_rule(simulator::base::facts::MessageRuleId((draw >> 8) as u32 % 8)),
         _ => world.step_clock(node(8), (draw >> 16) as i64 % 1000),
     }
 }

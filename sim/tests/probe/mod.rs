@@ -28,10 +28,10 @@ use kafka::messages::zookeeper::{WatchEvent, WatchKind};
 use kafka::messages::{Request, Response};
 use kafka::node::{Channel, ChannelEvent, Effect, Env, ExitReason, Input, Node, Purpose, ReplyTo};
 use kafka::time::{Micros, Time};
+use simulator::base::nodes::Process;
+use simulator::base::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
+use simulator::simulation::{RunOptions, World};
 use std::collections::VecDeque;
-use trial::world::nodes::Process;
-use trial::world::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
-use trial::world::{RunOptions, World};
 
 #[derive(Clone, Default)]
 pub struct Probe {

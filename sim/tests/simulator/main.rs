@@ -3,9 +3,7 @@
 
 mod base;
 mod checkers;
-mod compat;
 mod engine;
-mod files;
 mod observers;
 mod scenarios;
 mod search;

@@ -2,9 +2,9 @@
 
 use crate::file_formats::trial_in;
 use serde_json::{Value, json};
-use trial::scenario::parse::read_text;
-use trial::scenario::run::{RunResult, first_era, run};
-use trial::scenario::source::Source;
+use simulator::scenarios::run::{RunResult, first_era, run};
+use simulator::scenarios::source::Source;
+use trial::internal::parse::read_text;
 
 /// Returns a scenario in which a producer sends 60 records to two partitions during the steps.
 fn scenario(clients: &Value, steps: &Value) -> Value {

@@ -1,10 +1,10 @@
 //! Tests the cluster's fields `machines` and `application`, and how `--set` changes them.
 
 use serde_json::{Value, json};
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::{ValidScenario, validate_with};
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate_with};
+use trial::internal::parse::parse;
 
 /// Validates a scenario with two brokers and two group members. `fields` are further fields of its cluster, and
 /// `first` are its first steps.

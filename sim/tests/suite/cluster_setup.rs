@@ -1,11 +1,11 @@
 //! Tests that a simulated cluster is set up as its scenario file says, and as Kafka would set it up. Trial must print a
 //! `note:` message when it chooses a value for the user or ignores a part of the file.
 
-use trial::scenario::parse::parse;
-use trial::scenario::problem::Problem;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate_with};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate_with};
+use trial::internal::parse::parse;
 
 const WAIT: &str = r#"{ "run_for": "1s" }"#;
 
@@ -17,12 +17,12 @@ fn file(releases: &[&str], cluster: &str, steps: &str) -> String {
     )
 }
 
-fn checked(text: &str, set: &[(&str, &str)]) -> Result<Ready, Problem> {
+fn checked(text: &str, set: &[(&str, &str)]) -> Result<ValidScenario, Problem> {
     let set: Vec<_> = set.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
     validate_with(parse(Source::of("x.json", text))?, None, &[], &set)
 }
 
-fn ready(text: &str) -> Ready {
+fn ready(text: &str) -> ValidScenario {
     checked(text, &[]).unwrap_or_else(|problem| panic!("{}", problem.render(false)))
 }
 

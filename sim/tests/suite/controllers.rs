@@ -1,9 +1,9 @@
 //! Tests controller decisions that no scenario covers. Each case has a cluster and steps that assert the outcome.
 
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 /// A test case for the controller. The fields are a description, the Kafka releases to test, the cluster's JSON without
 /// its brokers, and the scenario steps as JSON.

@@ -9,8 +9,8 @@ use crate::probe::*;
 use kafka::command::Command;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
-use trial::kernel::host::host;
-use trial::world::World;
+use simulator::engine::kernel::host::host;
+use simulator::simulation::World;
 
 #[test]
 fn a_seed_always_gives_the_same_run() {
@@ -84,7 +84,7 @@ fn random_tie_breaking_changes_the_order_and_depends_on_the_seed() {
 fn random_tie_breaking_allows_both_orders_and_never_reorders_a_channel() {
     let mut first = [0; 2];
     for seed in 1..30 {
-        let network = trial::world::spec::NetworkSpec { jitter: Micros::ZERO, ..Default::default() };
+        let network = simulator::base::spec::NetworkSpec { jitter: Micros::ZERO, ..Default::default() };
         let mut world = world_with(3, seed, network);
         world.draw_ties();
         tell(&mut world, 0, "connect 2 data");

@@ -2,8 +2,9 @@
 
 use kafka::disk::{Disk, DiskError, Extent, HEADER_LENGTH};
 use kafka::time::Micros;
-use trial::disk::{Journal, SimDisk};
-use trial::world::{DiskFault, Survives};
+use simulator::base::facts::{DiskFault, Survives};
+use simulator::base::spec::Journal;
+use simulator::engine::disk::SimDisk;
 
 fn disk() -> SimDisk {
     let mut disk = SimDisk::new();

@@ -5,10 +5,11 @@ use kafka::disk::{Disk, DiskError, Extent, FileId, HEADER_LENGTH};
 use kafka::time::Time;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use simulator::base::facts::Survives;
+use simulator::base::spec::DiskSpec;
+use simulator::base::spec::Journal;
+use simulator::engine::disk::SimDisk;
 use std::collections::BTreeMap;
-use trial::disk::{Journal, SimDisk};
-use trial::world::Survives;
-use trial::world::spec::DiskSpec;
 
 #[derive(Clone, Debug)]
 enum Act {

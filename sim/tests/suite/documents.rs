@@ -193,7 +193,7 @@ fn the_counts_in_the_readme_are_true() {
     let readme = pages::read("README.md");
     let mut claims = vec![
         format!("about {} scenarios", nearest_hundred(scenarios)),
-        format!("and {} [checked properties]", trial::checkers::PROPERTIES.len()),
+        format!("and {} [checked properties]", simulator::observers::checkers::PROPERTIES.len()),
         format!("About {} [rules]", nearest_hundred(Rules::list().len())),
         format!("of the {} safety checks that Trial models", SafetyCheck::all().count()),
         format!("(docs/tour.md) of {lessons} lessons"),

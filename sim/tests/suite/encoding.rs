@@ -24,11 +24,11 @@ use kafka::messages::{Request, Response};
 use kafka::raft::OffsetAndEpoch;
 use kafka::time::{Micros, Timestamp};
 use kafka::zookeeper::znode::{PartitionState, ReplicaAssignment, ZnodeData};
+use simulator::engine::kernel::encoding;
+use simulator::engine::kernel::hash::RunningHash;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Arc;
-use trial::kernel::encoding;
-use trial::kernel::hash::RunningHash;
 
 /// Asserts that no two of the messages have the same hash.
 fn all_differ<T: Debug>(messages: &[T], encode: impl Fn(&mut RunningHash, &T)) {

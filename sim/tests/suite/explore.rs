@@ -7,26 +7,28 @@ use crate::{hints, size};
 use kafka::era::Era;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use simulator::scenarios::file::{Phases, Scenario};
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::{Fault, Step};
+use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::write::write;
+use simulator::search::explore::base_cluster::BaseCluster;
+use simulator::search::explore::budget::damaged;
+use simulator::search::explore::bursts::ends;
+use simulator::search::explore::faults::table::Family;
+use simulator::search::explore::heal::LIVENESS;
+use simulator::search::explore::plan;
+use simulator::search::explore::profile::Profile;
+use simulator::search::explore::search::Summary;
+use simulator::search::explore::search::twice;
+use simulator::search::explore::trial::Question;
 use std::collections::BTreeSet;
 use std::ops::Range;
-use trial::explore::budget::damaged;
-use trial::explore::bursts::ends;
-use trial::explore::found;
-use trial::explore::ground::Ground;
-use trial::explore::line;
-use trial::explore::parts::Search;
-use trial::explore::plan;
-use trial::explore::profile::{AnyProfile, Family, Profile};
-use trial::explore::search::{Summary, twice};
-use trial::explore::settle::LIVENESS;
-use trial::explore::trial::Question;
-use trial::scenario::file::{Phases, Scenario};
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::step::{Fault, Step};
-use trial::scenario::validate::{Ready, validate};
-use trial::scenario::write::write;
+use trial::internal::found;
+use trial::internal::line_reading;
+use trial::internal::parse::parse;
+use trial::internal::parts::SplitSearch;
 
 /// A sample of Kafka releases that covers most changes in release-dependent behaviour.
 const ERAS: [&str; 16] = [
@@ -35,21 +37,13 @@ const ERAS: [&str; 16] = [
 ];
 
 fn question(era: &str, profile: Profile) -> Question {
-    let era = Era::parse(era).expect("a Kafka release");
-    Question {
-        era,
-        rules: Vec::new(),
-        profile,
-        properties: Vec::new(),
-        ground: Ground::default(),
-        phases: Phases::Drawn,
-    }
+    Question::new(Era::parse(era).expect("a Kafka release"), profile)
 }
 
-/// Returns the profiles (presets of the random scenario generator) that work in every Kafka release: all except the
-/// KRaft quorum profile.
+/// Returns the general profiles that work with ZooKeeper.
 fn with_zookeeper() -> impl Iterator<Item = Profile> {
-    Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum)
+    use Profile::*;
+    [Elections, Durability, Network, Everything, Groups, Clients, Transactions].into_iter()
 }
 
 fn profiles() -> impl Strategy<Value = Profile> {
@@ -62,7 +56,7 @@ proptest! {
     #[test]
     fn plans_are_valid_in_every_era_and_survive_writing_and_parsing(
         seed in any::<u64>(), era in prop::sample::select(ERAS.to_vec()),
-        profile in prop::sample::select(Vec::from_iter(AnyProfile::all().filter(|profile| profile.base() != Profile::Quorum))),
+        profile in prop::sample::select(Vec::from_iter(Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum))),
     ) {
         // Skip the test case if it asks for random scenarios with transactions in a Kafka release that has no
         // transactions. Every other combination of release and generator profile is valid.
@@ -79,7 +73,7 @@ proptest! {
     #[test]
     fn no_plan_damages_more_machines_than_kafka_promises_to_survive(seed in any::<u64>(), profile in profiles()) {
         let drawn = question("3.9", profile).plan(seed).0.scenario;
-        let minimum = |settings: &trial::scenario::words::Table<trial::scenario::words::Setting>| {
+        let minimum = |settings: &simulator::scenarios::words::Table<simulator::scenarios::words::Setting>| {
             settings.get("min.insync.replicas").map_or(1, |value| value.0.parse().expect("a number"))
         };
         let of_workload = drawn.cluster.topics.0.iter().filter(|(name, _)| name == "t" || name == "u");
@@ -95,7 +89,7 @@ proptest! {
 #[test]
 fn the_plans_of_the_newest_release_are_valid_files() {
     let count = if crate::size::is_full() { 1000 } else { 2 };
-    for profile in AnyProfile::all() {
+    for profile in Profile::ALL.into_iter() {
         let question = Question::read("4.4", &[], profile.name(), &[]).unwrap();
         for seed in (2_000_014..).take(count) {
             let text = write(&question.plan(seed).0.scenario);
@@ -129,7 +123,7 @@ fn faults_stop_before_the_recovery_phase() {
     for seed in 0..300 {
         for profile in with_zookeeper() {
             let drawn = question("2.8.1", profile).plan(seed).0;
-            let (faults, end) = drawn.scenario.steps.split_at(drawn.settles_at);
+            let (faults, end) = drawn.scenario.steps.split_at(drawn.heals_at);
             let calms = |step: &Step| match step {
                 Step::SlowCpu(slow) => slow.factor == 1,
                 Step::Disk(disk) => matches!(disk.fault, Fault::Mended | Fault::Slow(1)),
@@ -194,8 +188,8 @@ fn generated_plans_have_their_recorded_hashes() {
     // A change of the generator makes users' replay lines and corpora, and the seeds stored in tests, useless. If that
     // is intended, record the new hashes. They are those of plans with `Phases::Fixed`.
     let hash = |profile, seed| {
-        let era = Era::parse("2.8.1").expect("a release");
-        let drawn = plan::draw(&era, &[], profile, seed).scenario;
+        let question = Question { is_simplified: true, ..question("2.8.1", profile) };
+        let drawn = plan::generate(&question, seed).0.scenario;
         plan::hash(&Scenario { phases: Phases::Fixed, ..drawn })
     };
     let hashes = with_zookeeper()
@@ -219,8 +213,8 @@ fn a_replay_line_whose_plan_is_no_longer_generated_is_rejected() {
         "era=2.8.1 profile=transactions seed=4 version=0.1.0 plan=9d25b281be151209",
         "era=4.4.0 profile=clients seed=10 version=0.1.0 plan=83531c6bf0cb425d",
     ] {
-        let asked = line::read(&[words.to_owned()]).expect("a valid replay line");
-        let generated = asked.plan_of_its_time().0.scenario;
+        let asked = line_reading::read(&[words.to_owned()]).expect("a valid replay line");
+        let generated = asked.generate().0.scenario;
         assert_eq!(generated, asked.question.plan(asked.seed).0.scenario);
         let said = asked.check_plan(plan::hash(&generated)).expect_err(words).to_string();
         assert!(
@@ -235,8 +229,8 @@ fn the_replay_line_in_the_manual_still_fails() {
     let page = include_str!("../../../docs/topics/searching.md");
     let printed =
         page.lines().find(|line| line.starts_with("trial replay ")).expect("the manual has a replay line");
-    let asked = line::read(&[printed.to_owned()]).expect("a line");
-    assert_eq!(asked.plan, Some(plan::hash(&asked.plan_of_its_time().0.scenario)));
+    let asked = line_reading::read(&[printed.to_owned()]).expect("a line");
+    assert_eq!(asked.plan, Some(plan::hash(&asked.generate().0.scenario)));
     assert!(
         asked.question.trial(asked.seed).fails(),
         "the trial passes; update the manual's example: {printed}"
@@ -270,7 +264,7 @@ fn a_failing_trial_replays_to_the_same_hash() {
             failing += 1;
             let text = write(&failure.scenario);
             let parsed = parse(Source::of("found.json", &text)).unwrap_or_else(|problem| panic!("{problem}"));
-            let ready: Ready =
+            let ready: ValidScenario =
                 validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
             let again = run(&ready, &ready.eras[0], seed, false).expect("every step was carried out");
             assert_eq!((again.hash, again.events), (outcome.hash, outcome.events), "{text}");
@@ -351,7 +345,7 @@ fn the_quorum_profile_disrupts_the_quorum_and_the_cluster_recovers() {
 #[test]
 fn every_liveness_property_exists() {
     for name in LIVENESS {
-        assert!(trial::checkers::PROPERTIES.iter().any(|info| info.name == name), "{name}");
+        assert!(simulator::observers::checkers::PROPERTIES.iter().any(|info| info.name == name), "{name}");
     }
 }
 
@@ -424,7 +418,7 @@ fn a_bug_that_no_release_fixes_is_attributed_by_its_counterfactual() {
     assert!(question.judged_trial(seed).is_only_known());
     let check = trial::explore("durability").era("3.9").from_seed(seed).trials(1).shrink(0);
     let passed = check.try_check().unwrap_or_else(|failed| panic!("{failed}"));
-    assert_eq!((passed.failing, passed.causes.len()), (1, 1));
+    assert_eq!(passed.failing, 1);
     let found = tempfile::tempdir().expect("a directory");
     let failed =
         check.fail_on_known_flaws().found(found.path()).try_check().expect_err("a known bug fails the check");
@@ -442,7 +436,8 @@ fn a_bug_that_a_later_release_fixes_does_not_count_as_known() {
 fn an_overridden_rule_is_reported_as_the_cause() {
     let mut question = question("3.9", Profile::Elections);
     question.rules = vec![("diverging-fetch".to_owned(), "counts-offset".to_owned())];
-    trial::scenario::eras::override_rules(&mut question.era, &question.rules).expect("there is such a rule");
+    simulator::scenarios::eras::override_rules(&mut question.era, &question.rules)
+        .expect("there is such a rule");
     let causes = |seed: u64| attributed(&question, seed..seed + 1);
     let is_named = |seed: &u64| causes(*seed).iter().any(|(_, text)| text.contains("diverging-fetch"));
     assert!(hints::find_one("explore overridden rule", 0..400, is_named).is_some());
@@ -613,9 +608,9 @@ fn the_log_profile_is_kept_in_replay_lines_and_parts() {
     let start = "trial replay era=2.8.2 profile=log seed=7 rule=truncation=to-epoch-end";
     assert!(printed.starts_with(&format!("{start} version=")), "{printed}");
     assert_eq!(question.line_in_short(7), start);
-    let asked = line::read(&[printed]).expect("a printed line is valid");
-    assert_eq!(asked.plan_of_its_time().0.scenario, drawn.scenario);
-    let of_part = Search::of(&question, 1, None, None, 2).question().expect("the search is valid");
+    let asked = line_reading::read(&[printed]).expect("a printed line is valid");
+    assert_eq!(asked.generate().0.scenario, drawn.scenario);
+    let of_part = SplitSearch::of(&question, 1, None, None, 2).question().expect("the search is valid");
     assert_eq!(of_part.plan(7).0.scenario, drawn.scenario);
     assert!(Question::read("2.8", &[("profile".to_owned(), "log".to_owned())], "everything", &[]).is_err());
 }
@@ -639,13 +634,13 @@ fn log_plans_damage_fewer_machines_than_min_insync_replicas_and_use_every_fault_
 
 #[test]
 fn some_plans_of_everything_have_retention_unless_they_are_for_the_bug_catalogue() {
-    let count = |phases| {
-        let question = Question { phases, ..question("2.8", Profile::Everything) };
+    let count = |is_simplified| {
+        let question = Question { is_simplified, ..question("2.8", Profile::Everything) };
         let plans = (0..160).map(|seed| question.plan(seed).0.scenario);
         plans.filter(|plan| plan.cluster.settings.get("log.retention.check.interval.ms").is_some()).count()
     };
-    assert!((10..=30).contains(&count(Phases::Drawn)));
-    assert_eq!(count(Phases::Fixed), 0);
+    assert!((10..=30).contains(&count(false)));
+    assert_eq!(count(true), 0);
 }
 
 #[test]
@@ -655,8 +650,9 @@ fn the_log_profile_compacts_the_topic_of_a_cluster_file() {
     let text = r#"{ "title": "A table", "steps": [], "verdicts": { "3.9": "holds" }, "cluster": {
         "brokers": 3, "topics": { "table": { "replication-factor": 3, "cleanup.policy": "compact" } } } }"#;
     std::fs::write(&file, text).expect("the directory is writable");
-    let read =
-        |profile: &str| line::read(&[format!("era=3.9 profile={profile} seed=1 cluster={}", file.display())]);
+    let read = |profile: &str| {
+        line_reading::read(&[format!("era=3.9 profile={profile} seed=1 cluster={}", file.display())])
+    };
     assert!(read("everything").unwrap_err().to_string().contains("only the profile `log`"));
     let outcome = read("log").expect("the profile accepts compacted topics").question.trial(1);
     assert!(outcome.records.1 > 0 && outcome.coverage.notes.contains_key("Compacted"));
@@ -664,8 +660,8 @@ fn the_log_profile_compacts_the_topic_of_a_cluster_file() {
 
 #[test]
 fn a_segment_size_from_the_user_replaces_the_generated_one() {
-    let asked =
-        line::read(&["era=3.9 profile=log seed=1 set=segment.bytes=5000".to_owned()]).expect("a line");
+    let asked = line_reading::read(&["era=3.9 profile=log seed=1 set=segment.bytes=5000".to_owned()])
+        .expect("a line");
     for (name, spec) in &asked.question.plan(1).0.scenario.cluster.topics.0 {
         assert!(spec.settings.get("internal.segment.bytes").is_none(), "{name}");
     }

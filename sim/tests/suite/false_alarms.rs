@@ -6,10 +6,10 @@
 //! - records and offsets that compaction, expiry or a power failure has removed,
 //! - records that a change of leader has removed, as the settings allow.
 
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 /// Runs a scenario in each release listed in its `verdicts`, and returns the violated properties. Panics if a step or
 /// an expectation fails.

@@ -4,14 +4,14 @@
 mod short_files;
 
 use serde_json::Value;
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::run::{first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::words::Span;
+use simulator::scenarios::write::write;
 use std::path::Path;
 use std::process::Command;
-use trial::scenario::file::Scenario;
-use trial::scenario::parse::{parse, read_text};
-use trial::scenario::run::{first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::words::Span;
-use trial::scenario::write::write;
+use trial::internal::parse::{parse, read_text};
 
 /// Runs `trial` in a folder. Returns the exit code, standard output and standard error.
 pub fn trial_in(folder: &Path, arguments: &[&str]) -> (i32, String, String) {

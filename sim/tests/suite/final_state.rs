@@ -1,10 +1,10 @@
 //! Tests the properties that say what must be done at the end of a run. A held request keeps it from being done.
 
 use serde_json::{Value, json};
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 /// Asserts that a property is violated if the steps run while `held` is held, and kept if it is released afterwards.
 fn needs_release(property: &str, held: &Value, steps: &[Value]) {

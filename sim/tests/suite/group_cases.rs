@@ -126,9 +126,9 @@ fn no_checker_reports_a_legal_run_of_a_group() {
     let files = crate::json_files::with_extension(&folder, "json");
     assert!(!files.is_empty());
     for file in files {
-        let ready = trial::scenario::parse::read(&file, None, &[]).expect("the plan is valid");
+        let ready = trial::internal::parse::read(&file, None, &[]).expect("the plan is valid");
         let seed = ready.scenario().seed.unwrap_or(0);
-        let result = trial::scenario::run::run(&ready, &ready.eras[0], seed, false);
+        let result = simulator::scenarios::run::run(&ready, &ready.eras[0], seed, false);
         let violated = result.unwrap_or_else(|_| panic!("the run is aborted")).verdict.violates;
         assert!(violated.is_empty(), "{}: {violated:?}", file.display());
     }

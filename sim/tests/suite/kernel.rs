@@ -4,8 +4,9 @@ use crate::probe::*;
 use kafka::command::Command;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time, Timestamp};
-use trial::world::nodes::Status;
-use trial::world::{DiskFault, Survives, World};
+use simulator::base::facts::{DiskFault, Survives};
+use simulator::base::nodes::Status;
+use simulator::simulation::World;
 
 const ONE: NodeId = NodeId(1);
 

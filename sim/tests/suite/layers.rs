@@ -75,7 +75,6 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["search/causes"],
     &["search/explore"],
     &["search"],
-    &["compat"],
     &["lib"],
 ];
 
@@ -105,8 +104,8 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["harness/run", "harness/serve"],
     &["harness"],
     &["cli"],
-    &["compat"],
     &["library"],
+    &["internal"],
     &["lib", "main"],
 ];
 
@@ -187,8 +186,8 @@ fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
         let is_re_export = |line: &&str| directory == "src" && line.starts_with("pub use crate::compat::");
         let code: Vec<&str> = without_tests(&text).lines().filter(|line| !is_re_export(line)).collect();
         for path in named(&code.join("\n")) {
-            // A path that is in no layer is a re-export at the crate's root, such as a released module of `compat`.
-            let layer = layer_of(&path).or(layer_of("compat").filter(|_| !path.starts_with("testing")));
+            // A path that is in no layer is a re-export at the crate's root.
+            let layer = layer_of(&path).or(layer_of("lib").filter(|_| !path.starts_with("testing")));
             if layer.is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));
             }
@@ -291,7 +290,7 @@ fn modules(directory: &str) -> BTreeMap<String, String> {
     for (name, text) in files(directory, "rs") {
         let module = name[directory.len() + 1..].trim_end_matches(".rs").trim_end_matches("/mod");
         let top = module.split('/').next().expect("a path has a first part");
-        if !name.contains("tests") && !["compat", "library", "lib", "main"].contains(&top) {
+        if !name.contains("tests") && !["library", "lib", "main"].contains(&top) {
             sources.insert(module.to_owned(), text);
         }
     }

@@ -1,11 +1,11 @@
 //! Tests this crate as a library in a user's tests: what a check (such as `trial::explore`) reports, which files it
 //! writes, and which input it rejects.
 
+use simulator::scenarios::run::{first_era, run, seed_of};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use trial::internal::parse;
 use trial::library::{ExploreCheck, Failed};
-use trial::scenario::parse;
-use trial::scenario::run::{first_era, run, seed_of};
 
 fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name)
@@ -35,9 +35,10 @@ fn a_failing_check_reports_its_replay_line_story_and_files() {
     let ready = parse::read(&finding.files[0], None, &[]).expect("a scenario");
     let again = run(&ready, first_era(&ready), seed_of(&ready, None), false).expect("the run starts");
     assert_eq!(again.hash, finding.hash, "the file must reproduce the trial");
-    let shrunk = finding.shrunk.expect("the scenario was shrunk");
-    assert!(shrunk.scenario.steps.len() < finding.scenario.steps.len());
-    parse::read(&finding.files[1], None, &[]).expect("the shrunk file is a scenario");
+    let shrunk = parse::read(&finding.files[1], None, &[]).expect("the shrunk file is a scenario");
+    assert!(shrunk.scenario().steps.len() < ready.scenario().steps.len());
+    let text = std::fs::read_to_string(&finding.files[0]).expect("the file can be read");
+    assert_eq!(finding.scenario, serde_json::from_str(&text).expect("serde reads a scenario"));
 }
 
 #[test]
@@ -149,50 +150,31 @@ fn a_check_with_other_settings_still_fails_on_an_unmet_condition() {
     assert!(failed.to_string().contains("m1"), "{failed}");
 }
 
-/// The import paths of Trial's first release. They must still resolve, even if the items have moved.
-#[expect(unused_imports, reason = "the test only checks that these paths resolve")]
-mod first_release_paths {
-    use kafka::broker::control::Control;
-    use kafka::broker::fetcher_manager::FetcherManager;
-    use kafka::broker::leader::LeaderState;
-    use kafka::broker::metadata_cache::MetadataCache;
-    use kafka::broker::replica_manager::ReplicaManager;
-    use kafka::broker::view::ReplicaView;
-    use kafka::rules::high_watermark::HighWatermark;
-    use kafka::rules::planted::Planted;
-    use kafka::rules::truncation::{Truncation, begin};
-    use trial::checkers::audit::Audit;
-    use trial::checkers::full::Full;
-    use trial::checkers::history::History;
-    use trial::trace::recorder::{Entry, Line};
-}
-
-/// Programs that were written against an earlier module layout of the crates still compile.
 #[test]
-fn moved_items_keep_their_old_paths() {
-    use trial::checkers::{Handed, LifeEvent, Observed};
-    use trial::disk::{Journal, write_back::EXPIRES_AFTER};
-    use trial::explore::trial::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
-    use trial::shrink::{Alone, Crew, edit::mentions};
-    use trial::trace::fact::MessageEvent;
-    use trial::trace::recorder::Fact;
-    use trial::world::spec::DiskSpec;
-    use trial::world::{DiskFault, EventId, MessageFate, MessageMatch, Side, Survives};
+fn results_have_the_types_that_the_documentation_names() {
+    use trial::checkers::Violation;
+    use trial::kafka::{broker::Broker, era::Era, ids::NodeId, time::Time};
+    use trial::scenario::file::Verdict;
+    use trial::scenario::problem::Problem;
+    use trial::scenario::run::{RunResult, Unmet};
+    use trial::world::{World, nodes::Nodes};
 
-    fn is_watched(observed: &Observed<'_>) -> bool {
-        observed.event > EventId(0) && observed.lives.iter().any(|(_, how)| *how == LifeEvent::Started)
-    }
-    let _: fn(&Observed<'_>) -> bool = is_watched;
-    let _: fn(&kafka::command::Command) -> Option<Handed> = Handed::by;
-    assert!(matches!(Fact::Life(LifeEvent::Ended, None), Fact::Life(LifeEvent::Ended, _)));
-    assert_ne!(MessageEvent::Sent, MessageEvent::Lost);
-    let any = MessageMatch { api: None, side: Side::Request, from: None, to: None, count: None };
-    assert!(any.count.is_none() && MessageFate::Hold != MessageFate::Drop);
-    assert!(DiskFault::Wipe != DiskFault::WrittenBack && Survives::Nothing != Survives::TornTail);
-    let disk = DiskSpec::default();
-    assert_eq!((disk.journal, disk.written_back), (Journal::InOrder, Some(EXPIRES_AFTER)));
-    assert_eq!((NEVER_ENDS, UNDECLARED_LOSS, BUDGET.events), ("never-ends", "undeclared-loss", 400_000));
-    assert_eq!(Alone.first(9, &|number| (number > 3).then_some(number)), Some((4, 4)));
-    let kill = trial::scenario::step::Step::Kill(trial::scenario::words::Role::Controller);
-    assert!(!mentions(&kill, &|name| name == "broker-1"));
+    let check = trial::scenario(scenario("truncation/high-watermark.json")).era("0.10.2");
+    let result: RunResult = check.run().expect("the file is valid").remove(0).result;
+    let (verdict, violation): (&Verdict, &Violation) = (&result.verdict, &result.violations[0]);
+    assert_eq!(result.era, Era::parse("0.10.2").expect("a release"));
+    assert_eq!(verdict.violates[0], violation.property);
+    assert!(Time(0) < violation.at && violation.at <= result.ended);
+    assert_eq!(result.unmet, None::<Unmet>);
+
+    let world: &World = &result.world;
+    let nodes: &Nodes = &world.nodes;
+    assert_eq!((world.now(), world.events()), (result.ended, result.events));
+    let is_controller = |(_, broker): &(NodeId, &Broker)| broker.controller_epoch().is_some();
+    let controllers: Vec<&str> =
+        nodes.brokers().filter(is_controller).map(|(node, _)| nodes.name(node)).collect();
+    assert!(matches!(controllers[..], [name] if name.starts_with("broker-")), "{controllers:?}");
+
+    let problem: Problem = trial::explore("everythin").run().expect_err("there is no such profile");
+    assert!(problem.render(false).contains(&problem.what) && problem.render(false).contains("did you mean"));
 }

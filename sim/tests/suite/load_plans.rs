@@ -1,8 +1,8 @@
 //! Tests the random overload scenarios that `trial explore --profile load` generates.
 
+use simulator::scenarios::step::Step;
+use simulator::search::explore::trial::Question;
 use std::collections::{BTreeMap, BTreeSet};
-use trial::explore::trial::Question;
-use trial::scenario::step::{AddedStep, Step};
 
 fn question(era: &str) -> Question {
     Question::read(era, &[], "load", &[]).expect("every release has the profile")
@@ -12,14 +12,14 @@ fn question(era: &str) -> Question {
 fn note_limits(steps: &[Step], is_set: &mut BTreeMap<String, bool>) {
     for step in steps {
         match (step.added(), step.bare()) {
-            (Some(AddedStep::Machines(machines)), _) => {
+            (Some(Step::Machines(machines)), _) => {
                 is_set.insert("machines".to_owned(), machines.of.is_some() || machines.cores != Some(8));
             }
-            (Some(AddedStep::SetQuota(set)), _) => {
+            (Some(Step::SetQuota(set)), _) => {
                 let (name, value) = &set.settings.0[0];
                 is_set.insert(format!("{name} {:?}", set.client_id), value.is_some());
             }
-            (Some(AddedStep::Throttle(throttle)), _) => {
+            (Some(Step::Throttle(throttle)), _) => {
                 for (partition, _) in throttle.reassign.iter().flat_map(|table| &table.0) {
                     let (topic, _) = partition.rsplit_once('-').expect("a partition has a number");
                     is_set.insert(format!("throttle {topic}"), true);
@@ -45,7 +45,7 @@ fn the_final_phase_removes_every_limit_that_a_plan_has_set() {
     let (question, mut seen) = (question("4.4"), BTreeSet::new());
     for seed in 0..200 {
         let drawn = question.plan(seed).0;
-        let (faults, end) = drawn.scenario.steps.split_at(drawn.settles_at);
+        let (faults, end) = drawn.scenario.steps.split_at(drawn.heals_at);
         let mut is_set = BTreeMap::new();
         note_limits(faults, &mut is_set);
         // Removing a limit may fail while faults are active, so the final recovery phase must remove the limit again.

@@ -13,9 +13,10 @@ use kafka::log::compression::CompressionType;
 use kafka::log::log_manager::{LOG_DIRECTORY, LogManager};
 use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::time::{Time, Timestamp};
+use simulator::base::facts::{DiskFault, Survives};
+use simulator::base::spec::Journal;
+use simulator::engine::disk::SimDisk;
 use std::collections::BTreeMap;
-use trial::disk::{Journal, SimDisk};
-use trial::world::{DiskFault, Survives};
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 

@@ -14,7 +14,7 @@ use kafka::log::recovery::{Known, Recovery};
 use kafka::log::{checkpoint, inspect, message_set, producer_state, records};
 use kafka::time::{Micros, Time, Timestamp};
 use serde_json::Value;
-use trial::disk::SimDisk;
+use simulator::engine::disk::SimDisk;
 
 fn partition(case: &str) -> TopicPartition {
     TopicPartition::new(case, 0)

@@ -8,9 +8,9 @@ use kafka::log::log_manager::{LOG_DIRECTORY, LogManager, OpenError, Opened};
 use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::log::partition_metadata::TopicId;
 use kafka::time::Time;
+use simulator::base::facts::{DiskFault, Survives};
+use simulator::engine::disk::SimDisk;
 use std::collections::BTreeMap;
-use trial::disk::SimDisk;
-use trial::world::{DiskFault, Survives};
 
 fn open(release: &str, disk: &mut SimDisk) -> Result<Opened, OpenError> {
     LogManager::open(LOG_DIRECTORY, BrokerId(1), &era(release), &config(), disk, Time::ZERO)

@@ -9,7 +9,7 @@ use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::log::records::LOG_APPEND_TIME;
 use kafka::log::recovery::Known;
 use kafka::time::{Micros, Time, Timestamp};
-use trial::disk::SimDisk;
+use simulator::engine::disk::SimDisk;
 
 const END: Offset = Offset(i64::MAX);
 
@@ -354,7 +354,7 @@ fn a_roll_flushes_the_previous_segment() {
         append(&mut log, batch(3, &format!("m{number}"), 1000), 0, &mut disk);
     }
     assert_eq!(log.recovery_point(), Offset(6));
-    disk.power_loss(trial::world::Survives::Nothing, &mut || 0);
+    disk.power_loss(simulator::base::facts::Survives::Nothing, &mut || 0);
     let known = Known { clean: false, recovery_point: Offset(6), start_offset: Offset(0) };
     let opened =
         PartitionLog::open(LOG_DIRECTORY, orders(), &config(), rules("3.0.2"), known, Time::ZERO, &mut disk);

@@ -12,8 +12,9 @@ use kafka::log::recovery::{Known, Recovery};
 use kafka::time::{Time, Timestamp};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use trial::disk::{Journal, SimDisk};
-use trial::world::{DiskFault, Survives};
+use simulator::base::facts::{DiskFault, Survives};
+use simulator::base::spec::Journal;
+use simulator::engine::disk::SimDisk;
 
 const UNCLEAN: Known = Known { clean: false, recovery_point: Offset(0), start_offset: Offset(0) };
 

@@ -15,7 +15,7 @@ use kafka::log::transaction_index;
 use kafka::messages::fetch::AbortedTransaction;
 use kafka::time::{Time, Timestamp};
 use kafka::transaction::records::{TransactionLogValue, read_key, write_key};
-use trial::disk::SimDisk;
+use simulator::engine::disk::SimDisk;
 
 const CLEAN: Known = Known { clean: true, recovery_point: Offset::ZERO, start_offset: Offset::ZERO };
 const UNCLEAN: Known = Known { clean: false, ..CLEAN };

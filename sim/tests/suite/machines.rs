@@ -5,10 +5,10 @@ mod faults;
 mod shutdowns;
 
 use serde_json::{Value, json};
-use trial::scenario::parse::parse;
-use trial::scenario::run::{RunResult, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{ValidScenario, validate};
+use simulator::scenarios::run::{RunResult, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
 
 /// Validates a scenario with two brokers. Returns the rendered error if it is invalid.
 fn validated(release: &str, settings: &Value, steps: &[Value]) -> Result<ValidScenario, String> {

@@ -1,12 +1,12 @@
 //! Tests clients from before 0.11 with brokers from 0.11 on, and the reverse. Records are converted between message
 //! formats (KIP-98), and the property checkers and the run's printed timeline must still identify each record.
 
-use trial::scenario::parse::parse;
-use trial::scenario::report::story;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
-use trial::trace::Zoom;
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
+use trial::internal::report::story;
 
 /// Scenario steps that send single and multiple records, start a consumer in the middle of a batch, and cause a
 /// failover.
@@ -28,7 +28,7 @@ const STEPS: &str = r#"
     { "run_until": { "read": { "value": "m5", "by": "consumer-2" } } }
 "#;
 
-fn ready(brokers: &str, clients: &str, topic: &str) -> Ready {
+fn ready(brokers: &str, clients: &str, topic: &str) -> ValidScenario {
     // Brokers before 0.11 have no producer ids, so a producer that is idempotent by default cannot send to them.
     let told = (brokers, clients) == ("0.10.2.2", "3.9.2");
     let idempotence = if told { r#", "enable.idempotence": false"# } else { "" };

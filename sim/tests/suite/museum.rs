@@ -6,24 +6,25 @@
 
 use crate::pages;
 use kafka::era::{Era, RELEASES, Release};
+use simulator::scenarios::run::run;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::causes::change::value_of;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output};
-use trial::museum::book::{Book, Mutation};
-use trial::museum::flaws::{FLAWS, Flaw, Mender};
-use trial::museum::planted::{found_by, mutations};
-use trial::museum::table::Museum;
-use trial::museum::wing::Wing;
-use trial::scenario::parse;
-use trial::scenario::run::run;
-use trial::scenario::validate::Ready;
-use trial::why::change::value_of;
+use trial::internal::museum::BugCategory;
+use trial::internal::museum::Museum;
+use trial::internal::museum::found_by;
+use trial::internal::museum::mutations;
+use trial::internal::museum::{FLAWS, FixedBy, Flaw};
+use trial::internal::museum::{Mutation, ResultsFile};
+use trial::internal::parse;
 
 fn scenarios() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios")
 }
 
-fn ready(scenario: &str) -> Ready {
+fn ready(scenario: &str) -> ValidScenario {
     let path = scenarios().join(format!("{scenario}.json"));
     parse::read(&path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"))
 }
@@ -40,14 +41,14 @@ fn every_listed_bug_is_shown_by_its_scenario() {
         };
         assert!(breaks(with), "{} holds in {with}", flaw.scenario);
         assert!(without.is_none_or(|without| !breaks(without)), "{} breaks in {without:?}", flaw.scenario);
-        let Mender::Rule(rule, value) = flaw.mended_by else { continue };
+        let FixedBy::Rule(rule, value) = flaw.mended_by else { continue };
         assert!(!value_of(rule, value).ranges.is_empty(), "{rule}={value} was never released");
     }
 }
 
 #[test]
 fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
-    let newest = *Wing::Replication.rungs().last().expect("there are releases");
+    let newest = *BugCategory::Replication.rungs().last().expect("there are releases");
     assert!(mutations().len() > 10);
     let catches = (0..150).filter_map(|trial| found_by(newest, "acked-at-once", trial));
     let (line, fails_by) =
@@ -57,8 +58,8 @@ fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
     assert!((0..40).all(|trial| found_by(newest, "none", trial).is_none()));
 }
 
-fn book() -> Book {
-    Book::read(&pages::root().join("museum.json")).unwrap_or_else(|problem| panic!("{problem}"))
+fn book() -> ResultsFile {
+    ResultsFile::read(&pages::root().join("museum.json")).unwrap_or_else(|problem| panic!("{problem}"))
 }
 
 /// Reads a table of tab-separated values in `tools/`, without its header.
@@ -69,7 +70,7 @@ fn rows_of(file: &str) -> Vec<Vec<String>> {
 
 /// Returns the first release after `searched` without the bug, or else which clusters are free of it.
 fn fixed_in(flaw: &Flaw, searched: Release) -> String {
-    let Mender::Rule(rule, value) = flaw.mended_by else { return flaw.end().to_string() };
+    let FixedBy::Rule(rule, value) = flaw.mended_by else { return flaw.end().to_string() };
     let has_fix = |release: &&Release| release.is_in(value_of(rule, value).ranges);
     assert!(!has_fix(&&searched), "{} is fixed in {searched}", flaw.scenario);
     let mut later = RELEASES.iter().skip_while(|release| **release != searched);
@@ -186,7 +187,7 @@ fn museum(arguments: &[&str], file: &Path) -> Output {
 /// to zero, so that two such files can be compared.
 fn timeless(file: &Path) -> String {
     let text = std::fs::read_to_string(file).expect("the file was written");
-    let mut book = Book::parse(&text).unwrap_or_else(|what| panic!("{what}\n{text}"));
+    let mut book = ResultsFile::parse(&text).unwrap_or_else(|what| panic!("{what}\n{text}"));
     book.rungs.iter_mut().flat_map(|rung| &mut rung.micros).for_each(|micros| *micros = 0);
     book.text()
 }
@@ -224,7 +225,7 @@ fn a_continued_run_gives_the_same_results_as_a_single_run() {
     assert_eq!(std::fs::read_to_string(&once).expect("the file exists"), before);
     // Make the results file of `trial museum` look as if another simulator version wrote it, by overwriting the
     // fingerprint in the file. The command must then report the results as stale.
-    let book = Book::parse(&before).expect("the text is a results file");
+    let book = ResultsFile::parse(&before).expect("the text is a results file");
     let stale = before.replace(&book.rungs[0].fingerprint, "0123456789abcdef");
     std::fs::write(&once, stale).expect("the file can be written");
     assert!(String::from_utf8_lossy(&museum(&["--all"], &once).stdout).contains("* stale"));
@@ -254,7 +255,7 @@ fn a_continued_run_gives_the_same_results_as_a_single_run() {
     );
     // Add a saved result in which 100 random runs missed a bug that was deliberately added to the simulated Kafka.
     // `trial museum` must still exit with code 0. It must complain about that result only when run with `--planted`.
-    let mut book = Book::parse(&timeless(&once)).expect("the text is a results file");
+    let mut book = ResultsFile::parse(&timeless(&once)).expect("the text is a results file");
     book.planted.push(Mutation {
         mutation: "found-by-nothing".to_owned(),
         era: "3.9.2".to_owned(),

@@ -6,13 +6,13 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use regex::Regex;
 use serde_json::Value;
+use simulator::scenarios::file;
+use simulator::scenarios::run::{Budget, first_era, run_within};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, Mutex};
-use trial::scenario::file;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{Budget, first_era, run_within};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use trial::internal::parse::parse;
 
 /// Limits the events, simulated time and memory of a mutated scenario, which could otherwise run for very long.
 const BUDGET: Budget =

@@ -5,8 +5,9 @@ use crate::probe::*;
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
-use trial::world::spec::NetworkSpec;
-use trial::world::{MessageFate, MessageMatch, Side, Survives, World};
+use simulator::base::facts::{MessageFate, MessageMatch, Side, Survives};
+use simulator::base::spec::NetworkSpec;
+use simulator::simulation::World;
 
 /// Returns a simulation in which node 1 has an open connection (channel `data`) to node 2.
 fn connected(seed: u64) -> World {

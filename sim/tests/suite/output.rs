@@ -184,8 +184,8 @@ fn a_misspelt_range_of_releases_gets_a_suggestion() {
 fn counting_one_release_again_keeps_the_counts_of_the_others() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("m.json");
-    let mut book = trial::museum::book::Book::default();
-    let wing = trial::museum::wing::Wing::Replication;
+    let mut book = trial::internal::museum::ResultsFile::default();
+    let wing = trial::internal::museum::BugCategory::Replication;
     let no_rung = wing.releases().into_iter().find(|release| wing.rung_of(*release) != Some(*release));
     let no_rung = no_rung.expect("some release changes no rule");
     book.continued(wing, no_rung, "stale").0.trials = 7;
@@ -195,6 +195,6 @@ fn counting_one_release_again_keeps_the_counts_of_the_others() {
         &words("museum --wing replication --era 3.9 --trials 1 --anew --file m.json"),
     );
     assert_eq!(code, 0, "{errors}");
-    let book = trial::museum::book::Book::read(&file).expect("the results file can be read");
+    let book = trial::internal::museum::ResultsFile::read(&file).expect("the results file can be read");
     assert_eq!(book.rung(wing, no_rung).map(|rung| rung.trials), Some(7));
 }

@@ -4,17 +4,19 @@
 use crate::file_formats::trial_in;
 use kafka::rules::{Rules, plain_name};
 use serde_json::Value;
+use simulator::scenarios::eras::read_override;
+use simulator::scenarios::file::Verdict;
+use simulator::scenarios::run::{first_era, run, seed_of};
+use simulator::scenarios::source::Source;
 use simulator::scenarios::syntax::ordered::Ordered;
+use simulator::scenarios::validate::ValidScenario;
+use simulator::scenarios::write::write;
+use simulator::search::explore::plan;
 use std::path::Path;
-use trial::explore::{line, plan};
-use trial::scenario::eras::read_override;
-use trial::scenario::file::{Verdict, schema};
-use trial::scenario::parse::read_text;
-use trial::scenario::reference::verbs;
-use trial::scenario::run::{first_era, run, seed_of};
-use trial::scenario::source::Source;
-use trial::scenario::validate::Ready;
-use trial::scenario::write::write;
+use trial::internal::line_reading;
+use trial::internal::parse::read_text;
+use trial::internal::reference::verbs;
+use trial::internal::schema::schema;
 
 /// A scenario that uses the original name of every keyword that has a plain-English alias.
 const ORIGINAL: &str = r#"{
@@ -41,7 +43,7 @@ const ORIGINAL: &str = r#"{
     { "init": "producer-1" },
     { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
     { "expect": { "not": { "not": { "told": { "by": "producer-1", "call": "init" } } } } },
-    { "when": { "told": { "by": "producer-1", "call": "init" }, "do": [{ "say": "Ready." }] } },
+    { "when": { "told": { "by": "producer-1", "call": "init" }, "do": [{ "say": "ValidScenario." }] } },
     { "run_until": { "owns": { "by": "consumer-1", "count": 1 } } },
     { "pause_reading": { "by": "consumer-1", "of": ["orders-0"] } },
     { "run_for": "1s" },
@@ -80,7 +82,7 @@ fn all_plain() -> String {
     REPLACEMENTS.iter().fold(ORIGINAL.to_owned(), |text, (original, plain)| text.replace(original, plain))
 }
 
-fn ready(text: &str) -> Ready {
+fn ready(text: &str) -> ValidScenario {
     read_text(Source::of("x.json", text), None, &[], &[])
         .unwrap_or_else(|problem| panic!("{problem}\n{text}"))
 }
@@ -155,7 +157,7 @@ fn a_plain_rule_name_works_in_files_options_replay_lines_and_the_library() {
         let with_name = |name: &str| {
             let text = ORIGINAL.replace(r#""joined-when": "assigned""#, &format!(r#""{name}": "{value}""#));
             let replay = format!("era=2.8.0 profile=elections seed=1 rule={name}={value}");
-            let (drawn, _) = line::read(&[replay]).expect("the replay line is valid").plan_of_its_time();
+            let (drawn, _) = line_reading::read(&[replay]).expect("the replay line is valid").generate();
             let runs = trial::scenario(&path).era("2.8").rule(name, value).run().expect("the rule exists");
             let option = read_override(&format!("{name}={value}"));
             (outcome(&text), option, plan::hash(&drawn.scenario), runs[0].result.hash)

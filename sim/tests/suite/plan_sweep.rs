@@ -8,22 +8,23 @@ use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use serde_json::Value;
+use simulator::scenarios::cluster::ClientSpec;
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::validate;
+use simulator::scenarios::write::write;
 use simulator::search::explore::faults::table::FaultKind;
 use simulator::search::explore::late_apis;
+use simulator::search::explore::profile::Profile;
+use simulator::search::explore::trial::Question;
+use simulator::search::explore::trial::realise_to_its_end;
 use std::collections::BTreeSet;
-use trial::explore::line;
-use trial::explore::profile::AnyProfile;
-use trial::explore::trial::{Question, realise_to_its_end};
-use trial::museum::book::Book;
-use trial::museum::work::Place;
-use trial::scenario::cluster::ClientSpec;
-use trial::scenario::file::Scenario;
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::step::Step;
-use trial::scenario::validate::validate;
-use trial::scenario::write::write;
+use trial::internal::line_reading;
+use trial::internal::museum::Place;
+use trial::internal::museum::ResultsFile;
+use trial::internal::parse::parse;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
 const NOT_DRAWN: [(&str, &str); 46] = [
@@ -125,7 +126,8 @@ fn note_plan(plan: &Scenario, used: &mut BTreeSet<String>) {
 
 #[test]
 fn plans_use_every_verb_and_every_client_option() {
-    let read = |era| AnyProfile::all().map(move |profile| Question::read(era, &[], profile.name(), &[]));
+    let read =
+        |era| Profile::ALL.into_iter().map(move |profile| Question::read(era, &[], profile.name(), &[]));
     let questions: Vec<Question> = ["2.8", "4.4"].into_iter().flat_map(read).flatten().collect();
     let excused: BTreeSet<String> = NOT_DRAWN.iter().map(|(what, _)| (*what).to_owned()).collect();
     let mut unused = everything();
@@ -197,8 +199,9 @@ fn a_hanging_group_leader_blocks_its_group_only_without_the_sync_timeout() {
 /// Then writes the scenario in its file format, and runs that text as `trial run` does. Both runs must have the same
 /// hash.
 fn replay(words: &str) {
-    let asked = line::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
-    let (_, plan) = asked.plan_of_its_time();
+    let asked =
+        line_reading::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
+    let (_, plan) = asked.generate();
     let (explored, realised) = realise_to_its_end(&plan, asked.seed, &mut || (), &mut |_| true);
     if explored.unmet.is_some() {
         // Do not compare the run hashes, because the resource limits of `trial explore` stopped this run early. A run
@@ -229,7 +232,7 @@ fn a_plan_with_a_refused_admin_command_replays_to_the_same_hash() {
 
 #[test]
 fn one_line_for_each_bug_of_the_museum_replays_to_the_same_hash() {
-    let (book, mut causes, mut lines) = (Book::carried(), BTreeSet::new(), BTreeSet::new());
+    let (book, mut causes, mut lines) = (ResultsFile::carried(), BTreeSet::new(), BTreeSet::new());
     for rung in &book.rungs {
         for found in rung.found.iter().filter(|found| causes.insert(&found.cause)) {
             let mut places = found.first.iter().enumerate().flat_map(|(profile, bases)| {

@@ -5,7 +5,8 @@
 //! These tests cover the bugs that are found quickly. `trial museum --planted --trials N` searches for all of them.
 
 use crate::hints;
-use trial::museum::planted::{found_by, mutations};
+use trial::internal::museum::found_by;
+use trial::internal::museum::mutations;
 
 /// The maximum number of random runs in which to find each bug that is deliberately added to the simulated Kafka. The
 /// runs use each profile of the scenario generator in turn.
@@ -120,7 +121,7 @@ fn each_planted_group_bug_violates_its_property() {
         ("snapshot-pruned", "share-stored-state"),
         ("locks-never-expire", "share-progress"),
     ] {
-        let release = trial::museum::planted::wing_of(mistake).newest();
+        let release = trial::internal::museum::category_of(mistake).newest();
         let is_found =
             |trial: &u64| found_by(release, mistake, *trial).is_some_and(|(_, by)| by.contains(&property));
         let found =

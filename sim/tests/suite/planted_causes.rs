@@ -5,7 +5,7 @@
 
 use crate::hints;
 use simulator::search::causes::case::Case;
-use trial::internal::{Planted, PlantedTrial, found_by, mutations};
+use trial::internal::museum::{Planted, PlantedTrial, found_by, mutations};
 
 const TRIALS: u64 = 400;
 

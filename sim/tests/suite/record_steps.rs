@@ -4,12 +4,12 @@
 use kafka::ids::TopicPartition;
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::records::Record;
-use trial::scenario::parse::parse;
-use trial::scenario::problem::Problem;
-use trial::scenario::run::{RunResult, first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::step::Step;
-use trial::scenario::validate::{ValidScenario, validate};
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
 
 fn scenario(steps: &str) -> Result<ValidScenario, Problem> {
     let text = format!(

@@ -3,12 +3,12 @@
 
 use crate::pages;
 use serde_json::Value;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use std::path::PathBuf;
-use trial::scenario::file::schema;
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use trial::internal::parse::parse;
+use trial::internal::schema::schema;
 
 const TEST: &str = "suite page";
 
@@ -311,7 +311,7 @@ fn the_page_of_keys_matches_the_schema() {
 
 #[test]
 fn the_limits_page_matches_the_code() {
-    let text = format!("{LIMITS_INTRODUCTION}\n{}\n", trial::limits::table().trim_end());
+    let text = format!("{LIMITS_INTRODUCTION}\n{}\n", simulator::scenarios::limits::table().trim_end());
     pages::whole("docs/reference/limits.md", &text, TEST).unwrap_or_else(|why| panic!("{why}"));
 }
 

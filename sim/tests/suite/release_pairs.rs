@@ -8,10 +8,11 @@
 
 use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::Rules;
+use simulator::scenarios::eras::Override;
+use simulator::search::explore::trial::Question;
 use std::collections::BTreeMap;
-use trial::explore::trial::Question;
-use trial::scenario::eras::Override;
-use trial::upgrade::{Upgrade, json, stories, text};
+use trial::internal::upgrade::Upgrade;
+use trial::internal::upgrade::{json, stories, text};
 
 /// Returns the last patch release of each Kafka release line.
 fn lines() -> Vec<Release> {

@@ -8,13 +8,13 @@
 
 use kafka::era::{Era, RELEASES};
 use serde_json::{Value, json};
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use std::collections::BTreeSet;
-use trial::scenario::parse::parse;
-use trial::scenario::report::story;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::trace::Zoom;
+use trial::internal::parse::parse;
+use trial::internal::report::story;
 
 /// Runs the scenario steps in each Kafka release, and asserts that all steps are reached and no correctness property is
 /// violated. Returns the printed timeline of the last run.

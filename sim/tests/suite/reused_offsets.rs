@@ -1,9 +1,9 @@
 //! Tests the checks of records that a new leader writes at offsets which another replica has deleted.
 
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 const CUT: &str = r#"{ "cut": { "from": "broker-0", "to": ["zookeeper", "broker-1", "producer-2"] } }"#;
 const HEAL: &str = r#"{ "heal": { "from": "broker-0", "to": ["zookeeper", "broker-1", "producer-2"] } }"#;

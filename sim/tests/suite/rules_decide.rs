@@ -7,12 +7,12 @@
 use crate::{hints, json_files, pages};
 use kafka::era::Era;
 use kafka::rules::{RuleInfo, Rules, Subject, is_minor, quorum};
+use simulator::scenarios::run::run;
+use simulator::scenarios::validate::ValidScenario;
 use std::fmt;
 use std::path::Path;
 use std::sync::{LazyLock, OnceLock};
-use trial::scenario::parse;
-use trial::scenario::run::run;
-use trial::scenario::validate::Ready;
+use trial::internal::parse;
 
 const NO_GROUP: &str =
     "no group scenario depends on it; `assignors` compares all values with Kafka's own assignments";
@@ -415,7 +415,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
 struct Candidate {
     /// The path below `scenarios/`, without the extension.
     name: String,
-    ready: Ready,
+    ready: ValidScenario,
     /// The hash of the scenario's run in each of its releases, once it is known.
     hashes: Vec<OnceLock<Option<u64>>>,
 }

@@ -7,15 +7,15 @@
 use crate::{json_files, pages};
 use kafka::era::Era;
 use kafka::safety::{CheckSet, SafetyCheck};
+use simulator::scenarios::run::run;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use simulator::search::explore::coverage::Coverage;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use trial::scenario::parse::parse;
-use trial::scenario::run::run;
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use trial::internal::parse::parse;
 
 const NEWEST: &str = "4.4";
 const CASES: &str = "sim/tests/suite/safety_cases";

@@ -10,11 +10,11 @@ use kafka::config::{ConfigKind, Definition, Reconfiguration, default_of, has_an_
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use serde_json::{Value, json};
+use simulator::scenarios::run::{RunResult, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use std::collections::BTreeMap;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{RunResult, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
+use trial::internal::parse::parse;
 
 /// The Kafka releases to try with ZooKeeper and with KRaft. Each setting is tested in the first listed release that has
 /// the setting.

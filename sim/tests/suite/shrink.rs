@@ -3,30 +3,33 @@
 
 use crate::noise::noisy;
 use crate::size;
+use simulator::scenarios::run::compare::differences;
+use simulator::scenarios::run::{Going, Keep, go, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::write::write;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::executor::Alone;
+use simulator::search::causes::failure::Failure;
+use simulator::search::causes::fixing_changes::{Cause, FixingChanges};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use trial::museum::flaws::key_of;
-use trial::scenario::compare::differences;
-use trial::scenario::parse::{self, parse};
-use trial::scenario::run::{Going, Keep, go, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
-use trial::scenario::write::write;
-use trial::shrink::{Alone, Order, Shrunk, diagnose, shrink};
-use trial::why::case::Case;
-use trial::why::cure::{Cause, Cure};
-use trial::why::failure::Failure;
+use trial::internal::museum::key_of;
+use trial::internal::parse;
+use trial::internal::parse::parse;
+use trial::internal::shrink::{Order, Shrunk};
+use trial::internal::shrink::{diagnose, shrink};
 
 fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name)
 }
 
-fn ready(name: &str, release: &str) -> Ready {
+fn ready(name: &str, release: &str) -> ValidScenario {
     let era = kafka::era::Era::parse(release).expect("a release");
     parse::read(&file(name), Some(&era), &[]).expect("the scenario is valid")
 }
 
-fn read(text: &str) -> Ready {
+fn read(text: &str) -> ValidScenario {
     let ready = parse(Source::of("scenario.json", text)).and_then(|parsed| validate(parsed, None, &[]));
     ready.unwrap_or_else(|problem| panic!("{problem}"))
 }
@@ -59,7 +62,7 @@ const FLAWS: &[(&str, &str, &str)] = &[
 fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
     for (name, release, fix) in FLAWS {
         let (_, reason, _) = diagnose(&case(name, release), None).expect("the run fails");
-        let causes = reason.cure().map(Cure::causes).unwrap_or_default();
+        let causes = reason.cure().map(FixingChanges::causes).unwrap_or_default();
         assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*fix], "{name}: {reason}");
     }
     // The next scenario fails in Kafka 0.10.2 because of an unclean leader election, which 0.11.0.0 disabled by
@@ -68,7 +71,7 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
     let unclean = case("election/unclean.json", "0.10.2");
     let (failure, reason, _) = diagnose(&unclean, None).expect("the run fails");
     assert_eq!(failure.name(), "unclean-election");
-    let causes = reason.cure().map(Cure::causes).unwrap_or_default();
+    let causes = reason.cure().map(FixingChanges::causes).unwrap_or_default();
     assert!(
         matches!(&causes[..], [Cause::Release(release)] if release.to_string() == "0.11.0.0"),
         "{reason}"
@@ -237,7 +240,8 @@ fn the_command_and_the_library_shrink_to_the_same_file() {
     );
     let written = std::fs::read_to_string(&place).expect("the file is written");
     let library = order(&case("isr/admitted-below-epoch-start.json", "2.0.0"), tries);
-    let parsed = trial::scenario::parse::parse(trial::scenario::source::Source::of("small.json", &written));
+    let parsed =
+        trial::internal::parse::parse(simulator::scenarios::source::Source::of("small.json", &written));
     assert_eq!(write(&parsed.expect("the file is a scenario").scenario), write(&library.scenario));
     assert!(written.contains("allow_no_effect") && !written.contains("may_miss"), "{written}");
     let run = trial(&["run", &place]);

@@ -1,11 +1,11 @@
 //! Compares consumers on a link of 8,000 bytes per second with measurements of real consumers: how many records arrive
 //! in 25 s, and when the first one arrives. A fetch that is larger than bandwidth times timeout never completes.
 
+use simulator::scenarios::run::{run, run_measured};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
 use std::path::Path;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{run, run_measured};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
+use trial::internal::parse::parse;
 
 /// One measurement of a real Kafka consumer on a slow link. The fields are:
 ///
@@ -32,7 +32,7 @@ const STANDS_STILL: &[Measured] = &[
 
 /// Builds a scenario in which a consumer reads from offset `start` over a slow link. The scenario ends with the steps
 /// `then`.
-fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: &str) -> Ready {
+fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: &str) -> ValidScenario {
     let timeout = timeout.map_or(String::new(), |timeout| format!(r#", "request.timeout.ms": {timeout}"#));
     let line = release.rsplit_once('.').expect("a patch release").0;
     let text = format!(
@@ -60,7 +60,7 @@ fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: 
 }}"#
     );
     let parsed = parse(Source::of("slow.json", &text)).unwrap_or_else(|problem| panic!("{problem}"));
-    let asked = trial::scenario::eras::read(release).expect("a release");
+    let asked = simulator::scenarios::eras::read(release).expect("a release");
     validate(parsed, Some(&asked), &[]).unwrap_or_else(|problem| panic!("{problem}"))
 }
 

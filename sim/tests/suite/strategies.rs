@@ -5,15 +5,20 @@
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use trial::scenario::parse::parse;
-use trial::scenario::source::Source;
-use trial::scenario::step::Step;
-use trial::scenario::validate::validate;
+use simulator::scenarios::source::Source;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 use trial::strategies::{Plan, plans};
 
 fn runner() -> TestRunner {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     TestRunner::new_with_rng(Config { failure_persistence: None, ..Config::default() }, rng)
+}
+
+fn steps(plan: &Plan) -> Vec<Step> {
+    let text = serde_json::to_string(plan.scenario()).expect("serde writes a scenario");
+    parse(Source::of("plan.json", &text)).expect("a scenario").scenario.steps.clone()
 }
 
 /// Shrinks a randomly generated scenario as proptest does. Returns every scenario that was tried, followed by the
@@ -37,7 +42,7 @@ fn shrink(mut tree: impl ValueTree<Value = Plan>, fails: impl Fn(&Plan) -> bool)
 
 #[test]
 fn a_plan_shrinks_to_the_step_that_the_predicate_needs() {
-    let kills = |plan: &Plan| plan.scenario().steps.iter().any(|step| matches!(step, Step::Kill(_)));
+    let kills = |plan: &Plan| steps(plan).iter().any(|step| matches!(step, Step::Kill(_)));
     let mut runner = runner();
     let strategy = plans("elections").era("2.8");
     let tree = (0..100).map(|_| strategy.new_tree(&mut runner).expect("a plan"));
@@ -48,12 +53,17 @@ fn a_plan_shrinks_to_the_step_that_the_predicate_needs() {
         let text = format!("{plan:?}");
         let parsed =
             parse(Source::of("plan.json", &text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
-        assert_eq!(&*parsed.scenario, plan.scenario(), "the debug output must parse to the same plan");
+        let read = serde_json::from_str(&text).expect("serde reads a scenario");
+        assert_eq!(
+            plan,
+            &Plan::of(read).expect("a valid plan"),
+            "the debug output must parse to the same plan"
+        );
         assert!(validate(parsed, None, &[]).is_ok(), "{text}");
     }
     let last = seen.last().expect("shrinking yields a value");
-    assert!(kills(last) && last.scenario().steps.len() == 1, "{last:?}");
-    assert!(before.scenario().steps.len() > 10);
+    assert!(kills(last) && steps(last).len() == 1, "{last:?}");
+    assert!(steps(&before).len() > 10);
     assert!(format!("{last:?}").len() < format!("{before:?}").len() / 2, "{last:?}");
 }
 
@@ -67,7 +77,7 @@ fn a_plan_shrinks_to_the_steps_that_its_run_needs() {
     let tree = strategy.new_tree(&mut runner).expect("a plan");
     let seen = shrink(tree, acked);
     let last = seen.last().expect("shrinking yields a value");
-    assert!(acked(last) && last.scenario().steps.len() <= 3, "{last:?}");
+    assert!(acked(last) && steps(last).len() <= 3, "{last:?}");
 }
 
 #[test]

@@ -2,12 +2,12 @@
 //! start-up and shutdown.
 
 use serde_json::{Value, json};
-use trial::scenario::parse::parse;
-use trial::scenario::report::story;
-use trial::scenario::run::{first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::trace::Zoom;
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::run::{first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
+use trial::internal::report::story;
 
 const RELEASES: [&str; 2] = ["2.8", "4.4"];
 

@@ -3,13 +3,13 @@
 
 use kafka::ids::{Topic, TopicPartition};
 use serde_json::{Value, json};
-use trial::scenario::parse::parse;
-use trial::scenario::problem::Problem;
-use trial::scenario::report::story;
-use trial::scenario::run::{RunResult, first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{ValidScenario, validate};
-use trial::trace::Zoom;
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::{RunResult, first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
+use trial::internal::report::story;
 
 const RELEASES: [&str; 3] = ["0.10.2", "2.8", "4.4"];
 const LEADER_RATE: &str = "leader.replication.throttled.rate";

@@ -89,27 +89,6 @@ fn every_part_is_listed_in_the_architecture() {
     nothing(missing, "not listed in ARCHITECTURE.md");
 }
 
-/// An optimized package compiles each function that is neither generic nor `#[inline]`, even if nothing calls it.
-#[test]
-fn the_optimized_package_leaves_its_released_wrappers_to_their_callers() {
-    let mut found = Vec::new();
-    let mut functions = 0;
-    for (name, text) in files("sim/simulator/src/compat", "rs") {
-        let lines: Vec<&str> = without_tests(&text).lines().map(str::trim).collect();
-        for (number, line) in lines.iter().enumerate() {
-            if line.starts_with("pub fn ") {
-                functions += 1;
-                let mut attributes = lines[..number].iter().rev().take_while(|it| !matches!(**it, "" | "}"));
-                if !attributes.any(|line| *line == "#[inline]") {
-                    found.push(format!("{name}:{}", number + 1));
-                }
-            }
-        }
-    }
-    assert!(functions > 20, "too few functions were found");
-    nothing(found, "without `#[inline]`");
-}
-
 #[test]
 fn every_file_has_a_module_header() {
     let silent = sources().into_iter().filter(|(_, text)| !text.starts_with("//! "));
@@ -184,22 +163,6 @@ fn no_file_contains_a_machine_path() {
         }
     }
     nothing(found, "machine-specific paths");
-}
-
-#[test]
-fn only_compat_stores_a_value_in_a_field_of_another_meaning() {
-    // Such values are marked with a leading zero byte, as in `"\0null"`.
-    let marked = regex::Regex::new(r#""\\0[a-z{]|= '\\0'"#).expect("the pattern is valid");
-    let mut found = Vec::new();
-    for (name, text) in product_sources() {
-        if !name.contains("tests") && marked.is_match(without_tests(&text)) {
-            found.push(name);
-        }
-    }
-    let (inside, outside): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|name| name.contains("src/compat/"));
-    assert!(!inside.is_empty(), "the check finds the stored values in compat");
-    nothing(outside, "stores a marked value outside compat");
 }
 
 #[test]
@@ -382,11 +345,12 @@ fn the_core_has_no_io_and_only_allowed_dependencies() {
         dependencies.lines().filter_map(|line| line.split(['=', '.']).next()).map(str::trim).collect();
     for name in names.into_iter().filter(|name| !name.is_empty() && !name.starts_with('#')) {
         let allowed = [
+            "base64",
             "bytes",
             "rand_chacha",
             "rand_core",
             "crc32c",
-            "imbl",
+            "crc32fast",
             "flate2",
             "lz4_flex",
             "regex-lite",

@@ -2,9 +2,9 @@
 //! change the result of a run.
 
 use serde_json::{Value, json};
+use simulator::scenarios::run::{RunResult, run};
+use simulator::scenarios::validate::ValidScenario;
 use std::process::Command;
-use trial::scenario::run::{RunResult, run};
-use trial::scenario::validate::Ready;
 
 #[test]
 fn timings_count_the_events_of_the_same_run() {
@@ -49,8 +49,8 @@ fn lost_in_sends_of(records: u64) -> RunResult {
         ],
         "verdicts": { "3.9": "holds" }
     });
-    let ready =
-        Ready::of(serde_json::from_value(scenario).expect("a scenario"), "lost").expect("the scenario runs");
+    let ready = ValidScenario::of(serde_json::from_value(scenario).expect("a scenario"), "lost")
+        .expect("the scenario runs");
     run(&ready, &ready.eras[0], 0, false).expect("the run starts")
 }
 

@@ -13,16 +13,16 @@ use crate::random::Random;
 use crate::{json_files, size};
 use kafka::time::Micros;
 use serde_json::{Value, json};
+use simulator::observers::trace::Zoom;
+use simulator::scenarios::run::{Budget, first_era, run_regardless_within, run_within};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::panic::catch_unwind;
 use std::path::Path;
-use trial::scenario::parse::parse;
-use trial::scenario::report::{story, story_so_far};
-use trial::scenario::run::{Budget, first_era, run_regardless_within, run_within};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::trace::Zoom;
+use trial::internal::parse::parse;
+use trial::internal::report::{story, story_so_far};
 
 /// The default random seeds. The test makes one randomly changed copy of a scenario file per seed. Set the environment
 /// variable `TRIAL_VARIANTS` to use another range.

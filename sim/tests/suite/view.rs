@@ -6,18 +6,20 @@
 use kafka::broker::view::Role;
 use kafka::ids::NodeId;
 use serde_json::{Value, json};
+use simulator::base::nodes::Status;
+use simulator::scenarios::run::seed_of;
+use simulator::scenarios::run::{RunResult, first_era, run, run_kept};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::simulation::World;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
-use trial::recording::compare::play_kept;
-use trial::recording::file::Recording;
-use trial::scenario::run::{RunResult, first_era, run, run_kept};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
-use trial::scenario::{parse, run::seed_of};
-use trial::view::{Picture, mermaid, page, perfetto, trace};
-use trial::world::World;
-use trial::world::nodes::Status;
+use trial::internal::parse;
+use trial::internal::recording::Recording;
+use trial::internal::recording::play_kept;
+use trial::internal::view::ViewModel;
+use trial::internal::view::{mermaid, page, perfetto, trace};
 
 /// The scenarios whose traces are tested. They cover elections, groups, power losses, quorums and reassignments.
 const STORIES: [&str; 7] = [
@@ -30,12 +32,12 @@ const STORIES: [&str; 7] = [
     "quorum/dynamic-voter-loses-its-disk",
 ];
 
-pub(super) fn story(name: &str) -> Ready {
+pub(super) fn story(name: &str) -> ValidScenario {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios").join(name).with_extension("json");
     parse::read(&path, None, &[]).expect("a valid scenario")
 }
 
-pub(super) fn seen(ready: &Ready, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
+pub(super) fn seen(ready: &ValidScenario, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
     run_kept(ready, first_era(ready), seed_of(ready, None), Some(onlooker)).expect("the scenario runs")
 }
 
@@ -153,7 +155,7 @@ fn a_trace_matches_the_world_at_sampled_events() {
             true
         };
         let result = seen(&ready, &mut look);
-        let trace = trace::trace(&Picture::of_run(&ready, &result));
+        let trace = trace::trace(&ViewModel::from_run(&ready, &result));
         let first = trace["first_event"].as_u64().expect("a number");
         for (event, was) in &moments {
             let told = as_told(&trace, event - first);
@@ -177,7 +179,7 @@ fn a_trace_matches_the_world_at_sampled_events() {
 fn a_message_that_was_held_arrives_later() {
     let ready = story("replication/high-watermark-and-leo");
     let result = seen(&ready, &mut |_| true);
-    let trace = trace::trace(&Picture::of_run(&ready, &result));
+    let trace = trace::trace(&ViewModel::from_run(&ready, &result));
     let held = |message: &&Value| message[5].as_u64().is_some_and(|marks| marks & 2 > 0);
     let messages = trace["messages"].as_array().expect("a list");
     let held: Vec<&Value> = messages.iter().filter(held).collect();
@@ -196,7 +198,7 @@ fn recording_a_run_does_not_change_its_hash() {
 fn causes_of_a_violation_are_lines_of_the_story() {
     let ready = story(STORIES[0]);
     let result = seen(&ready, &mut |_| true);
-    let trace = trace::trace(&Picture::of_run(&ready, &result));
+    let trace = trace::trace(&ViewModel::from_run(&ready, &result));
     let story = trace["story"].as_array().expect("a list");
     let why = &trace["why"][0];
     let told: Vec<&str> = why["story"]
@@ -227,7 +229,7 @@ fn user_text_is_escaped_on_the_page() {
     let parsed = parse::parse(Source::of("<b>.json", &scenario.to_string())).expect("a valid scenario");
     let ready = validate(parsed, None, &[]).expect("the scenario runs");
     let result = run_kept(&ready, first_era(&ready), 0, None).expect("the scenario runs");
-    let picture = Picture::of_run(&ready, &result);
+    let picture = ViewModel::from_run(&ready, &result);
     let page = page::page(&trace::trace(&picture));
     assert!(page.len() < 1_000_000, "{} bytes", page.len());
     assert_eq!(page.matches("</script").count(), 2, "the script, and the data");
@@ -271,7 +273,7 @@ fn a_recording_is_shown_as_the_simulator_replays_it() {
         .expect("a recording");
     let recording = Recording::read(file).expect("a valid recording");
     let played = play_kept(&recording).expect("the recording can be replayed");
-    let trace = trace::trace(&Picture::of_recording(&recording, &played));
+    let trace = trace::trace(&ViewModel::of_recording(&recording, &played));
     let steps = trace["story"].as_array().expect("a list").iter().filter(|line| line["kind"] == "step");
     assert_eq!(steps.count(), recording.steps.len());
     assert!(trace["messages"].as_array().is_some_and(|messages| messages.len() > 100));

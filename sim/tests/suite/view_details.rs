@@ -3,12 +3,13 @@
 use super::view::{after, seen, story};
 use kafka::ids::NodeId;
 use serde_json::{Value, json};
-use trial::view::{ViewModel, trace};
-use trial::world::World;
+use simulator::simulation::World;
+use trial::internal::view::ViewModel;
+use trial::internal::view::trace;
 
 fn trace_of(name: &str) -> Value {
     let ready = story(name);
-    trace::trace(&ViewModel::of_run(&ready, &seen(&ready, &mut |_| true)))
+    trace::trace(&ViewModel::from_run(&ready, &seen(&ready, &mut |_| true)))
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -51,13 +52,13 @@ fn a_metric_that_is_not_sampled_is_exact_after_every_event() {
             }
             true
         });
-        let model = ViewModel::of_run(&ready, &result);
+        let model = ViewModel::from_run(&ready, &result);
         let sampled: std::collections::BTreeSet<String> =
             serde_json::from_value(trace::trace(&model)["sampled_metrics"].take()).unwrap();
         values.retain(|(_, (_, metric), _): &(_, (NodeId, &str), _)| !sampled.contains(*metric));
         assert!(values.len() > 1000, "{name}");
         for (event, key, value) in values {
-            let recorded = model.moments.metrics[&key].at(trial::world::EventId(event));
+            let recorded = model.moments.metrics[&key].at(simulator::base::facts::EventId(event));
             assert_eq!(recorded, Some(&value), "{name}, event {event}: {key:?}");
         }
     }

@@ -5,7 +5,6 @@ use crate::folder::Folder;
 use crate::{pages, size};
 use kafka::era::Era;
 use serde_json::{Value, json};
-use simulator::compat::convert::Convert;
 use simulator::observers::waits::{CauseKind, Wait};
 use simulator::scenarios::builtin;
 use simulator::scenarios::run::{first_era, seed_of};
@@ -17,7 +16,8 @@ use simulator::search::causes::harm::Harm;
 use simulator::search::causes::longest_waits;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
-use trial::internal::{in_order, summary};
+use trial::internal::in_order;
+use trial::internal::report::summary;
 
 /// For each cause that has a setting: a story or a scenario with a wait, and a value that must shorten the part.
 const CASES: &str = "sim/tests/suite/wait_cases.json";
@@ -86,12 +86,8 @@ fn the_waits_of_the_stories_have_causes() {
     let stories = Vec::from_iter(size::sample(builtin::scenarios(), 23));
     assert_explained(stories.len(), |index| {
         let (name, text) = stories[index];
-        let ready = validate(
-            trial::scenario::parse::parse(Source::of(name, text)).into_working().unwrap(),
-            None,
-            &[],
-        )
-        .unwrap();
+        let ready =
+            validate(trial::internal::parse::parse(Source::of(name, text)).unwrap(), None, &[]).unwrap();
         waited(name.to_owned(), &Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, None)))
     });
 }

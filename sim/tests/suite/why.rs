@@ -5,13 +5,13 @@
 //! - a chart of the probability of failure during the run, which shows when the failure became certain.
 
 use kafka::era::Era;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::fixing_changes::{Cause, FixingChanges};
+use simulator::search::causes::flaws::KNOWN;
 use std::path::Path;
 use std::process::{Command, Output};
-use trial::scenario::parse;
-use trial::shrink::diagnose;
-use trial::why::case::Case;
-use trial::why::cure::{Cause, Cure};
-use trial::why::known::KNOWN;
+use trial::internal::parse;
+use trial::internal::shrink::diagnose;
 
 fn trial(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
@@ -33,7 +33,7 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
         .nth(1)
         .and_then(|rest| rest.split("\n\n").next())
         .expect("a slice");
-    assert!(slice.lines().count() <= trial::why::slice::LONGEST, "{slice}");
+    assert!(slice.lines().count() <= simulator::search::causes::slice::LONGEST, "{slice}");
     for part in [
         "broker-1",
         "TRUNCATES 2 → 1: drops m2",
@@ -168,7 +168,7 @@ fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
     let ready = parse::read(Path::new(&file(name)), Some(era), &[]).expect("the scenario is valid");
     let case = Case::of(ready.scenario(), era, ready.scenario().seed.unwrap_or(0));
     let (_, reason, _) = diagnose(&case, None).ok()?;
-    Some(reason.cure().map(Cure::causes).unwrap_or_default().iter().map(Cause::name).collect())
+    Some(reason.cure().map(FixingChanges::causes).unwrap_or_default().iter().map(Cause::name).collect())
 }
 
 #[test]

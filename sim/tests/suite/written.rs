@@ -5,13 +5,13 @@
 //! - A run may skip impossible steps, such as restarting a running broker. Running a scenario with only the executed
 //!   steps must then give the same run hash.
 
+use simulator::scenarios::file::{Scenario, Ties};
+use simulator::scenarios::run::{Budget, first_era, realise, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::write::write;
 use std::path::{Path, PathBuf};
-use trial::scenario::file::{Scenario, Ties};
-use trial::scenario::parse::parse;
-use trial::scenario::run::{Budget, first_era, realise, run};
-use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
-use trial::scenario::write::write;
+use trial::internal::parse::parse;
 
 fn walk(directory: &Path, paths: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(directory).expect("the directory can be read") {
@@ -29,7 +29,7 @@ fn scenario(name: &str, text: &str) -> Scenario {
     (*parsed.scenario).clone()
 }
 
-fn ready(text: &str) -> Ready {
+fn ready(text: &str) -> ValidScenario {
     let parsed = parse(Source::of("x.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
     validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}"))
 }

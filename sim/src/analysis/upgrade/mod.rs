@@ -18,7 +18,7 @@ mod worse;
 
 pub use report::{json, text};
 pub(crate) use stories::effect;
-pub use stories::{Seen, stories};
+pub use stories::stories;
 pub(crate) use {
     conditions::conditions_in_words,
     features::Features,

@@ -16,5 +16,3 @@ pub mod perfetto;
 mod story;
 pub mod tour;
 pub mod trace;
-
-pub use story::{Kind, StoryLine};

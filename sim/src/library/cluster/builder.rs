@@ -143,7 +143,7 @@ impl ClusterCheck {
     pub fn try_check(&self, mut test: impl FnMut(&mut Cluster<'_>)) -> Result<u64, Failed> {
         run_seeds(&self.setup, self.seeds.clone(), &self.aftermath, &mut test).map_err(
             |stopped| match stopped {
-                Stopped::BadInput(problem) => Failed::BadInput(Box::new(problem)),
+                Stopped::BadInput(problem) => Failed::bad_input(problem),
                 Stopped::Run(report) => Failed::Run(Box::new(report.finding)),
             },
         )

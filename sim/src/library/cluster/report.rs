@@ -10,7 +10,6 @@ use super::shrinking::Simplest;
 use crate::library::aftermath::{Aftermath, Finding, Saved, last_events};
 use crate::scenarios::output::report;
 use crate::search::shrink::diagnose;
-use simulator::compat::convert::Convert;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, counted, harmless, harmless_page, wrapped};
 use simulator::scenarios::check::notes::POLLED_IS_PROCESSED;
@@ -129,7 +128,7 @@ impl Report {
 
         let name = format!("{}-{}-{seed}", file_stem(test.as_deref(), aftermath), era.release);
         let to_shrink = to_shrink.map(|(case, failure)| (case, Some(failure)));
-        let Saved { files, notes, shrunk } = aftermath.save(&name, &scenario, to_shrink);
+        let Saved { files, notes, .. } = aftermath.save(&name, &scenario, to_shrink);
         details.push('\n');
         for line in notes.iter().flat_map(|note| wrapped(note, PAGE)) {
             details += &format!("{line}\n");
@@ -153,13 +152,9 @@ impl Report {
             fails_by.push(ASSERTION.to_owned());
         }
         let line = files.first().map_or(String::new(), |file| format!("trial run {}", file.display()));
-        let (scenario, shrunk) = Convert::from_working((scenario, shrunk));
+        let scenario = crate::library::scenario_file::Scenario::of(scenario);
         let text = format!("{message}\n\n{details}");
-        Report {
-            finding: Finding { fails_by, seed, hash, line, scenario, shrunk, files, text },
-            details,
-            panic,
-        }
+        Report { finding: Finding { fails_by, seed, hash, line, scenario, files, text }, details, panic }
     }
 }
 

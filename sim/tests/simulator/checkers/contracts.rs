@@ -1,6 +1,5 @@
 //! Tests of the contracts of requests. They take the requests of a correct run, and forge their epochs.
 
-use crate::files::parse;
 use kafka::era::Era;
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerEpoch, ConnectionId, LeaderEpoch, Offset, TopicPartition};
@@ -20,6 +19,7 @@ use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
 use simulator::simulation::World;
 use std::collections::BTreeSet;
+use trial::internal::parse::parse;
 
 const SCENARIO: &str = r#"{ "title": "All kinds of clients, and a change of the ISR and of the controller",
   "cluster": { "brokers": 3, "controllers": 3,

@@ -1,6 +1,5 @@
 //! Runs in which a harm must be reported although a situation nearby is excused, and runs with that situation itself.
 
-use crate::files::parse;
 use kafka::era::Era;
 use serde_json::{Value, json};
 use simulator::scenarios::run::RunResult;
@@ -8,6 +7,7 @@ use simulator::scenarios::source::Source;
 use simulator::search::causes::attribution::causes;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::failure::names_of;
+use trial::internal::parse::parse;
 
 const LATE_COMMIT: &str = r#"{ "title": "The commit of a removed member arrives after that of its successor",
   "cluster": { "brokers": 1, "controllers": 1,

@@ -1,6 +1,5 @@
 //! Correct runs that resemble a violation, and in which no property may report one.
 
-use crate::files::parse;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
@@ -10,6 +9,7 @@ use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
 use simulator::simulation::World;
+use trial::internal::parse::parse;
 
 const EXPIRY_AT_LOAD: &str = r#"{ "title": "A slow coordinator lets an offset expire in the step in which it loads it",
   "cluster": { "brokers": 3,

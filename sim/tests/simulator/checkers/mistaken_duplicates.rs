@@ -1,11 +1,11 @@
 //! Tests of the records that a leader acknowledges as duplicates of another batch.
 
-use crate::files::parse;
 use kafka::era::Era;
 use simulator::observers::checkers::accounts::audit::RecordFate;
 use simulator::scenarios::run::RunResult;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
+use trial::internal::parse::parse;
 
 /// The first batch is written and fails. The producer of 2.4 then retries the second with the same sequence number.
 const PLAN: &str = r#"{ "title": "A producer reuses a sequence number",

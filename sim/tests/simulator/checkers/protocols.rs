@@ -1,6 +1,5 @@
 //! Tests of the properties that follow the protocols. They continue a correct run with forged inputs and effects.
 
-use crate::files::parse;
 use kafka::command::{ClientError, Delivery, ProducerRecord, SendId, TransactionCall};
 use kafka::era::Era;
 use kafka::error::{ErrorCode, KafkaError};
@@ -27,6 +26,7 @@ use simulator::observers::checkers::properties::protocols::ALL;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
 use simulator::simulation::World;
+use trial::internal::parse::parse;
 
 const ALL_CLIENTS: &str = r#"{ "title": "All kinds of clients, and a commit that waits for its marker",
   "cluster": { "brokers": 2,

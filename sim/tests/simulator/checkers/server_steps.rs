@@ -1,12 +1,12 @@
 //! Tests of the properties that check each step of a replica or a controller. One scenario runs with a correct Kafka,
 //! and with one wrong rule for each property.
 
-use crate::files::parse;
 use kafka::era::Era;
 use simulator::observers::checkers::properties::protocols::ALL;
 use simulator::scenarios::source::Source;
 use simulator::search::causes::case::Case;
 use simulator::simulation::World;
+use trial::internal::parse::parse;
 
 const SCENARIO: &str = r#"{ "title": "A transaction, a reassignment, and a broker that dies",
   "cluster": { "brokers": 3, "controllers": 3, "controller": "kraft",

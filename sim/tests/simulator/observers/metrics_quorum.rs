@@ -1,9 +1,9 @@
 //! Tests of `simulator::observers::metrics::quorum`.
 
-use crate::files::parse;
 use simulator::scenarios::run::run;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 /// Returns a scenario step (`expect`) that checks a metric, given its node, name, minimum and maximum.
 fn metric((at, name, least, most): (&str, &str, u64, u64)) -> String {

@@ -1,6 +1,5 @@
 //! Tests of `simulator::observers::outages`.
 
-use crate::files::parse;
 use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, TopicPartition};
 use simulator::base::nodes::Status;
@@ -9,6 +8,7 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
+use trial::internal::parse::parse;
 
 fn ready(settings: &str, steps: &str) -> simulator::scenarios::validate::ValidScenario {
     let text = format!(

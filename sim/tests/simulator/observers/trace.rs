@@ -1,12 +1,12 @@
 //! Tests that the story stays readable: ongoing conditions are printed once, and repeated lines are summarized.
 
-use crate::files::parse;
-use crate::files::story;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::PAGE;
 use simulator::scenarios::run::run;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
+use trial::internal::report::story;
 
 /// The tests in this file fail if the story has more lines than this.
 const LONGEST: usize = 150;

@@ -1,6 +1,5 @@
 //! Tests of `simulator::scenarios::check::order`.
 
-use crate::files::parse;
 use serde_json::Value;
 use simulator::scenarios::file::Verdict;
 use simulator::scenarios::plan::plan;
@@ -8,6 +7,7 @@ use simulator::scenarios::run::{first_era, run, seed_of};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::{ValidScenario, validate};
 use std::path::{Path, PathBuf};
+use trial::internal::parse::parse;
 
 /// Returns a copy of the JSON value in which the keys of every object are rearranged by the function `order`.
 fn ordered(value: &Value, order: &dyn Fn(&mut Vec<&String>)) -> Value {

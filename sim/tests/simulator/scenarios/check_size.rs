@@ -1,8 +1,8 @@
 //! Tests of `simulator::scenarios::check::size`.
 
-use crate::files::parse;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 fn refused(cluster: &str, steps: &str) -> String {
     let text = format!(

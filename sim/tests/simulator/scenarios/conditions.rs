@@ -1,10 +1,10 @@
 //! Tests that every condition can be true and can be false, and that a wait sees a state however short it is.
 
 use serde_json::{Value, json};
+use simulator::scenarios::run::{first_era, run};
+use simulator::scenarios::source::Source;
 use std::collections::BTreeSet;
-use trial::scenario::parse::read_text;
-use trial::scenario::run::{first_era, run};
-use trial::scenario::source::Source;
+use trial::internal::parse::read_text;
 
 /// The cluster in which the conditions of [`ROWS`] are evaluated. All sends name only a topic.
 const CLUSTER: &str = r#"{

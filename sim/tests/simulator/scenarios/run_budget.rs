@@ -1,10 +1,10 @@
 //! Tests of `simulator::scenarios::run::budget`.
 
-use crate::files::parse;
 use simulator::scenarios::run::budget::Budget;
 use simulator::scenarios::run::{first_era, run_within};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 #[test]
 fn a_run_ends_when_its_memory_is_spent() {

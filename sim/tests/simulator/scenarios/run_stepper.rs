@@ -1,11 +1,11 @@
 //! Tests of `simulator::scenarios::run::stepper`.
 
-use crate::files::parse;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::run::stepper::Stepper;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use std::sync::Arc;
+use trial::internal::parse::parse;
 
 const SCENARIO: &str = r#"{
       "title": "Steps that refer to each other",

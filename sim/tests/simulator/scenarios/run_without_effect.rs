@@ -1,6 +1,5 @@
 //! Tests of the detection of scenario steps that have no effect. Each test uses a small scenario.
 
-use crate::files::parse;
 use kafka::ids::TopicPartition;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::problem::Problem;
@@ -9,6 +8,7 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::{ValidScenario, validate, validate_with};
 use simulator::scenarios::words::Role;
 use simulator::scenarios::write::write;
+use trial::internal::parse::parse;
 
 /// Builds the text of a test scenario file with the given steps. The first step is on line 2, so that tests can
 /// identify steps by line number.

@@ -1,8 +1,8 @@
 //! Tests of `simulator::scenarios::verbs::transactions`.
 
-use crate::files::parse;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
+use trial::internal::parse::parse;
 
 /// Validates a test scenario that has the given steps and a transactional producer. Returns the error message, or
 /// an empty string if the scenario is valid.

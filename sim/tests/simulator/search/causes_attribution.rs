@@ -11,7 +11,7 @@ use simulator::search::causes::limit::Limit;
 fn an_analysis_that_reaches_its_limit_has_no_result() {
     let era = Era::parse("4.4").unwrap();
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/log/truncation-undone-by-power-loss.json");
-    let ready = crate::files::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
+    let ready = trial::internal::parse::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
     let case = Case::of(ready.scenario(), &era, 0);
     let judge = |result: &RunResult| result.violations.iter().map(|violation| violation.property).collect();
     let analyse = |mut left| (causes_within(&case, &["log-matching"], &judge, &mut left, Limit::NONE), left);

@@ -1,6 +1,5 @@
 //! Tests of `simulator::search::causes::evidence`.
 
-use crate::files::parse;
 use kafka::era::{Era, Release};
 use kafka::ids::Offset;
 use simulator::observers::checkers::findings::Finding;
@@ -15,11 +14,12 @@ use simulator::search::causes::known::Known;
 use simulator::search::causes::replay::Run;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
+use trial::internal::parse::parse;
 
 fn builtin(name: &str, release: &str) -> Case {
     let era = Era::parse(release).unwrap();
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
-    let ready = crate::files::read(&path, Some(&era), &[]).unwrap();
+    let ready = trial::internal::parse::read(&path, Some(&era), &[]).unwrap();
     Case::of(ready.scenario(), &era, ready.scenario().seed.unwrap_or(0))
 }
 

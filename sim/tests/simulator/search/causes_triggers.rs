@@ -1,6 +1,5 @@
 //! Tests of `simulator::search::causes::triggers`, and of the claims of the protocols that it asks for.
 
-use crate::files::parse;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, ConnectionId, LeaderEpoch, Offset, TopicPartition};
@@ -28,6 +27,7 @@ use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
+use trial::internal::parse::parse;
 
 fn scenario(release: &str, cluster: &str, steps: &str) -> Case {
     let text = format!(
@@ -463,7 +463,7 @@ fn the_end_of_a_leader_epoch_must_be_that_of_the_epoch_cache() {
 fn the_wrong_order_of_wrapped_sequence_numbers_is_a_flaw_of_kafka() {
     let era = Era::parse("4.4").unwrap();
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/producer/sequence-wraps-during-retry.json");
-    let ready = crate::files::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
+    let ready = trial::internal::parse::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
     assert_eq!(first_wrong(&Case::of(ready.scenario(), &era, 0)), None);
 }
 
@@ -471,7 +471,7 @@ fn the_wrong_order_of_wrapped_sequence_numbers_is_a_flaw_of_kafka() {
 fn a_replica_may_be_elected_in_the_change_that_adds_it_to_the_isr() {
     let era = Era::parse("4.4").unwrap();
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios/quorum/eligible-replica-added-again.json");
-    let ready = crate::files::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
+    let ready = trial::internal::parse::read(std::path::Path::new(path), Some(&era), &[]).unwrap();
     assert_eq!(first_wrong(&Case::of(ready.scenario(), &era, 0)), None);
 }
 

@@ -1,8 +1,6 @@
 //! Tests of `simulator::search::explore::base_cluster`.
 
-use crate::files::parse;
 use kafka::era::Era;
-use simulator::compat::convert::Convert;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
@@ -10,6 +8,7 @@ use simulator::scenarios::words::{Setting, Table};
 use simulator::search::explore::base_cluster::{BaseCluster, Own};
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
+use trial::internal::parse::parse;
 
 fn given(settings: &[(&str, &str)]) -> Vec<Given> {
     settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
@@ -88,8 +87,8 @@ fn plans_use_the_cluster_of_a_file() {
             // The printed replay line must generate the same scenario again. This must work even if the name of the
             // cluster file contains a space.
             let line = question.line(seed, &generated).to_string();
-            let asked = trial::explore::line::read(&[line]).unwrap();
-            assert_eq!(asked.question.plan(seed).0.scenario.into_working(), generated.scenario);
+            let asked = trial::internal::line_reading::read(&[line]).unwrap();
+            assert_eq!(asked.question.plan(seed).0.scenario, generated.scenario);
         }
     }
     let question =

@@ -1,6 +1,5 @@
 //! Tests of the guided search: its runs can be repeated, its memory is bounded, and it finds planted bugs.
 
-use crate::files::parse;
 use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
@@ -24,6 +23,7 @@ use simulator::search::explore::plan::GeneratedPlan;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::{BUDGET, Question};
 use std::sync::Arc;
+use trial::internal::parse::parse;
 
 /// Returns a question for each profile in an old, a middle and the newest release, where the profile exists.
 fn questions() -> impl Iterator<Item = Question> {

@@ -1,7 +1,6 @@
 //! Tests of `simulator::search::explore::trial`.
 
 use kafka::era::Era;
-use simulator::compat::convert::Convert;
 use simulator::scenarios::run::{Budget, realise};
 use simulator::search::causes::failure::BUDGET;
 use simulator::search::explore::base_cluster::BaseCluster;
@@ -73,6 +72,6 @@ fn a_search_in_which_nothing_is_written_says_so() {
     }
     assert!(summary.records.0 > 0, "there was something to write");
     assert_eq!((summary.records.1, summary.silent), (0, 3));
-    let text = trial::explore::report::summary(&Convert::from_working(summary.clone()), 1);
+    let text = trial::internal::search_report::summary(&summary, 1);
     assert!(text.contains("NOTHING WAS WRITTEN in any trial"), "{text}");
 }

@@ -1,11 +1,11 @@
 //! Simulated clusters with a specific fault that a property checker must either report or allow.
 
-use trial::scenario::eras;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{Budget, run_prepared};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::world::World;
+use simulator::scenarios::eras;
+use simulator::scenarios::run::{Budget, run_prepared};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use simulator::simulation::World;
+use trial::internal::parse::parse;
 
 /// The result of a run: the violated correctness properties, in order, and the lost records. If a loss is allowed, the
 /// record is paired with the reason, such as `acks=1`.

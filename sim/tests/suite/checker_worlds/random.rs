@@ -10,16 +10,17 @@ use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
-use trial::checkers::audit::Audit;
-use trial::scenario::eras;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{Budget, run_prepared};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::trace::Zoom;
-use trial::trace::story::{Telling, tell};
-use trial::world::nodes::Status;
-use trial::world::{EventId, Survives, World};
+use simulator::base::facts::{EventId, Survives};
+use simulator::base::nodes::Status;
+use simulator::observers::checkers::accounts::audit::Audit;
+use simulator::observers::trace::Zoom;
+use simulator::observers::trace::story::{StoryInput, render};
+use simulator::scenarios::eras;
+use simulator::scenarios::run::{Budget, run_prepared};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use simulator::simulation::World;
+use trial::internal::parse::parse;
 
 /// The kinds of fault that may be injected into a random test cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -181,7 +182,7 @@ pub fn check_worlds(era: &str, kind: Faults, worlds: u32) {
 }
 
 fn story(era: &Era, world: &World) -> String {
-    tell(&Telling {
+    render(&StoryInput {
         set: &[],
         otherwise: Vec::new(),
         title: "a random world",

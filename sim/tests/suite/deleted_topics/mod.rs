@@ -7,15 +7,15 @@ use crate::json_files;
 use kafka::messages::ApiKey;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use simulator::scenarios::eras;
+use simulator::scenarios::run::compare::differences;
+use simulator::scenarios::run::{Budget, run_prepared};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::validate;
+use simulator::simulation::World;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use trial::scenario::compare::differences;
-use trial::scenario::eras;
-use trial::scenario::parse::parse;
-use trial::scenario::run::{Budget, run_prepared};
-use trial::scenario::source::Source;
-use trial::scenario::validate::validate;
-use trial::world::World;
+use trial::internal::parse::parse;
 
 /// The contents of `in_flight.json`, which lists the messages to delay while their topic is deleted.
 #[derive(Deserialize)]
@@ -72,7 +72,7 @@ fn failures(name: &str, text: &str) -> Vec<String> {
         Ok(ready) => ready,
         Err(problem) => return vec![format!("{name}: {}", problem.what)],
     };
-    let seeds = trial::library::seeds::asked().expect("the seeds are valid").unwrap_or(0..=0);
+    let seeds = trial::internal::asked_seeds().expect("the seeds are valid").unwrap_or(0..=0);
     let prepare = |world: &mut World| world.checks.compare_with_full();
     let mut failures = Vec::new();
     for (era, seed) in ready.eras.iter().flat_map(|era| seeds.clone().map(move |seed| (era, seed))) {

@@ -2,11 +2,11 @@
 //! names of nodes. Also tests units, expected refusals, and the settings in the schema.
 
 use serde_json::{Value, json};
-use trial::scenario::file::schema;
-use trial::scenario::parse::{parse, read_text};
-use trial::scenario::run::{first_era, run};
-use trial::scenario::source::Source;
-use trial::scenario::write::write;
+use simulator::scenarios::run::{first_era, run};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::write::write;
+use trial::internal::parse::{parse, read_text};
+use trial::internal::schema::schema;
 
 /// Returns a file with three brokers and the further keys of `cluster`.
 fn file(release: &str, mut cluster: Value, steps: Value) -> String {

@@ -15,9 +15,9 @@ use kafka::log::partition_log::{LogRules, PartitionLog};
 use kafka::log::records;
 use kafka::time::{Micros, Time, Timestamp};
 use serde_json::Value;
+use simulator::engine::disk::SimDisk;
 use std::io::Read;
 use std::path::{Path, PathBuf};
-use trial::disk::SimDisk;
 
 /// Returns the path of a test vector, which is a file of reference data from real Kafka.
 pub fn vector(path: &str) -> PathBuf {

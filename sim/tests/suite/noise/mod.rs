@@ -1,11 +1,11 @@
 //! Adds noise to a failing scenario: unrelated brokers, topics, partitions, clients, records, faults, settings and
 //! longer waits. Each piece is kept only if the scenario still has the same failure.
 
-use trial::scenario::file::Scenario;
-use trial::scenario::step::Step;
-use trial::scenario::words::Table;
-use trial::why::case::Case;
-use trial::why::failure::Failure;
+use simulator::scenarios::file::Scenario;
+use simulator::scenarios::step::Step;
+use simulator::scenarios::words::Table;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::Failure;
 
 /// Adds as many unrelated brokers, clients, steps and so on to the scenario as possible without changing how it fails.
 /// Returns the larger scenario.
@@ -107,6 +107,6 @@ fn steps(case: &Case) -> usize {
     case.plan.steps.len()
 }
 
-fn span(text: &str) -> trial::scenario::words::Span {
-    trial::scenario::words::Span::parse(text).expect("a duration")
+fn span(text: &str) -> simulator::scenarios::words::Span {
+    simulator::scenarios::words::Span::parse(text).expect("a duration")
 }

@@ -4,10 +4,10 @@ use super::anomalies::KINDS;
 use super::figures::Figures;
 use regex::{Captures, Regex};
 use serde_json::Value;
+use simulator::scenarios::run::RunResult;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Mutex;
-use trial::scenario::run::RunResult;
 
 /// The fields of the JSON that applications cannot derive. Any other number must be in the account.
 const NOT_DERIVED: [&str; 7] = [

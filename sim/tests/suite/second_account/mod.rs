@@ -30,17 +30,18 @@ mod shares;
 use crate::{json_files, size};
 use seen::Seen;
 use serde_json::Value;
-use simulator::compat::convert::Convert;
 use simulator::scenarios::run::realise_prepared;
+use simulator::scenarios::run::{Budget, RunResult, run_prepared, seed_of};
+use simulator::scenarios::validate::ValidScenario;
+use simulator::search::explore::profile::Profile;
+use simulator::search::explore::trial::Question;
+use simulator::simulation::World;
 use std::path::{Path, PathBuf};
-use trial::explore::profile::AnyProfile;
-use trial::explore::trial::Question;
+use trial::internal::parse;
+use trial::internal::report;
+use trial::internal::view::ViewModel;
+use trial::internal::view::trace;
 use trial::kafka::era::Era;
-use trial::scenario::run::{Budget, RunResult, run_prepared, seed_of};
-use trial::scenario::validate::Ready;
-use trial::scenario::{parse, report};
-use trial::view::{ViewModel, trace};
-use trial::world::World;
 
 /// The releases of the random plans: the old message format, ZooKeeper with the new format, and KRaft.
 const RELEASES: [&str; 6] = ["0.10.2", "1.1", "2.3", "2.8", "3.9", "4.4"];
@@ -57,12 +58,12 @@ struct Said {
 }
 
 impl Said {
-    fn of(ready: &Ready, result: &RunResult) -> Said {
+    fn of(ready: &ValidScenario, result: &RunResult) -> Said {
         Said {
-            summary: trial::internal::summary(result).join("\n"),
+            summary: trial::internal::report::summary(result).join("\n"),
             last_line: report::in_full(result),
             json: report::json(ready, result, None),
-            page: result.world.moments.is_some().then(|| trace::trace(&ViewModel::of_run(ready, result))),
+            page: result.world.moments.is_some().then(|| trace::trace(&ViewModel::from_run(ready, result))),
         }
     }
 }
@@ -75,7 +76,7 @@ fn prepare(world: &mut World, has_page: bool) {
     }
 }
 
-fn run_scenario(ready: &Ready, era: &Era, has_page: bool) -> (RunResult, Said) {
+fn run_scenario(ready: &ValidScenario, era: &Era, has_page: bool) -> (RunResult, Said) {
     let prepare = |world: &mut World| prepare(world, has_page);
     let result = run_prepared(ready, era, seed_of(ready, None), has_page, Budget::default(), &prepare);
     let result = result.expect("the scenario runs");
@@ -87,8 +88,7 @@ fn run_plan(question: &Question, seed: u64) -> (RunResult, Said) {
     let (_, ready) = question.plan(seed);
     let has_page = seed.is_multiple_of(PLANS_PER_PAGE);
     let budget = Budget { events: 1_000_000, ..Budget::default() };
-    let result =
-        realise_prepared(&ready.to_working(), seed, has_page, budget, &|world| prepare(world, has_page));
+    let result = realise_prepared(&ready, seed, has_page, budget, &|world| prepare(world, has_page));
     let result = result.expect("the plan's cluster starts");
     let said = Said::of(&ready, &result);
     (result, said)
@@ -137,7 +137,7 @@ fn agree(runs: impl Iterator<Item = (String, (RunResult, Said))>) {
     assert!(compared > 0 && differing == 0, "the second account differs in {differing} of {compared} runs");
 }
 
-fn read(file: &Path) -> Ready {
+fn read(file: &Path) -> ValidScenario {
     parse::read(file, None, &[]).expect("a valid scenario")
 }
 
@@ -197,7 +197,7 @@ fn the_account_objects_if_a_rebalance_omits_the_wait_of_a_member() {
 /// `TRIAL_PLANS=0..100` selects other plans.
 #[test]
 fn the_account_agrees_with_random_plans() {
-    let profiles: Vec<&str> = AnyProfile::all().map(|profile| profile.name()).collect();
+    let profiles: Vec<&str> = Profile::ALL.into_iter().map(|profile| profile.name()).collect();
     let usual = if size::is_full() { 2000 } else { profiles.len() as u64 };
     agree(size::seeds("TRIAL_PLANS", 0..usual).map(|seed| {
         let profile = profiles[seed as usize % profiles.len()];

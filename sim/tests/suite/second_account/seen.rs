@@ -11,10 +11,10 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::records::{CONTROL, Record as Stored};
 use simulator::base::nodes::{Process, Status};
 use simulator::observers::checkers::accounts::audit::RecordFate;
+use simulator::scenarios::run::RunResult;
 use simulator::simulation::application_log::{Entry, What};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
-use trial::scenario::run::RunResult;
 
 /// An index into [`Seen::records`].
 pub type RecordId = usize;

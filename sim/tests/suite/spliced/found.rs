@@ -1,7 +1,7 @@
 //! The smallest forms of the false alarms that spliced scenarios have raised.
 
 use super::generator::validated;
-use trial::scenario::run::{RunResult, run};
+use simulator::scenarios::run::{RunResult, run};
 
 /// Runs a scenario in each of its releases with several seeds. Panics if a step or an expectation fails.
 fn results(text: &str) -> Vec<RunResult> {

@@ -6,10 +6,10 @@
 use crate::json_files;
 use crate::random::Random;
 use serde_json::{Map, Value, json};
+use simulator::scenarios::source::Source;
+use simulator::scenarios::validate::{ValidScenario, validate};
 use std::collections::{BTreeMap, VecDeque};
-use trial::scenario::parse::parse;
-use trial::scenario::source::Source;
-use trial::scenario::validate::{ValidScenario, validate};
+use trial::internal::parse::parse;
 
 /// The steps that only describe or check the original scenario.
 const REMARKS: [&str; 5] = ["say", "ask", "answer", "expect", "jstack"];

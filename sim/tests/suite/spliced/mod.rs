@@ -13,13 +13,13 @@ mod generator;
 use crate::size;
 use generator::{Splicer, validated};
 use serde_json::Value;
+use simulator::scenarios::run::{Going, RunResult, first_era};
+use simulator::search::causes::attribution::causes;
+use simulator::search::causes::case::Case;
+use simulator::search::causes::failure::BUDGET;
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
 use std::path::Path;
-use trial::scenario::run::{Going, RunResult, first_era};
-use trial::why::case::Case;
-use trial::why::causes::causes;
-use trial::why::failure::BUDGET;
 
 /// The result of a run that violates nothing until its limit on events or time. The checks at its end are left out.
 const STOPPED: &str = "stopped at a limit";

@@ -98,8 +98,10 @@ impl SplitSearch {
     fn own(&self) -> serde_json::Result<Option<Own>> {
         let Some((file, cluster)) = &self.cluster else { return Ok(None) };
         let mut cluster: Cluster = json::from_value(cluster)?;
-        let applications = match cluster.take_released_applications() {
-            Some(text) => json::from_str(&text)?,
+        // Older search parts have the applications as an entry of `eras`.
+        let stored = cluster.eras.0.extract_if(.., |(key, _)| key == "\0applications").next();
+        let applications = match stored {
+            Some((_, text)) => json::from_str(&text)?,
             None => self.applications.as_ref().map(json::from_value).transpose()?,
         };
         Ok(Some(Own { file: file.clone(), cluster, applications }))

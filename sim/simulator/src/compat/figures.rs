@@ -1,3 +1,0 @@
-//! The released module `trial::figures`.
-
-pub use crate::simulation::figures::{Figures, GAINS, RECORDS_READ};

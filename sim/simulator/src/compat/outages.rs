@@ -1,3 +1,0 @@
-//! The released module `trial::outages`.
-
-pub use crate::observers::outages::{Outage, Outages, Unread};

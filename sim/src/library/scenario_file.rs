@@ -1,0 +1,64 @@
+//! A scenario, as a test gets it from a failure or from a strategy.
+
+use crate::scenarios::text::parse::parse;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
+use simulator::scenarios::file;
+use simulator::scenarios::source::Source;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// The contents of a scenario file. serde_json reads and writes it in the format of those files.
+#[derive(Clone, Debug)]
+pub struct Scenario {
+    /// The title of the scenario.
+    pub title: String,
+    /// The seed that the scenario runs with, unless another one is requested.
+    pub seed: Option<u64>,
+    /// The whole scenario. The public fields, which a test may change, replace its title and its seed.
+    contents: Arc<file::Scenario>,
+}
+
+impl Scenario {
+    pub(super) fn of(contents: impl Into<Arc<file::Scenario>>) -> Scenario {
+        let contents = contents.into();
+        Scenario { title: contents.title.clone(), seed: contents.seed, contents }
+    }
+
+    pub(super) fn whole(&self) -> file::Scenario {
+        file::Scenario { title: self.title.clone(), seed: self.seed, ..(*self.contents).clone() }
+    }
+}
+
+impl PartialEq for Scenario {
+    fn eq(&self, other: &Scenario) -> bool {
+        self.whole() == other.whole()
+    }
+}
+
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Serialize::serialize(&self.whole(), serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Scenario, D::Error> {
+        // The text goes through the reader of files, so that older formats are migrated here too.
+        let text = Box::<RawValue>::deserialize(deserializer)?;
+        let parsed = parse(Source::of("scenario", text.get())).map_err(D::Error::custom)?;
+        Ok(Scenario::of(parsed.scenario))
+    }
+}
+
+impl JsonSchema for Scenario {
+    fn schema_name() -> Cow<'static, str> {
+        file::Scenario::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        file::Scenario::json_schema(generator)
+    }
+}

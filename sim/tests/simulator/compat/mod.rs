@@ -1,3 +1,0 @@
-//! Tests of the released types.
-
-mod grammar;
