@@ -1,3 +1,3 @@
-FROM eclipse-temurin:17-jre
+FROM eclipse-temurin:25-jre
 COPY target/shipping.jar /shipping.jar
 CMD ["java", "-jar", "/shipping.jar"]

@@ -1,6 +1,6 @@
 services:
   kafka:
-    image: apache/kafka:4.1.0
+    image: apache/kafka:4.4.0
     environment:
       KAFKA_NODE_ID: 1
       KAFKA_PROCESS_ROLES: broker,controller
@@ -10,7 +10,7 @@ services:
       KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka:9093
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
   db:
-    image: postgres:17
+    image: postgres:18
     environment:
       POSTGRES_DB: shop
       POSTGRES_USER: shipping
