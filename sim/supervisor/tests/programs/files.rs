@@ -136,7 +136,7 @@ fn a_file_that_is_copied_to_the_output_is_reported() {
 #[test]
 fn sendfile_waits_for_its_reader() {
     let code = "
-        file, (reader, writer), sent = os.memfd_create('file'), socket.socketpair(), 0
+        file, (reader, writer), sent = memory_file('file'), socket.socketpair(), 0
         os.ftruncate(file, 2000000)
         fork(lambda: (sleep(5), say(len(reader.recv(2000000, socket.MSG_WAITALL)))))
         while sent < 2000000: sent += os.sendfile(writer.fileno(), file, sent, 2000000)

@@ -63,6 +63,10 @@ def load_libc():
     import ctypes
     libc = ctypes.CDLL(None, use_errno=True)
     longs = lambda *values: (ctypes.c_long * 16)(*values)
+def memory_file(name):
+    # Not every build of Python has os.memfd_create.
+    load_libc()
+    return libc.memfd_create(name.encode(), 0)
 def accept(listener):
     fd, address = listener._accept()
     return socket.socket(fileno=fd), address

@@ -18,17 +18,23 @@ fn process_ids_repeat_or_are_named() {
 
 #[test]
 fn children_are_awaited() {
-    let code = "
+    let code = format!(
+        "
         slow, fast = fork(lambda: (sleep(9), os._exit(3))), fork(lambda: sleep(4))
         say(os.waitpid(slow, os.WNOHANG)); say(os.wait()[0] == fast)
         say(os.waitid(os.P_PID, slow, os.WEXITED).si_status, failure(os.wait))
-        select.select([os.pidfd_open(fork(lambda: sleep(2)))], [], []); say()";
-    check(code, "0.0 (0, 0); 4.0 True; 9.0 3 ChildProcessError; 11.0");
+        load_libc(); pidfd = libc.syscall({}, fork(lambda: sleep(2)), 0)
+        select.select([pidfd], [], []); say()",
+        libc::SYS_pidfd_open
+    );
+    check(&code, "0.0 (0, 0); 4.0 True; 9.0 3 ChildProcessError; 11.0");
 }
 
 #[test]
 fn a_thread_forks_spawns_and_executes() {
     let code = "
+        # Python warns of a fork in a process with threads, which is what this tests.
+        import warnings; warnings.simplefilter('ignore', DeprecationWarning)
         def work():
             os.waitpid(fork(lambda: sleep(1)), 0); say()
             os.waitpid(os.posix_spawnp('sleep', ['sleep', '2'], os.environ), 0); say()

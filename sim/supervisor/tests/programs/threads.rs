@@ -63,7 +63,7 @@ fn a_robust_mutex_reports_the_end_of_its_owner() {
 fn a_shared_futex_may_have_different_addresses() {
     let code = "
         import mmap; load_libc()
-        fd = os.memfd_create('shared'); os.ftruncate(fd, 4096)
+        fd = memory_file('shared'); os.ftruncate(fd, 4096)
         first, second = [(ctypes.c_long * 8).from_buffer(mmap.mmap(fd, 4096)) for _ in range(2)]
         libc.sem_init(first, 1, 0)
         for start in fork, thread:
