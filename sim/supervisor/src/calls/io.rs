@@ -55,8 +55,8 @@ impl Supervisor {
             (Kind::Random, Direction::In) => {
                 return self.fill_randomly(thread, &transfer.buffers.parts(thread.tracee)?);
             }
-            (Kind::Procfs(path), Direction::In) => {
-                return self.read_procfs(thread, path, transfer.fd, transfer.buffers, None);
+            (Kind::Procfs(file), Direction::In) => {
+                return self.read_procfs(thread, file, transfer.fd, transfer.buffers, None);
             }
             (Kind::File(file), Direction::Out) => {
                 self.before_write(thread, transfer.fd, *file, transfer.buffers, None);
@@ -92,7 +92,7 @@ impl Supervisor {
     ) -> Handled {
         match &self.descriptor(thread, fd)?.kind {
             Kind::Random => self.fill_randomly(thread, &buffers.parts(thread.tracee)?),
-            Kind::Procfs(path) => self.read_procfs(thread, path, fd, buffers, Some(position)),
+            Kind::Procfs(file) => self.read_procfs(thread, file, fd, buffers, Some(position)),
             _ => Err(Failed::LeftToKernel),
         }
     }

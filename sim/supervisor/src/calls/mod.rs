@@ -3,7 +3,6 @@
 mod addresses;
 mod call;
 mod children;
-
 mod decode;
 mod fifos;
 mod futex;
@@ -11,6 +10,7 @@ mod identity;
 mod io;
 mod locks;
 mod lookups;
+mod mappings;
 mod mounts;
 mod options;
 mod outcome;

@@ -1,13 +1,17 @@
-//! The files of procfs that show the machine's load, its randomness or its mounts. The others are real.
+//! The files of procfs that show the machine's load, its randomness, its mounts or a process's mappings. The others
+//! are real.
 
 use super::call::Buffers;
+use super::mappings::Listing;
 use super::outcome::{Failed, Handled, Outcome};
 use super::system::MEMORY;
 use crate::Supervisor;
 use crate::linux::raw::FdNumber;
 use crate::state::clocks::{Clock, NANOS_PER_SECOND};
+use crate::state::descriptors::ProcfsFile;
 use crate::state::{Next, Thread};
 use nix::unistd::{Whence, lseek};
+use std::rc::Rc;
 
 /// Returns a UUID of version 4 with the bits of these words.
 fn uuid(high: u64, low: u64) -> String {
@@ -28,8 +32,14 @@ fn memory_info() -> String {
     sizes.iter().chain(&unused).map(|(name, size)| format!("{name}: {size} kB\n")).collect()
 }
 
+/// What a program reads in place of a real file.
+enum Content {
+    Text(String),
+    Mappings(Listing),
+}
+
 impl Supervisor {
-    fn virtual_content(&mut self, thread: &Thread, path: &str) -> Option<String> {
+    fn virtual_text(&mut self, thread: &Thread, path: &str) -> Option<String> {
         let uptime = self.reading(&Clock::Monotonic) / NANOS_PER_SECOND;
         Some(match path {
             "/proc/uptime" => format!("{uptime}.00 {uptime}.00\n"),
@@ -59,19 +69,35 @@ impl Supervisor {
     pub(super) fn read_procfs(
         &mut self,
         thread: &Thread,
-        path: &str,
+        file: &ProcfsFile,
         fd: FdNumber,
         buffers: Buffers,
         position: Option<u64>,
     ) -> Handled {
-        let text = self.virtual_content(thread, path).ok_or(Failed::LeftToKernel)?;
+        let content = match Listing::at(&file.path) {
+            Some(listing) => Content::Mappings(listing),
+            None => Content::Text(self.virtual_text(thread, &file.path).ok_or(Failed::LeftToKernel)?),
+        };
         // The real file keeps the position, which the program may have changed.
-        let file = self.copied_descriptor(thread, fd)?;
+        let real = self.copied_descriptor(thread, fd)?;
         let start = match position {
             Some(position) => position as usize,
-            None => lseek(file.fd(), 0, Whence::SeekCur)? as usize,
+            None => lseek(real.fd(), 0, Whence::SeekCur)? as usize,
         };
-        let rest = text.as_bytes().get(start..).unwrap_or_default();
+        let text: Rc<[u8]> = match content {
+            Content::Text(text) => text.into_bytes().into(),
+            Content::Mappings(listing) => {
+                // A program may map memory between two reads, which must not tear a line apart.
+                let begun = file.snapshot.take().filter(|_| start > 0);
+                let text = match begun {
+                    Some(text) => text,
+                    None => listing.read(real.fd())?.into(),
+                };
+                file.snapshot.replace(Some(Rc::clone(&text)));
+                text
+            }
+        };
+        let rest = text.get(start..).unwrap_or_default();
         let mut read = 0;
         for (address, length) in buffers.parts(thread.tracee)? {
             let part = &rest[read..][..length.min(rest.len() - read)];
@@ -79,7 +105,7 @@ impl Supervisor {
             read += part.len();
         }
         if position.is_none() {
-            lseek(file.fd(), read as i64, Whence::SeekCur)?;
+            lseek(real.fd(), read as i64, Whence::SeekCur)?;
         }
         Ok(Outcome::Free(Next::Return(read as i64)))
     }

@@ -8,7 +8,7 @@ use crate::state::clocks::Clock;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::rc::Rc;
@@ -80,8 +80,7 @@ pub enum Kind {
     File(FileId),
     /// `/dev/random` or `/dev/urandom`.
     Random,
-    /// A file of procfs, with its path.
-    Procfs(String),
+    Procfs(ProcfsFile),
     /// A pipe or a FIFO.
     Pipe,
     Socket {
@@ -95,6 +94,13 @@ pub enum Kind {
     Timer(Clock),
     /// An eventfd, an epoll instance, a terminal or the like.
     Other,
+}
+
+/// An open file of procfs.
+pub struct ProcfsFile {
+    pub path: String,
+    /// For a list of mappings, the text that the program has begun to read.
+    pub snapshot: RefCell<Option<Rc<[u8]>>>,
 }
 
 /// The major number of `/dev/null`, `/dev/random` and their like.
@@ -127,7 +133,7 @@ impl Kind {
                 return Some(Kind::Other);
             }
             if path.starts_with("/proc/") && kind.is_file() {
-                return Some(Kind::Procfs(path));
+                return Some(Kind::Procfs(ProcfsFile { path, snapshot: RefCell::new(None) }));
             }
         }
         Some(Kind::File(FileId::of(&known)))

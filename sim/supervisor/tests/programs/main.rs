@@ -8,6 +8,7 @@ mod crowded;
 mod features;
 mod files;
 mod limits;
+mod mappings;
 mod network;
 mod outside;
 mod power;
