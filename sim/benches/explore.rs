@@ -17,8 +17,6 @@ mod timing;
 
 use criterion::{Criterion, Throughput};
 use kafka::era::Era;
-use simulator::scenarios::file::Phases;
-use simulator::search::explore::base_cluster::BaseCluster;
 use simulator::search::explore::plan;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;

@@ -13,7 +13,6 @@ use simulator::scenarios::source::Source;
 use simulator::scenarios::step::{Fault, Step};
 use simulator::scenarios::validate::{ValidScenario, validate};
 use simulator::scenarios::write::write;
-use simulator::search::explore::base_cluster::BaseCluster;
 use simulator::search::explore::budget::damaged;
 use simulator::search::explore::bursts::ends;
 use simulator::search::explore::faults::table::Family;
@@ -610,7 +609,7 @@ fn the_log_profile_is_kept_in_replay_lines_and_parts() {
     assert_eq!(question.line_in_short(7), start);
     let asked = line_reading::read(&[printed]).expect("a printed line is valid");
     assert_eq!(asked.generate().0.scenario, drawn.scenario);
-    let of_part = SplitSearch::of(&question, 1, None, None, 2).question().expect("the search is valid");
+    let of_part = SplitSearch::new(&question, 1, None, None, 2).to_question().expect("the search is valid");
     assert_eq!(of_part.plan(7).0.scenario, drawn.scenario);
     assert!(Question::read("2.8", &[("profile".to_owned(), "log".to_owned())], "everything", &[]).is_err());
 }

@@ -11,30 +11,28 @@ fn question(era: &str) -> Question {
 /// Records in `is_set` whether each quota, throttle, connection limit or hardware limit is still set after `steps`.
 fn note_limits(steps: &[Step], is_set: &mut BTreeMap<String, bool>) {
     for step in steps {
-        match (step.added(), step.bare()) {
-            (Some(Step::Machines(machines)), _) => {
+        match step.bare() {
+            Step::Machines(machines) => {
                 is_set.insert("machines".to_owned(), machines.of.is_some() || machines.cores != Some(8));
             }
-            (Some(Step::SetQuota(set)), _) => {
+            Step::SetQuota(set) => {
                 let (name, value) = &set.settings.0[0];
                 is_set.insert(format!("{name} {:?}", set.client_id), value.is_some());
             }
-            (Some(Step::Throttle(throttle)), _) => {
+            Step::Throttle(throttle) => {
                 for (partition, _) in throttle.reassign.iter().flat_map(|table| &table.0) {
                     let (topic, _) = partition.rsplit_once('-').expect("a partition has a number");
                     is_set.insert(format!("throttle {topic}"), true);
                 }
             }
-            (None, Step::Set(set))
-                if set.settings.get("leader.replication.throttled.replicas") == Some(&None) =>
-            {
+            Step::Set(set) if set.settings.get("leader.replication.throttled.replicas") == Some(&None) => {
                 is_set.insert(format!("throttle {}", set.topic), false);
             }
-            (None, Step::SetBroker(set)) if set.settings.0[0].0.starts_with("max.connection") => {
+            Step::SetBroker(set) if set.settings.0[0].0.starts_with("max.connection") => {
                 let (name, value) = &set.settings.0[0];
                 is_set.insert(name.clone(), value.is_some());
             }
-            (None, Step::When(when)) => note_limits(&when.steps, is_set),
+            Step::When(when) => note_limits(&when.steps, is_set),
             _ => {}
         }
     }

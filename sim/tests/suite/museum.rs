@@ -48,7 +48,7 @@ fn every_listed_bug_is_shown_by_its_scenario() {
 
 #[test]
 fn a_planted_bug_is_found_by_a_trial_that_passes_without_it() {
-    let newest = *BugCategory::Replication.rungs().last().expect("there are releases");
+    let newest = *BugCategory::Replication.tested_releases().last().expect("there are releases");
     assert!(mutations().len() > 10);
     let catches = (0..150).filter_map(|trial| found_by(newest, "acked-at-once", trial));
     let (line, fails_by) =

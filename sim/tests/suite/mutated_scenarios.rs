@@ -6,7 +6,6 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use regex::Regex;
 use serde_json::Value;
-use simulator::scenarios::file;
 use simulator::scenarios::run::{Budget, first_era, run_within};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
@@ -190,7 +189,7 @@ struct Schema {
 impl Schema {
     fn new() -> Schema {
         Schema {
-            root: serde_json::from_str(&file::schema()).expect("the schema is JSON"),
+            root: serde_json::from_str(&trial::internal::schema::schema()).expect("the schema is JSON"),
             patterns: Mutex::default(),
         }
     }

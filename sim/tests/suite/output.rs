@@ -186,7 +186,8 @@ fn counting_one_release_again_keeps_the_counts_of_the_others() {
     let file = folder.path().join("m.json");
     let mut book = trial::internal::museum::ResultsFile::default();
     let wing = trial::internal::museum::BugCategory::Replication;
-    let no_rung = wing.releases().into_iter().find(|release| wing.rung_of(*release) != Some(*release));
+    let no_rung =
+        wing.releases().into_iter().find(|release| wing.tested_release_of(*release) != Some(*release));
     let no_rung = no_rung.expect("some release changes no rule");
     book.continued(wing, no_rung, "stale").0.trials = 7;
     book.write(&file).expect("the file is written");
@@ -196,5 +197,5 @@ fn counting_one_release_again_keeps_the_counts_of_the_others() {
     );
     assert_eq!(code, 0, "{errors}");
     let book = trial::internal::museum::ResultsFile::read(&file).expect("the results file can be read");
-    assert_eq!(book.rung(wing, no_rung).map(|rung| rung.trials), Some(7));
+    assert_eq!(book.results(wing, no_rung).map(|rung| rung.trials), Some(7));
 }

@@ -240,7 +240,7 @@ fn one_line_for_each_bug_of_the_museum_replays_to_the_same_hash() {
                 numbers.filter_map(move |(base, number)| Some(Place { profile, base, number: (*number)? }))
             });
             let place = places.next().expect("a bug that was found has a trial");
-            let profile = rung.wing.profiles()[place.profile];
+            let profile = rung.wing.fault_profiles()[place.profile];
             lines.insert(format!("era={} profile={profile} seed={}", rung.era, place.seed()));
         }
     }

@@ -62,7 +62,7 @@ const FLAWS: &[(&str, &str, &str)] = &[
 fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
     for (name, release, fix) in FLAWS {
         let (_, reason, _) = diagnose(&case(name, release), None).expect("the run fails");
-        let causes = reason.cure().map(FixingChanges::causes).unwrap_or_default();
+        let causes = reason.fix().map(FixingChanges::causes).unwrap_or_default();
         assert_eq!(causes.iter().map(key_of).collect::<Vec<_>>(), [*fix], "{name}: {reason}");
     }
     // The next scenario fails in Kafka 0.10.2 because of an unclean leader election, which 0.11.0.0 disabled by
@@ -71,7 +71,7 @@ fn a_failure_is_attributed_to_the_rule_that_fixes_it() {
     let unclean = case("election/unclean.json", "0.10.2");
     let (failure, reason, _) = diagnose(&unclean, None).expect("the run fails");
     assert_eq!(failure.name(), "unclean-election");
-    let causes = reason.cure().map(FixingChanges::causes).unwrap_or_default();
+    let causes = reason.fix().map(FixingChanges::causes).unwrap_or_default();
     assert!(
         matches!(&causes[..], [Cause::Release(release)] if release.to_string() == "0.11.0.0"),
         "{reason}"
@@ -133,7 +133,7 @@ fn a_fork_continues_to_the_same_hash() {
                 go(&ready, era, seed, Going { keep: Keep::Events(17), forgiving: true, ..Going::default() });
             assert!(moments.forks.len() > 5);
             for fork in kept.forks.iter().chain(&moments.forks).step_by(3) {
-                assert!(fork.fits(&ready, &ready));
+                assert!(fork.is_valid_for(&ready, &ready));
                 let again =
                     go(&ready, era, seed, Going { from: Some(fork), forgiving: true, ..Going::default() });
                 let own = (again.result.hash, again.result.events, &again.result.verdict);

@@ -168,7 +168,7 @@ fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
     let ready = parse::read(Path::new(&file(name)), Some(era), &[]).expect("the scenario is valid");
     let case = Case::of(ready.scenario(), era, ready.scenario().seed.unwrap_or(0));
     let (_, reason, _) = diagnose(&case, None).ok()?;
-    Some(reason.cure().map(FixingChanges::causes).unwrap_or_default().iter().map(Cause::name).collect())
+    Some(reason.fix().map(FixingChanges::causes).unwrap_or_default().iter().map(Cause::name).collect())
 }
 
 #[test]

@@ -94,7 +94,7 @@ impl<'a> ViewModel<'a> {
     ///
     /// # Panics
     /// If the run did not record its timeline (`World::keep_moments`).
-    pub(crate) fn from_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
+    pub fn from_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
         let moments = kept(&result.world);
         let (mut story, places) =
             story::lines(&result.world.recorder, &result.world.nodes, moments, &result.violations);

@@ -44,7 +44,7 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     let result = run_prepared(&ready, &era, 0, false, Budget::default(), &prepare);
     let result = result.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
     assert!(result.unmet.is_none(), "era {era}: {:?}", result.unmet);
-    let loses = result.audit.lost().map(|(record, declared)| (record.name.to_string(), declared)).collect();
+    let loses = result.audit.losses().map(|(record, declared)| (record.name.to_string(), declared)).collect();
     Outcome { violates: result.verdict.violates, loses }
 }
 
