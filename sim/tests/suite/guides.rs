@@ -1,4 +1,4 @@
-//! Runs the commands of the README, the tutorial and the guides, and compares the output that the pages quote.
+//! Runs the commands and the Rust code of the README and the manual, and compares the output that the pages quote.
 //!
 //! A block with the language `console` has commands after `$ `, each followed by some lines of its output. `…` stands
 //! for any text, and runs of spaces count as one. A `json` block after "Save this as `NAME`" is written to that file.
@@ -146,7 +146,10 @@ fn find_a_failure() {
 
 #[test]
 fn teach_a_failover() {
-    follow("docs/guides/teach-a-failover.md");
+    let directory = tempfile::tempdir().expect("a directory");
+    follow_in("docs/guides/teach-a-failover.md", directory.path(), str::to_owned);
+    // The guide opens this file with `trial play`, which runs until it is stopped.
+    trial::scenario(directory.path().join("task.json")).check();
 }
 
 #[test]
@@ -157,20 +160,6 @@ fn why() {
 #[test]
 fn report() {
     follow("docs/guides/report.md");
-}
-
-/// Evaluates a Rust expression, and checks that the page has the same code.
-macro_rules! run_quoted {
-    ($page:expr, $code:expr) => {{
-        let without_spaces = |text: &str| text.replace(char::is_whitespace, "");
-        let code = stringify!($code);
-        assert!(
-            without_spaces(&pages::read($page)).contains(&without_spaces(code)),
-            "{} lacks {code}",
-            $page
-        );
-        $code
-    }};
 }
 
 const TUTORIAL: &str = "docs/tutorial.md";
@@ -186,19 +175,19 @@ fn tutorial_scenario() -> Value {
     serde_json::from_str(&block.expect("the tutorial has a file").code).expect("the file is JSON")
 }
 
+/// Returns the scenario of the tutorial with the fix that the tutorial finds.
+fn fixed_tutorial_scenario() -> Value {
+    let mut scenario = tutorial_scenario();
+    scenario["cluster"]["clients"]["producer-1"]["acks"] = "all".into();
+    scenario
+}
+
 #[test]
-fn the_rust_test_of_the_tutorial_passes_only_with_the_fix() {
-    assert!(pages::read(TUTORIAL).contains("trial::scenario(\"shop.json\").seeds(0..10).check();"));
+fn the_rust_test_of_the_tutorial_fails_without_the_fix() {
     let directory = tempfile::tempdir().expect("a directory");
     let path = directory.path().join("shop.json");
-    let passes = |scenario: &Value| {
-        std::fs::write(&path, scenario.to_string()).expect("the file can be written");
-        trial::scenario(&path).seeds(0..10).shrink(0).found(directory.path()).try_check().is_ok()
-    };
-    let mut scenario = tutorial_scenario();
-    assert!(!passes(&scenario));
-    scenario["cluster"]["clients"]["producer-1"]["acks"] = "all".into();
-    assert!(passes(&scenario));
+    std::fs::write(&path, tutorial_scenario().to_string()).expect("the file can be written");
+    assert!(trial::scenario(&path).seeds(0..10).shrink(0).found(directory.path()).try_check().is_err());
 }
 
 /// Returns the rows of the tutorial's table that has this header. A row has its cells after the first, and a cell has
@@ -253,60 +242,141 @@ fn each_row_in_the_tables_of_the_tutorial_works_in_its_scenario() {
     }
 }
 
-#[test]
-fn rust_tests() {
-    let page = "docs/guides/rust-tests.md";
-    run_quoted!(
-        page,
-        trial::explore("elections").property("acked-durable").fail_on_known_flaws().trials(50).check()
-    );
-    run_quoted!(
-        page,
-        trial::cluster().era("4.4").topic("orders", 3, 3).seeds(0..20).check(|cluster| {
-            cluster.workload("orders", 100, Duration::from_millis(50));
-            cluster.run_for(Duration::from_millis(cluster.random(1..2_000)));
-            let broker = cluster.pick(&cluster.now().brokers());
-            cluster.fork(|cluster| {
-                cluster.shutdown(broker);
+/// The Rust blocks of the README and the manual, compiled and run as the pages have them.
+mod rust_blocks {
+    use super::{README, blocks, fixed_tutorial_scenario};
+    use std::process::Command;
+
+    /// Defines the items, and a constant with their source.
+    macro_rules! quoted {
+        ($source:ident, $($items:tt)*) => {
+            const $source: &str = stringify!($($items)*);
+            $($items)*
+        };
+    }
+
+    /// Like `quoted`, for one test that reads a file of its reader's package.
+    macro_rules! quoted_with_file {
+        ($source:ident, $path:literal, $text:expr, #[test] fn $test:ident() $body:block) => {
+const $source: &str = stringify!(#[test] fn $test() $body);
+
+            #[test]
+            fn $test() {
+                run_in_package(stringify!($test), $path, &$text, || $body);
+            }
+        };
+    }
+
+    /// Runs the body of `test` in a directory that has `text` at `path`. All tests of a process share their working
+    /// directory, so this program is started again there, for that test alone.
+    fn run_in_package(test: &str, path: &str, text: &str, body: fn()) {
+        const IS_IN_PACKAGE: &str = "GUIDE_TEST_IS_IN_PACKAGE";
+        if std::env::var_os(IS_IN_PACKAGE).is_some() {
+            return body();
+        }
+        let package = tempfile::tempdir().expect("a directory");
+        let file = package.path().join(path);
+        std::fs::create_dir_all(file.parent().expect("a file is in a directory")).expect("it can be created");
+        std::fs::write(file, text).expect("the file can be written");
+        let mut program = Command::new(std::env::current_exe().expect("this program has a path"));
+        program.args([test, "--color", "never"]).current_dir(package.path()).env(IS_IN_PACKAGE, "1");
+        let output = program.output().expect("this program starts again");
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(printed.contains("test result: ok. 1 passed"), "{printed}");
+    }
+
+    /// Returns the scenario that the README tells its reader to save.
+    fn readme_scenario() -> String {
+        blocks(README).into_iter().find(|block| block.language == "json").expect("the README has a file").code
+    }
+
+    quoted! {
+        GUIDE,
+
+        use std::{cell::RefCell, collections::BTreeSet, rc::Rc, time::Duration};
+        use trial::clients::ProducerRecord;
+
+        #[test]
+        fn no_order_is_lost() {
+            let shop = trial::cluster().era("4.4").topic("orders", 3, 3).set("min.insync.replicas", "2");
+            shop.seeds(0..20).check(|cluster| {
+                let booked = Rc::new(RefCell::new(BTreeSet::new()));
+                cluster.application("billing", booked.clone(), |kafka, booked| async move {
+                    let settings = kafka.consumer("billing").set("auto.offset.reset", "earliest");
+                    let consumer = settings.set("enable.auto.commit", false).subscribe(["orders"]);
+                    loop {
+                        let records = consumer.poll(Duration::from_secs(1)).await?;
+                        booked.borrow_mut().extend(records.iter().map(|record| record.text()));
+                        consumer.commit_sync().await?;
+                    }
+                });
+                let orders = (0..200).map(|id| ProducerRecord::new("orders", format!("order {id}")));
+                cluster.feed(orders, Duration::from_millis(100));
+                cluster.random_faults(Duration::from_secs(30));
+                cluster.run_until(|now| now.has_caught_up("billing"));
+                assert_eq!(booked.borrow().len(), 200);
+            });
+        }
+
+        #[test]
+        fn no_send_fails_whichever_way_a_random_broker_stops() {
+            trial::cluster().era("4.4").topic("orders", 3, 3).seeds(0..20).check(|cluster| {
+                cluster.workload("orders", 100, Duration::from_millis(50));
+                cluster.run_for(Duration::from_millis(cluster.random(1..2_000)));
+                let broker = cluster.pick(&cluster.now().brokers());
+                cluster.fork(|cluster| {
+                    cluster.shutdown(broker);
+                    cluster.expect_no_send_failed();
+                });
+                cluster.kill(broker);
                 cluster.expect_no_send_failed();
             });
-            cluster.kill(broker);
-            cluster.expect_no_send_failed();
-        })
-    );
+        }
+
+        #[test]
+        fn elections_lose_no_acknowledged_record() {
+            trial::explore("elections").property("acked-durable").fail_on_known_flaws().trials(50).check();
+        }
+    }
+
+    quoted_with_file! {
+        INCIDENT, "scenarios/our-incident.json", readme_scenario(),
+
+        #[test]
+        fn our_incident_cannot_happen_again() {
+            trial::scenario("scenarios/our-incident.json").check();
+        }
+    }
+
+    quoted_with_file! {
+        TUTORIAL, "shop.json", fixed_tutorial_scenario().to_string(),
+
+        #[test]
+        fn a_frozen_broker_loses_no_order() {
+            trial::scenario("shop.json").seeds(0..10).check();
+        }
+    }
+
+    #[test]
+    fn every_rust_block_is_run() {
+        let without_spaces = |text: &str| text.replace(char::is_whitespace, "");
+        let run = without_spaces(&[GUIDE, INCIDENT, TUTORIAL].concat());
+        let manual = crate::tidy::files("docs", "md").into_iter().map(|(page, _)| page);
+        for page in manual.chain([README.to_owned()]) {
+            for block in blocks(&page).into_iter().filter(|block| block.language.starts_with("rust")) {
+                let code = block.code;
+                assert!(run.contains(&without_spaces(&code)), "no test runs this block of {page}:\n{code}");
+            }
+        }
+    }
 }
 
 type Booked = std::rc::Rc<std::cell::RefCell<std::collections::BTreeSet<String>>>;
 
 #[test]
-fn the_first_rust_test_passes_and_fails_as_its_guide_shows() {
+fn the_first_rust_test_fails_as_its_guide_shows_if_it_commits_too_early() {
     let page = "docs/guides/rust-tests.md";
-    let shop =
-        run_quoted!(page, trial::cluster().era("4.4").topic("orders", 3, 3).set("min.insync.replicas", "2"));
-    let check_bookings = |cluster: &mut trial::Cluster, booked: Booked| {
-        let orders =
-            run_quoted!(page, (0..200).map(|id| ProducerRecord::new("orders", format!("order {id}"))));
-        run_quoted!(page, cluster.feed(orders, Duration::from_millis(100)));
-        run_quoted!(page, cluster.random_faults(Duration::from_secs(30)));
-        run_quoted!(page, cluster.run_until(|now| now.has_caught_up("billing")));
-        run_quoted!(page, assert_eq!(booked.borrow().len(), 200));
-    };
-    shop.clone().seeds(0..3).check(|cluster| {
-        let booked = Booked::default();
-        run_quoted!(
-            page,
-            cluster.application("billing", booked.clone(), |kafka, booked| async move {
-                let settings = kafka.consumer("billing").set("auto.offset.reset", "earliest");
-                let consumer = settings.set("enable.auto.commit", false).subscribe(["orders"]);
-                loop {
-                    let records = consumer.poll(Duration::from_secs(1)).await?;
-                    booked.borrow_mut().extend(records.iter().map(|record| record.text()));
-                    consumer.commit_sync().await?;
-                }
-            })
-        );
-        check_bookings(cluster, booked);
-    });
+    let shop = trial::cluster().era("4.4").topic("orders", 3, 3).set("min.insync.replicas", "2");
     let found = tempfile::tempdir().expect("a directory");
     let failed = shop.seeds(0..20).shrink(20).found(found.path()).try_check(|cluster| {
         let booked = Booked::default();
@@ -319,7 +389,11 @@ fn the_first_rust_test_passes_and_fails_as_its_guide_shows() {
                 booked.borrow_mut().extend(records.iter().map(|record| record.text()));
             }
         });
-        check_bookings(cluster, booked);
+        let orders = (0..200).map(|id| ProducerRecord::new("orders", format!("order {id}")));
+        cluster.feed(orders, Duration::from_millis(100));
+        cluster.random_faults(Duration::from_secs(30));
+        cluster.run_until(|now| now.has_caught_up("billing"));
+        assert_eq!(booked.borrow().len(), 200);
     });
     let output = failed.expect_err("the application commits too early").to_string();
     let block =
