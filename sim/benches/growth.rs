@@ -123,7 +123,7 @@ fn transactional_producers(count: u64) -> String {
 fn call(producer: u64, call: &str) -> String {
     let by = format!("producer-{producer}");
     format!(
-        r#"{{ "{call}": "{by}" }}, {{ "run_until": {{ "told": {{ "by": "{by}", "call": "{call}" }} }} }}"#
+        r#"{{ "{call}": "{by}" }}, {{ "run_until": {{ "call_result": {{ "by": "{by}", "call": "{call}" }} }} }}"#
     )
 }
 

@@ -339,7 +339,7 @@ fn with_quorum(path: &Path) -> String {
     cluster.insert("controller".into(), "kraft".into());
     cluster.insert("controllers".into(), 3.into());
     file["verdicts"] = serde_json::json!({ "3.9": "holds" });
-    file["told"] = "3.9".into();
+    file["story_release"] = "3.9".into();
     file.to_string()
 }
 

@@ -35,6 +35,8 @@
 #[cfg(feature = "cli")]
 mod formats;
 
+mod migration;
+
 mod scenarios;
 
 mod search;

@@ -43,7 +43,7 @@ pub struct CourseArguments {
 pub fn course(arguments: &CourseArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let all = Story::all();
     let question = arguments.question.join(" ");
-    let question = builtin::current_name(question.trim());
+    let question = question.trim();
     let chapter: Vec<&Story> = match question.trim_end_matches('/') {
         "" if arguments.format == Format::Json => all.iter().collect(),
         "" if arguments.all => all.iter().filter(|story| is_lesson(story.name)).collect(),

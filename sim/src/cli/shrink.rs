@@ -23,7 +23,7 @@ use simulator::scenarios::file::Scenario;
 use simulator::scenarios::file::executed_steps;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::RunResult;
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 use simulator::search::causes::case::{Case, era_of};
 use simulator::search::causes::failure::Failure;
 use simulator::search::causes::fixing_changes::Reason;
@@ -119,7 +119,7 @@ pub fn shrink_case(
     let found = shrink_avoiding(order, arguments.for_confirm.then_some(refused), &Processors);
     meter.finish();
     let shrunk = found.map_err(|problem| problem.help(arguments.failing.place()))?;
-    let text = write_with_plain_names(&shrunk.scenario);
+    let text = write(&shrunk.scenario);
     let mut lines = shrunk.in_words(steps);
     let early_stop_note = match shrunk.cut_short {
         true if stop.load(Ordering::Relaxed) => {

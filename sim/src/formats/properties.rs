@@ -82,9 +82,7 @@ pub fn last_of_each_name(mut all: Vec<Property>) -> Vec<Property> {
 
 /// Reads a file with settings in any format. `kind` names the type of file in error messages.
 pub fn source(path: &Path, kind: &str) -> Result<Arc<Source>, Problem> {
-    // ISO 8859-1 is the standard encoding of Java's properties files.
-    let latin_1 = |bytes: &[u8]| bytes.iter().copied().map(char::from).collect();
-    Source::read_with(path, kind, LARGEST, Some(latin_1))
+    Source::read_as(path, kind, LARGEST)
 }
 
 /// Returns a file's text with plain line feeds, and without the no-break spaces of text copied from a web page.

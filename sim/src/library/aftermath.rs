@@ -21,7 +21,7 @@ use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{run_watched, seed_of};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::failure::Failure;
 use simulator::simulation::World;
@@ -181,7 +181,7 @@ impl Aftermath {
         let found = Found::open(&directory);
         let (mut files, mut notes) = (Vec::new(), Vec::new());
         let mut keep = |name: &str, scenario: &Scenario, notes: &mut Vec<String>| {
-            let text = write_with_plain_names(scenario);
+            let text = write(scenario);
             let written = found.as_ref().map_err(|problem| problem.what.clone());
             let written =
                 written.and_then(|found| found.save_text(name, &text).map_err(|problem| problem.to_string()));

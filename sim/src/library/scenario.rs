@@ -11,7 +11,7 @@ use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::compare::differences;
+use simulator::scenarios::run::compare::{differences, differences_with_cause};
 use simulator::scenarios::run::{RunResult, run, seed_of};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Table;
@@ -181,7 +181,7 @@ impl ScenarioCheck {
     fn differences(&self, validated: &ValidScenario, era: &Era, result: &RunResult) -> Vec<String> {
         let is_own = !self.holds && self.rules.is_empty() && self.settings.is_empty();
         match validated.verdict(era).filter(|_| is_own) {
-            Some(verdict) => differences(Some(verdict), result),
+            Some(verdict) => differences_with_cause(validated, Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
             // The scenario file's expected result does not apply to this run, for example because the test overrides a
             // setting. The conditions in the scenario's steps, such as `expect` steps, still apply. Report those that
@@ -220,8 +220,8 @@ impl ScenarioCheck {
             seed: Some(seed),
             phases: validated.scenario().phases_from(seed),
             rules,
-            told: None,
-            not_since: Table::default(),
+            story_release: None,
+            impossible_since: Table::default(),
             challenge: None,
             trace: None,
             verdicts: Table(vec![(era.release.to_string(), result.verdict.clone())]),

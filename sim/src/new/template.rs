@@ -20,7 +20,7 @@ use simulator::scenarios::step::Workload;
 use simulator::scenarios::syntax::json::from_value;
 use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Destination, Span, Table};
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 
 /// The beginning of a line in the `about` of a file that holds a note of `trial new`. `trial report` repeats it.
 pub const NOTE: &str = "Note: ";
@@ -56,7 +56,7 @@ pub fn text(
     let source = Source::of("the new scenario", &value.to_string());
     let in_users_terms = |problem| description.in_users_terms(problem);
     let ready = parse(source).and_then(|parsed| validate(parsed, None, &[])).map_err(in_users_terms)?;
-    if write_with_plain_names(ready.scenario()).len() as u64 > FILE_BYTES - VERDICT_BYTES {
+    if write(ready.scenario()).len() as u64 > FILE_BYTES - VERDICT_BYTES {
         return Err(Problem::new(format!("these topics do not fit a scenario file of {FILE_BYTES} bytes"))
             .help("describe only the topics that matter to you"));
     }
@@ -79,7 +79,7 @@ pub fn text(
     }
     scenario.verdicts = Table(verdicts);
     scenario.schema = Some(schema.to_owned());
-    Ok((write_with_plain_names(&scenario), ready.notes()))
+    Ok((write(&scenario), ready.notes()))
 }
 
 /// Replaces an exact count of lost record batches in a verdict (such as "19 batches") with just "batches". The count
@@ -114,7 +114,7 @@ fn leader_killed(brokers: usize) -> Value {
             { "restart": "broker-0" },
             { "run_until": { "isr": { "of": "orders-0", "is": ["broker-0", "broker-1", "broker-2"] } } }
         ],
-        "sees": ["BecameLeader"]
+        "expect_notes": ["BecameLeader"]
     })
 }
 

@@ -100,7 +100,7 @@ impl StandardIncident {
             StandardIncident::SlowDisk => {
                 let slow = |factor: u32| json!({ "disk": { "at": node, "fault": { "slow": factor } } });
                 // Only a broker with a described machine has a disk that can be slow.
-                let machine = json!({ "machines": { "of": node }, "may_miss": true });
+                let machine = json!({ "machines": { "of": node }, "allow_no_effect": true });
                 (
                     "The disk of a broker is 400 times slower for 45 s".to_owned(),
                     json!([machine, slow(400), { "run_for": "45s" }, slow(1), { "run_for": "10s" }]),

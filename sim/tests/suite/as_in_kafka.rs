@@ -35,7 +35,7 @@ fn a_consumer_with_assign_reads_nothing_until_it_continues() {
     let partition = json!({ "by": "consumer-1", "of": "t-0" });
     let again = json!({ "consume": { "by": "consumer-1", "from": "t-0", "start": "earliest" } });
     let pairs = [
-        (json!({ "pause_reading": partition }), json!({ "read_on": partition })),
+        (json!({ "pause_reading": partition }), json!({ "resume_reading": partition })),
         (json!({ "stop_polling": "consumer-1" }), json!({ "poll_again": "consumer-1" })),
         (json!({ "unsubscribe": "consumer-1" }), again.clone()),
         (json!({ "close": "consumer-1" }), again),

@@ -166,7 +166,7 @@ const CASES: &[(&str, &str, &str)] = &[
     ("a recording", "\"title\": \"t\",", "\"kafka\": \"2.8.2\","),
     ("an extra comma", "\"title\": \"t\",", "\"title\": \"t\",,"),
     ("a missing comma", "\"title\": \"t\",", "\"title\": \"t\""),
-    ("a shell comment", "\"sees\"", "# What must happen:\n  \"sees\""),
+    ("a comment with one slash", "\"sees\"", "/ What must happen:\n  \"sees\""),
     ("a key without quotes", "\"sees\"", "sees"),
     ("a Python keyword", "\"brokers\": 3", "\"brokers\": None"),
     ("an unescaped quote in a string", "\"title\": \"t\"", "\"title\": \"the \"new\" leader\""),

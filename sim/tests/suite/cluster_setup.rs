@@ -116,7 +116,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
            "settings": { "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1 },
            "clients": { "producer-1": { "transactional.id": "shop", "max.block.ms": 3000 } }"#,
         r#"{ "init": "producer-1" }, { "run_for": "4s" },
-           { "expect": { "told": { "by": "producer-1", "call": "init", "error": "TimeoutException" } } }"#,
+           { "expect": { "call_result": { "by": "producer-1", "call": "init", "error": "TimeoutException" } } }"#,
     ),
     (
         "controllers given as a count skip the ids of brokers",
@@ -254,7 +254,7 @@ fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
     }
     let excluded = file(&["3.9", "4.0"], r#""brokers": 1"#, WAIT);
     let excluded =
-        excluded.replace(r#""title""#, r#""not_since": { "4.0": "There is no ZooKeeper." }, "title""#);
+        excluded.replace(r#""title""#, r#""impossible_since": { "4.0": "There is no ZooKeeper." }, "title""#);
     let notes = ready(&excluded).notes();
     assert!(matches!(&notes[..], [note] if note.contains("an expected result for 4.0")), "{notes:?}");
 }

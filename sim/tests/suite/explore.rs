@@ -125,7 +125,7 @@ fn faults_stop_before_the_recovery_phase() {
             let (faults, end) = drawn.scenario.steps.split_at(drawn.heals_at);
             let calms = |step: &Step| match step {
                 Step::SlowCpu(slow) => slow.factor == 1,
-                Step::Disk(disk) => matches!(disk.fault, Fault::Mended | Fault::Slow(1)),
+                Step::Disk(disk) => matches!(disk.fault, Fault::Repaired | Fault::Slow(1)),
                 Step::SlowLink(_) | Step::RunFor(_) | Step::Produce(_) | Step::Consume(_) => true,
                 Step::Process(_) | Step::PollAgain(_) | Step::Subscribe(_) | Step::Abort(_) => true,
                 Step::Init(_) | Step::Begin(_) | Step::Commit(_) => true,

@@ -153,7 +153,7 @@ fn the_new_process_of_a_static_member_may_commit() {
 fn a_removed_setting_is_the_same_in_the_metadata_log_and_in_a_snapshot() {
     let text = r#"{ "title": "A setting is removed", "cluster": { "brokers": 2,
         "settings": { "metadata.log.max.record.bytes.between.snapshots": 1000 }, "topics": { "t": {} } },
-        "in_force": ["metadata-arrives"],
+        "also_check": ["metadata-arrives"],
         "steps": [
             { "set_broker": { "broker": "broker-0", "settings": { "log.roll.ms": 1000 } } },
             { "set_broker": { "broker": "broker-0", "settings": { "log.roll.ms": null } } },
@@ -166,7 +166,7 @@ fn a_removed_setting_is_the_same_in_the_metadata_log_and_in_a_snapshot() {
 fn the_target_of_a_cancelled_reassignment_need_not_join_the_isr() {
     let text = r#"{ "title": "A reassignment is cancelled", "cluster": { "brokers": 3,
         "topics": { "t": { "assignment": [[1, 0]] } } },
-        "in_force": ["isr-refills"],
+        "also_check": ["isr-refills"],
         "steps": [
             { "hold": { "api": "Fetch", "from": "broker-2" } },
             { "reassign": { "t-0": [2, 1] } }, { "run_for": "1s" }, { "cancel_reassignment": "t-0" },
@@ -192,7 +192,7 @@ fn a_broker_that_keeps_settings_of_a_deleted_topic_is_reported_only_if_the_topic
         let text = format!(
             r#"{{ "title": "A restart after a deletion", "cluster": {{ "brokers": 2,
             "topics": {{ "t": {{ "flush.messages": 1 }} }} }},
-            "in_force": ["metadata-arrives"],
+            "also_check": ["metadata-arrives"],
             "steps": [
                 {{ "delete_topic": {{ "topic": "t" }} }}, {between}
                 {{ "kill": "broker-1" }}, {{ "restart": "broker-1" }}, {{ "run_for": "20s" }} ],
@@ -515,7 +515,7 @@ fn a_topic_whose_deletion_waits_for_an_offline_replica_needs_no_leader() {
     // The new controller bumps the leader epoch in ZooKeeper, and does not tell the leader.
     let text = r#"{ "title": "A deletion during a controller failover",
         "cluster": { "brokers": 3, "controller_at": "broker-2", "topics": { "t": { "assignment": [[0, 1, 2]] } } },
-        "in_force": ["leader-arrives"],
+        "also_check": ["leader-arrives"],
         "steps": [{ "kill": "broker-2" }, { "delete_topic": { "topic": "t" } }, { "run_for": "40s" }],
         "verdicts": { "2.8.1": "holds", "3.9": "holds" } }"#;
     assert_eq!(violations(text), Vec::<String>::new());
@@ -566,8 +566,8 @@ fn a_broker_that_is_elected_during_a_verification_appends_no_unverified_records(
         "cluster": { "brokers": 2, "clients": { "producer-1": { "transactional.id": "a" } },
         "topics": { "t": { "assignment": [[0, 1], [0, 1]] },
         "__transaction_state": { "assignment": [[1]], "min.insync.replicas": 1 } } },
-        "in_force": ["stable-offset-arrives"],
-        "steps": [{ "init": "producer-1" }, { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
+        "also_check": ["stable-offset-arrives"],
+        "steps": [{ "init": "producer-1" }, { "run_until": { "call_result": { "by": "producer-1", "call": "init" } } },
         { "hold": { "api": "Produce", "as": "produce" } }, { "hold": { "api": "AddPartitionsToTxn" } },
         { "begin": "producer-1" }, { "produce": { "to": "t-0", "value": "a" } },
         { "produce": { "to": "t-1", "value": "b" } }, { "run_for": "1s" },
@@ -645,7 +645,7 @@ fn an_empty_isr_is_excused_only_while_its_eligible_replicas_are_down() {
         format!(
             r#"{{ "title": "An empty ISR", "cluster": {{ "brokers": 3, "controllers": 1,
             "topics": {{ "t": {{ "assignment": [[0, 1]], "min.insync.replicas": 2 }} }} }},
-            "in_force": ["leader-arrives"],
+            "also_check": ["leader-arrives"],
             "steps": [{fault}, {{ "run_for": "30s" }},
                 {{ "expect": {{ "elr": {{ "of": "t-0", "is": ["broker-0", "broker-1"] }} }} }}],
             "verdicts": {{ "4.4": "holds" }} }}"#

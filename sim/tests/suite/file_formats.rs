@@ -50,7 +50,7 @@ fn lost_answer(format: &str, release: &str, after_one_second: &str) -> String {
     {{ "expect": {after_one_second} }},
     {{ "run_until": {{ "acked": "m1" }} }}
   ],
-  "in_force": ["exactly-once-append"],
+  "also_check": ["exactly-once-append"],
   "verdicts": {{ "2.8": {{ "violates": ["exactly-once-append"] }} }} }}"#
     )
 }
@@ -61,20 +61,19 @@ const WAITING: &str = r#"{ "not": { "acked": "m1" } }"#;
 #[test]
 fn the_format_decides_what_drop_means() {
     for release in ["", r#"{ "release": "all" },"#] {
-        for (format, expected, passes, is_migrated) in [
-            (r#""format": 1,"#, WAITING, true, false),
-            (r#""format": 1,"#, ACKED, false, false),
-            (r#""format": 2,"#, WAITING, false, false),
-            (r#""format": 2,"#, ACKED, true, false),
-            ("", WAITING, true, true),
-            ("", ACKED, true, false),
-            ("", r#"{ "failed": "m1" }"#, false, false),
+        for (format, expected, passes) in [
+            (r#""format": 1,"#, WAITING, true),
+            (r#""format": 1,"#, ACKED, false),
+            (r#""format": 2,"#, WAITING, false),
+            (r#""format": 2,"#, ACKED, true),
+            ("", WAITING, false),
+            ("", ACKED, true),
         ] {
             let text = lost_answer(format, release, expected);
             let ready = read_text(Source::of("x.json", &text), None, &[], &[]).expect("the file is valid");
             let result = run(&ready, first_era(&ready), 0, false).expect("the run starts");
             assert_eq!(result.unmet.is_none(), passes, "{text}");
-            assert_eq!(ready.warnings().len(), usize::from(is_migrated), "{text}");
+            assert!(ready.warnings().is_empty(), "{text}");
             // Whichever file format version a scenario was read from, Trial writes it in version 3. Parsing the written
             // file must give an equal scenario.
             let written = write(ready.scenario());
@@ -89,10 +88,10 @@ fn the_format_decides_what_drop_means() {
 }
 
 #[test]
-fn every_command_migrates_an_old_file_and_prints_a_note() {
+fn every_command_reads_a_file_of_format_1() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("old.json");
-    std::fs::write(&file, lost_answer("", "", WAITING)).expect("the file is written");
+    std::fs::write(&file, lost_answer(r#""format": 1,"#, "", WAITING)).expect("the file is written");
     for (call, expected) in [
         ("run old.json", 0),
         ("run old.json --format json", 0),
@@ -106,13 +105,59 @@ fn every_command_migrates_an_old_file_and_prints_a_note() {
     ] {
         let (code, _, errors) = trial_in(folder.path(), &call.split(' ').collect::<Vec<_>>());
         assert_eq!(code, expected, "{call}: {errors}");
-        assert_eq!(
-            errors.matches("note: old.json:4:7: this file has no format number").count(),
-            1,
-            "{call}: {errors}"
-        );
+        assert!(!errors.contains("no format number"), "{call}: {errors}");
     }
     trial::scenario(&file).check();
+}
+
+#[test]
+fn a_file_without_a_number_that_differs_is_told_which_format_keeps_its_meaning() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("old.json");
+    // Returns the exit code and all output, without the line breaks of a wrapped message.
+    let run_with = |options: &[&str]| {
+        let (code, output, errors) = trial_in(folder.path(), &[&["run", "old.json"], options].concat());
+        (code, Vec::from_iter(output.split_whitespace().chain(errors.split_whitespace())).join(" "))
+    };
+    let znode_deleted = r#"{ "hold": { "api": "Fetch", "from": "broker-1" } }, { "reassign": { "t-0": [1] } },
+        { "run_for": "2s" }, { "delete_znode": "/admin/reassign_partitions" }, { "run_for": "1s" }"#;
+    for (text, number) in [
+        (lost_answer("", "", WAITING), 1),
+        (file_in_format("", &send_to_deleted_topic(WAITING)), 2),
+        (file_in_format("", znode_deleted), 2),
+    ] {
+        let key = format!(r#""format": {number}"#);
+        std::fs::write(&file, &text).expect("the file is written");
+        for options in [&[][..], &["--summary"], &["--seeds", "0..2"], &["--format", "json"]] {
+            let (code, said) = run_with(options);
+            assert_eq!(code, 1, "{options:?}: {said}");
+            assert!(
+                said.contains("no format number") && said.replace('\\', "").contains(&key),
+                "{options:?}: {said}"
+            );
+        }
+        let runs = trial::scenario(&file).run().expect("the file is valid");
+        assert!(runs[0].differences.iter().any(|line| line.contains(&key)), "{:?}", runs[0].differences);
+        std::fs::write(&file, text.replacen('{', &format!("{{ {key},"), 1)).expect("the file is written");
+        assert_eq!(run_with(&[]).0, 0, "{text}");
+    }
+    // No older format helps a file that matches, has its number, or has no step with a new meaning.
+    let unchanged_steps =
+        file_in_format("", r#"{ "run_for": "1s" }, { "expect": { "not": { "alive": "broker-0" } } }"#);
+    for (text, expected) in
+        [(lost_answer("", "", ACKED), 0), (lost_answer(FORMAT_3, "", WAITING), 1), (unchanged_steps, 1)]
+    {
+        std::fs::write(&file, &text).expect("the file is written");
+        let (code, said) = run_with(&[]);
+        assert!(code == expected && !said.contains("no format number"), "{said}");
+    }
+}
+
+#[test]
+fn a_file_without_a_number_that_cannot_run_is_told_which_format_keeps_its_meaning() {
+    // The step without effect is tolerated only while the file gets its violation, which here needs format 1.
+    let text = lost_answer("", r#"{ "delay": { "api": "Produce", "by": "0s" } },"#, WAITING);
+    assert!(error(&text).contains(r#""format": 1"#), "{}", error(&text));
 }
 
 /// Returns a file with the topic `t`. `format` is the key `format` with its comma, or empty.
@@ -156,7 +201,7 @@ fn the_format_decides_whether_a_simulated_client_creates_a_topic() {
         (FORMAT_2, WAITING, true, true),
         (r#""format": 1,"#, WAITING, true, true),
         ("", ACKED, true, false),
-        ("", WAITING, true, true),
+        ("", WAITING, false, false),
     ] {
         let (has_passed, note) = outcome_in_format(format, &send_to_deleted_topic(expected));
         assert_eq!(has_passed, passes, "{format} {expected}");
@@ -166,14 +211,12 @@ fn the_format_decides_whether_a_simulated_client_creates_a_topic() {
 
 #[test]
 fn an_older_format_leaves_the_brokers_free_to_create_topics_for_real_clients() {
-    for format in [FORMAT_2, ""] {
-        let old = scenario(&file_in_format(format, &send_to_deleted_topic(WAITING)));
-        assert!(old.cluster.settings.is_empty(), "{format}");
-    }
+    let old = scenario(&file_in_format(FORMAT_2, &send_to_deleted_topic(WAITING)));
+    assert!(old.cluster.settings.is_empty());
 }
 
 #[test]
-fn a_race_that_one_seed_wins_does_not_decide_the_format() {
+fn a_file_without_a_number_has_the_newest_format_with_every_seed() {
     let text = |format: &str| {
         let steps = r#"{ "workload": { "to": "t", "every": "1s", "count": 10 } }, { "run_for": "3100ms" },
             { "delete_topic": { "topic": "t" } }, { "run_for": "870ms" },
@@ -189,7 +232,7 @@ fn a_race_that_one_seed_wins_does_not_decide_the_format() {
     let with_race = passing_seeds(FORMAT_3);
     assert!(with_race.contains(&0) && with_race.len() < 8, "{with_race:?}");
     assert_eq!(passing_seeds(FORMAT_2).len(), 8);
-    assert_eq!(passing_seeds("").len(), 8);
+    assert_eq!(passing_seeds(""), with_race);
 }
 
 #[test]
@@ -214,13 +257,25 @@ fn the_format_decides_whether_a_reassignment_uses_its_znode() {
     let deleted =
         format!(r#"{stuck}, {{ "delete_znode": "/admin/reassign_partitions" }}, {{ "run_for": "1s" }}"#);
     assert!(!outcome_in_format(FORMAT_3, &deleted).0);
-    for format in [FORMAT_2, ""] {
-        let (passes, note) = outcome_in_format(format, &deleted);
-        assert!(passes && note.contains("reassignment-tool=znode"), "{note}");
-    }
+    assert!(!outcome_in_format("", &deleted).0);
+    let (passes, note) = outcome_in_format(FORMAT_2, &deleted);
+    assert!(passes && note.contains("reassignment-tool=znode"), "{note}");
     // `--era 3.9` can run a file whose verdicts are all for releases without the admin API.
     let for_old_release = scenario(&file_in_format(FORMAT_2, &deleted).replace("3.9", "2.3"));
     assert_eq!(for_old_release.rules.get("reassignment-tool").map(String::as_str), Some("znode"));
+}
+
+#[test]
+fn every_scenario_that_trial_ships_states_its_format() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let examples = ["examples/scenarios", "examples/own-tests/scenarios", "examples/services"];
+    let mut files = super::json_files::scenarios();
+    files.extend(examples.iter().flat_map(|folder| super::json_files::below(&root.join(folder))));
+    for path in files {
+        let text = std::fs::read_to_string(&path).expect("the file can be read");
+        let is_scenario = text.contains(r#""steps":"#);
+        assert!(!is_scenario || text.contains(FORMAT_3), "{} lacks {FORMAT_3}", path.display());
+    }
 }
 
 #[test]
@@ -330,7 +385,7 @@ fn errors_keep_their_position_after_comments_and_quoted_numbers() {
         (r#"{ "kil": "broker-0" }"#, "x.json:4:11: there is no step `kil`"),
         (r#"{ "Kill": "broker-7" }"#, "x.json:4:19: there is no broker `broker-7`"),
         (r#"{ "hold": { "count": "two" } }"#, "x.json:4:30: invalid type: string \"two\""),
-        (r#"{ "say": "x" } /* open"#, "x.json:4:24: this comment is never closed"),
+        (r#"{ "say": "x" } /* open"#, "x.json:4:22: the file ends too early"),
         (r#"{ "say": "x" },"#, "x.json:4:24: invalid JSON: there is an extra comma"),
         (r#"{ "commit_transaction": "producer-1" }"#, "did you mean `commit`?"),
         (r#"{ "beginTransaction": "producer-1" }"#, "did you mean `begin`?"),
@@ -346,10 +401,10 @@ fn replay_reports_that_a_recorded_failure_does_not_reproduce() {
     let folder = tempfile::tempdir().expect("a folder");
     // With seed 0 the network has no jitter, so record m1 is acknowledged before the producer's connection is reset.
     // With jitter, the reset can make the producer retry, which writes a duplicate.
-    let text = r#"{ "title": "t", "may_miss": true,
+    let text = r#"{ "title": "t", "allow_no_effect": true,
       "cluster": { "brokers": 3, "controller_at": "broker-2", "network": { "jitter": "200ms" },
         "topics": { "t": { "assignment": [[0, 1]] } } },
-      "in_force": ["exactly-once-append"],
+      "also_check": ["exactly-once-append"],
       "steps": [
         { "produce": { "to": "t-0", "value": "m0" } }, { "run_until": { "acked": "m0" } },
         { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "200ms" },

@@ -21,7 +21,7 @@ fn needs_release(property: &str, held: &Value, steps: &[Value]) {
                 "topics": { "orders": { "assignment": [[0, 1]] } },
                 "clients": { "producer-1": {}, "consumer-1": { "group.id": "g" } }
             },
-            "in_force": [property],
+            "also_check": [property],
             "steps": all,
             "verdicts": { "4.4": "holds" }
         });
@@ -69,7 +69,7 @@ fn violated_by_a_late_reader(steps: &[Value]) -> Vec<String> {
                 "consumer-1": { "isolation.level": "read_committed" }
             }
         },
-        "in_force": ["complete-read"],
+        "also_check": ["complete-read"],
         "steps": all,
         "verdicts": { "3.9": "holds" }
     });

@@ -81,6 +81,7 @@ const SIMULATOR_LAYERS: &[&[&str]] = &[
 /// The architectural layers of `sim/src`, lowest first.
 const COMMAND_LAYERS: &[&[&str]] = &[
     &["formats"],
+    &["migration"],
     &["scenarios"],
     &["search"],
     &["analysis"],

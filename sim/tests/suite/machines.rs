@@ -124,7 +124,7 @@ fn thread_settings_need_a_machine() {
 
 #[test]
 fn a_slow_disk_gives_a_broker_a_machine_that_a_later_step_can_describe() {
-    let slow = json!({ "disk": { "at": "broker-0", "fault": { "slow": 2 } }, "may_miss": true });
+    let slow = json!({ "disk": { "at": "broker-0", "fault": { "slow": 2 } }, "allow_no_effect": true });
     let steps = [slow, machines(json!({ "of": "broker-0" }))];
     let settings = json!({ "num.io.threads": 2 });
     assert_eq!(validated("3.9", &settings, &steps[..1]).expect("the file is valid").notes().join(""), "");

@@ -284,7 +284,7 @@ fn a_consumer_that_works_through_an_aborted_transaction_has_a_line() {
 /// Returns the line of the first election after `steps`, for a partition whose only replica is on broker-0.
 fn election_after(controller: &str, steps: &str) -> String {
     let file = format!(
-        r#"{{ "format": 3, "title": "t", "may_miss": true, "verdicts": {{ "3.9": "holds" }},
+        r#"{{ "format": 3, "title": "t", "allow_no_effect": true, "verdicts": {{ "3.9": "holds" }},
             "cluster": {{ "brokers": 3, "controller": "{controller}", "controller_at": "broker-2",
                 "topics": {{ "t": {{ "assignment": [[0]], "unclean.leader.election.enable": true }} }} }},
             "steps": [{{ "produce": {{ "to": "t-0", "value": "m1" }} }}, {{ "run_for": "1s" }}, {steps}, {{ "run_for": "30s" }}] }}"#

@@ -14,7 +14,7 @@ const SCENARIO: &str = r#"{ "title": "TEXT", "lesson": "TEXT", "about": ["TEXT"]
     { "say": "TEXT" }, { "ask": "TEXT" }, { "drop": { "api": "Produce", "response": true, "count": 1, "as": "TEXT" } },
     { "produce": { "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } }, { "answer": "TEXT" } ],
   "what_if": [{ "say": "TEXT", "era": "2.7" }],
-  "format": 2, "in_force": ["exactly-once-append"],
+  "format": 2, "also_check": ["exactly-once-append"],
   "verdicts": { "2.8": { "violates": ["exactly-once-append"] } } }"#;
 
 fn words(call: &str) -> Vec<&str> {

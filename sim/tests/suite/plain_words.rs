@@ -1,5 +1,5 @@
-//! Tests the plain-English aliases for scenario keywords and for the names of release-dependent Kafka behaviours. Each
-//! alias means the same as the original name. The built-in files have the aliases.
+//! Tests the old names of scenario keywords, which stored files have, and the two names of some rules. Each pair of
+//! names means the same. The built-in files, the schema and the help have only the current keywords.
 
 use crate::file_formats::trial_in;
 use kafka::rules::{Rules, plain_name};
@@ -8,7 +8,6 @@ use simulator::scenarios::eras::read_override;
 use simulator::scenarios::file::Verdict;
 use simulator::scenarios::run::{first_era, run, seed_of};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::syntax::ordered::Ordered;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::write::write;
 use simulator::search::explore::plan;
@@ -96,7 +95,7 @@ fn outcome(text: &str) -> (u64, Verdict, String) {
 }
 
 #[test]
-fn a_plain_word_gives_the_same_run_and_the_released_library_writes_the_original() {
+fn both_names_give_the_same_run() {
     let expected = outcome(ORIGINAL);
     for (original, plain) in REPLACEMENTS {
         assert!(ORIGINAL.contains(original), "{original}");
@@ -105,44 +104,51 @@ fn a_plain_word_gives_the_same_run_and_the_released_library_writes_the_original(
     assert_eq!(outcome(&all_plain()), expected);
     let upper_case = all_plain().replace("event_order", "EVENT_ORDER").replace("repaired", "Repaired");
     assert_eq!(outcome(&upper_case), expected);
+    let upper_case = ORIGINAL.replace("ties", "TIES").replace("mended", "Mended").replace("steps", "Steps");
+    assert_eq!(outcome(&upper_case), expected);
+    assert_eq!(outcome(&ORIGINAL.replacen('{', r#"{ "format": 3,"#, 1)), expected);
     let allowed =
         |key: &str| outcome(&ORIGINAL.replace(r#""may_miss": false"#, &format!(r#""{key}": true"#)));
     assert_eq!(allowed("allow_no_effect"), allowed("may_miss"));
 }
 
-/// Returns the JSON of a scenario file with each original name replaced by its alias.
-fn with_plain_names(file: &Value) -> Value {
-    let Ordered::Object(mut entries) = Ordered::of(file) else { panic!("a scenario is an object") };
-    simulator::scenarios::syntax::aliases::use_plain_names(&mut entries);
-    Ordered::Object(entries).to_string().parse().unwrap()
+#[test]
+fn every_keyword_is_written_with_its_current_name() {
+    let (.., written) = outcome(&ORIGINAL.replace(r#""may_miss": false"#, r#""may_miss": true"#));
+    let name = |excerpt: &'static str| excerpt.split('"').nth(1).expect("the excerpt starts with a name");
+    for (original, plain) in REPLACEMENTS {
+        assert!(
+            written.contains(name(plain)) && !written.contains(&format!("\"{}\"", name(original))),
+            "{written}"
+        );
+    }
 }
 
 #[test]
-fn every_keyword_is_written_with_its_plain_name_but_no_name_of_the_user_is() {
-    let json = |text: &str| serde_json::from_str::<Value>(text).expect("the text is JSON");
-    assert_eq!(with_plain_names(&json(ORIGINAL)), json(&all_plain()));
-    let own_names = json(
-        r#"{ "cluster": { "topics": { "told": {}, "sees": {} } },
-             "steps": [{ "produce": { "to": "told", "value": "mended" } }, { "list_transactions": { "told": "Empty" } }] }"#,
-    );
-    assert_eq!(with_plain_names(&own_names), own_names);
+fn a_name_of_the_user_may_be_an_old_keyword() {
+    let text = r#"{ "title": "mended", "verdicts": { "3.9": "holds" },
+        "cluster": { "brokers": 1, "topics": { "told": {}, "sees": {} } },
+        "steps": [{ "produce": { "to": "told-0", "value": "mended" } }, { "run_until": { "acked": "mended" } }] }"#;
+    let (.., written) = outcome(text);
+    assert_eq!(written.matches(r#""mended""#).count(), 3, "{written}");
+    assert!(written.contains(r#""told": {}"#) && written.contains(r#""sees": {}"#), "{written}");
 }
 
 #[test]
-fn the_built_in_files_and_the_examples_have_only_plain_names() {
+fn the_built_in_files_and_the_examples_have_only_current_names() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let files =
         ["../scenarios", "examples/scenarios"].map(|folder| crate::json_files::below(&root.join(folder)));
     assert!(files.iter().all(|files| !files.is_empty()));
+    let keywords =
+        ["may_miss", "sees", "in_force", "not_since", "ties", "read_on"].map(|key| format!("\"{key}\":"));
+    let others = ["\"told\": {", "\n  \"told\":", "\"fault\": \"mended\""].map(str::to_owned);
+    let rules = Rules::list().into_iter().filter(|rule| plain_name(rule.name).is_some());
+    let old_names =
+        Vec::from_iter(rules.map(|rule| format!("\"{}\"", rule.name)).chain(keywords).chain(others));
     for path in files.concat() {
         let text = std::fs::read_to_string(&path).expect("the file can be read");
-        let lines: Vec<&str> = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
-        let file: Value = serde_json::from_str(&lines.concat()).expect("the file is JSON");
-        assert!(
-            with_plain_names(&file) == file,
-            "{} has the older name of a keyword or a rule",
-            path.display()
-        );
+        assert_eq!(old_names.iter().find(|old| text.contains(*old)), None, "{}", path.display());
     }
 }
 
@@ -195,7 +201,7 @@ fn an_error_marks_the_right_text_when_a_plain_word_is_used() {
             r#""consumer-9""#,
             "consumer-9",
         ),
-        (r#""seed": 7"#, r#""ties": "drawn""#, r#""event_order""#, "appears twice"),
+        (r#""seed": 7"#, r#""ties": "drawn""#, r#""ties""#, "appears twice"),
         (
             r#""allow_no_effect": false"#,
             r#""allow_no_effect": false, "may_miss": false"#,
@@ -214,7 +220,24 @@ fn an_error_marks_the_right_text_when_a_plain_word_is_used() {
 }
 
 #[test]
-fn the_schema_lists_both_names() {
+fn an_error_after_old_keywords_marks_the_text_of_the_file() {
+    for (valid, invalid, marked) in [
+        (r#""told": "2.8""#, r#""told": "2.7""#, r#""2.7""#),
+        (r#""may_miss": false"#, r#""may_miss": 7"#, "7"),
+        (r#""read_on": { "by": "consumer-1""#, r#""read_on": { "by": "consumer-9""#, r#""consumer-9""#),
+        (r#""do": [{ "say""#, r#""do": [{ "sya""#, r#""sya""#),
+        (r#""not_since": {"#, r#""not_since": ={"#, "="),
+    ] {
+        let text = format!("/* größer\r\n */ {}", ORIGINAL.replacen(valid, invalid, 1));
+        let problem = read_text(Source::of("x.json", &text), None, &[], &[]).expect_err(invalid);
+        let place = problem.place.as_ref().expect("the error has a position");
+        assert_eq!(place.source.text, text);
+        assert_eq!(&text[place.bytes.clone()], marked, "{problem}");
+    }
+}
+
+#[test]
+fn the_schema_has_only_the_current_names() {
     let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
     for (pointer, original, plain) in [
         ("/properties", "told", "story_release"),
@@ -231,19 +254,18 @@ fn the_schema_lists_both_names() {
         ("/$defs/Fault", "mended", "repaired"),
     ] {
         let part = schema.pointer(pointer).expect(pointer).to_string();
-        let position = |name: &str| part.find(&format!("\"{name}\"")).expect(name);
-        assert!(position(plain) < position(original), "{pointer}: {plain}");
+        let has = |name: &str| part.contains(&format!("\"{name}\""));
+        assert!(has(plain) && !has(original), "{pointer}: {plain}");
     }
 }
 
 #[test]
-fn help_shows_the_plain_name_and_mentions_the_original_once() {
+fn help_has_only_the_current_keywords_and_both_names_of_a_rule() {
     let all = verbs("").expect("there are verbs");
     for (original, plain) in [("read_on", "resume_reading"), ("told", "call_result")] {
-        let entry = verbs(original).expect("a search finds the original name");
-        assert_eq!(Some(&entry), verbs(plain).as_ref());
+        let entry = verbs(plain).expect("a search finds the name");
         assert!(entry.contains(&format!("\n  {plain} ")), "{entry}");
-        assert_eq!(entry.matches(original).count(), 1, "{entry}");
+        assert!(!entry.contains(original), "{entry}");
     }
     assert!(all.contains("allow_no_effect") && all.contains("repaired") && !all.contains("mended"), "{all}");
     let (_, list, _) = trial_in(Path::new("."), &["eras", "--list", "rejoin-completion"]);

@@ -142,11 +142,6 @@ fn description(part: &Value) -> String {
     part["description"].as_str().unwrap_or_default().replace('\n', " ")
 }
 
-/// Whether a part of the JSON schema defines an older name of a keyword.
-fn is_older_name(part: &Value) -> bool {
-    description(part).starts_with("The older name of")
-}
-
 /// Follows a `$ref`. Returns any other part of the schema unchanged.
 fn resolve<'a>(schema: &'a Value, part: &'a Value) -> &'a Value {
     let name = part["$ref"].as_str().and_then(|path| path.strip_prefix("#/$defs/"));
@@ -182,9 +177,6 @@ fn key_list(schema: &Value, argument: &Value, indent: &str) -> String {
     let Some(object) = object_form(schema, argument) else { return String::new() };
     let mut text = String::new();
     for (key, part) in object["properties"].as_object().expect("an object form has keys") {
-        if is_older_name(part) {
-            continue;
-        }
         let is_required =
             object["required"].as_array().into_iter().flatten().any(|name| name == key.as_str());
         let required = if is_required { " (required)" } else { "" };
@@ -210,7 +202,7 @@ fn value_list(schema: &Value, part: &Value, indent: &str) -> String {
     }
     for form in forms {
         let about = description(form);
-        if about.is_empty() || is_older_name(form) {
+        if about.is_empty() {
             continue;
         }
         if let Some(name) = form["const"].as_str() {
@@ -237,7 +229,7 @@ fn entries(schema: &Value, kind: &str, sections: &[Section]) -> String {
     let mut texts: Vec<String> = sections.iter().map(start).collect();
     let mut unused: Vec<&str> = sections.iter().flat_map(|section| section.starts).copied().collect();
     let mut current = None;
-    for form in forms.iter().filter(|form| !is_older_name(form)) {
+    for form in forms {
         let name = form["required"][0].as_str().expect("a variant requires its name");
         current = sections.iter().position(|section| section.starts.contains(&name)).or(current);
         unused.retain(|start| *start != name);
@@ -264,16 +256,23 @@ fn the_pages_of_steps_and_conditions_match_the_schema() {
     }
 }
 
-/// Returns a Markdown list of the keys, steps and conditions that have an older name.
-fn older_names(schema: &Value) -> String {
-    let keys = schema["properties"].as_object().expect("a scenario has keys");
-    let keys = keys.iter().map(|(name, part)| (name.as_str(), part));
-    let forms =
-        ["Step", "Condition"].into_iter().flat_map(|kind| alternatives(schema, &schema["$defs"][kind]));
-    let words = forms.filter_map(|form| Some((form["required"][0].as_str()?, form)));
-    let older = keys.chain(words).filter(|(_, part)| is_older_name(part));
-    older.map(|(name, part)| format!("- `{name}`: {}\n", description(part))).collect()
-}
+/// The last section of the page of keys. The schema has only the current names.
+const OLDER_NAMES: &str = "
+## Older names
+
+A stored file may have these older names, which Trial reads but does not write.
+
+| older name | name |
+|---|---|
+| `in_force` | `also_check` |
+| `may_miss` | `allow_no_effect` |
+| `mended` | `repaired` |
+| `not_since` | `impossible_since` |
+| `read_on` | `resume_reading` |
+| `sees` | `expect_notes` |
+| `ties` | `event_order` |
+| `told` | `story_release`, or as a condition `call_result` |
+";
 
 #[test]
 fn the_page_of_keys_matches_the_schema() {
@@ -303,8 +302,7 @@ fn the_page_of_keys_matches_the_schema() {
     body += "\n## Values\n\n";
     let values = ["Span", "Partition", "Role", "Bandwidth", "ByteSize", "CpuTime"];
     body.extend(values.map(|name| format!("- {}\n", description(&schema["$defs"][name]))));
-    body += "\n## Older names\n\nA file may use either name. Files and JSON that Trial writes have the older one.\n\n";
-    body += &older_names(&schema);
+    body += OLDER_NAMES;
     let text = format!("{FILE_INTRODUCTION}\n{}", pages::with_contents(&body));
     pages::whole("docs/reference/file.md", &text, TEST).unwrap_or_else(|why| panic!("{why}"));
 }

@@ -61,7 +61,7 @@ fn transactional() -> Value {
 fn call(verb: &str) -> Vec<Value> {
     vec![
         json!({ verb: "producer-1" }),
-        json!({ "run_until": { "told": { "by": "producer-1", "call": verb } } }),
+        json!({ "run_until": { "call_result": { "by": "producer-1", "call": verb } } }),
     ]
 }
 
@@ -104,7 +104,7 @@ fn a_static_consumer_with_assigned_partitions_sends_offsets_to_a_transaction() {
         let send = vec![
             json!({ "run_until": { "read": "m1" } }),
             json!({ "send_offsets": { "by": "producer-1", "of": "consumer-1" } }),
-            json!({ "run_until": { "told": told } }),
+            json!({ "run_until": { "call_result": told } }),
         ];
         json!([call("init"), transaction("orders-0", "m1"), call("begin"), send].concat())
     };
@@ -258,7 +258,7 @@ fn no_operator_verb_stops_a_broker_when_the_controller_is_older() {
                 operator_steps().into_iter().filter(|(_, needs)| needs.is_none_or(|it| it == has_zookeeper));
             let mut steps: Vec<Value> = steps.map(|(step, _)| step).collect();
             steps.retain(|step| has_transactions || step.get("describe_transaction").is_none());
-            steps.iter_mut().for_each(|step| step["may_miss"] = json!(true));
+            steps.iter_mut().for_each(|step| step["allow_no_effect"] = json!(true));
             // Wait 300 ms after each step, so that the controller finishes one operation before the next starts.
             let mut steps: Vec<Value> =
                 steps.into_iter().flat_map(|step| [step, json!({ "run_for": "300ms" })]).collect();
@@ -277,7 +277,8 @@ fn a_request_that_an_older_controller_lacks_fails_with_unsupported_version() {
 
     // Version 0 of ElectLeaders cannot ask for an unclean election.
     let cluster = json!({ "brokers": 2, "topics": { "orders": {} }, "eras": { "brokers": "2.3" } });
-    let told = holds(&["2.8"], &cluster, &json!([{ "elect_unclean": ["orders-0"], "may_miss": true }]));
+    let told =
+        holds(&["2.8"], &cluster, &json!([{ "elect_unclean": ["orders-0"], "allow_no_effect": true }]));
     assert!(told.contains("does not support ElectLeaders"), "{told}");
 }
 

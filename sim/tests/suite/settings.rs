@@ -87,7 +87,7 @@ fn run_in(scenario: &Value, controller: &str, release: &str) -> (RunResult, Vec<
     let mut file = scenario.clone();
     file["format"] = json!(3);
     file["title"] = json!("a setting");
-    file["may_miss"] = json!(true);
+    file["allow_no_effect"] = json!(true);
     file["verdicts"] = json!({ release: "holds" });
     file["cluster"]["controller"] = json!(controller);
     let ready =

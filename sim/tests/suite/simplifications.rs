@@ -21,7 +21,7 @@ fn folder_of(case: &Value) -> Folder {
     let scenario = json!({
         "format": 3,
         "title": "A simplification",
-        "may_miss": true,
+        "allow_no_effect": true,
         "cluster": case["cluster"],
         "steps": case["steps"],
         "verdicts": { release: "holds" },

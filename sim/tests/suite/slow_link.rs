@@ -46,7 +46,7 @@ fn scenario((release, fetch, timeout, records, ..): Measured, start: u32, then: 
       "consumer-1": {{ "fetch.max.bytes": {fetch}, "max.partition.fetch.bytes": {fetch}{timeout} }}
     }}
   }},
-  "in_force": ["fetch-progress"],
+  "also_check": ["fetch-progress"],
   "steps": [
     {{ "produce": {{ "to": "orders-0", "value": "m1" }} }},
     {{ "run_until": {{ "acked": "m1" }} }},

@@ -34,7 +34,7 @@ fn scenario(release: &str, mut settings: Value, steps: &[Value]) -> Result<Valid
             "clients": { "producer-1": { "acks": "all" } },
         },
         "steps": ([&fill, steps].concat()),
-        "in_force": ["isr-refills"],
+        "also_check": ["isr-refills"],
         "verdicts": { release: "holds" },
     });
     validate(parse(Source::of("throttle.json", &file.to_string()))?, None, &[])

@@ -35,7 +35,7 @@ fn run_file(scenario: &Value) -> (Option<i32>, String) {
 fn in_transaction(then: &Value) -> Value {
     let begun = json!([
         { "init": "producer-1" },
-        { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
+        { "run_until": { "call_result": { "by": "producer-1", "call": "init" } } },
         { "begin": "producer-1" },
         { "produce": { "to": "pay-0", "values": ["a", "b"], "by": "producer-1" } },
         { "run_until": { "acked": ["a", "b"] } }

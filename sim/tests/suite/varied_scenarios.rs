@@ -33,7 +33,7 @@ const USUAL_VARIANTS: Range<u64> = 0..400;
 const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes: Budget::MEMORY };
 
 /// The top-level keys of a scenario file that affect what happens in a run.
-const KEPT: [&str; 4] = ["cluster", "steps", "rules", "in_force"];
+const KEPT: [&str; 4] = ["cluster", "steps", "rules", "also_check"];
 
 /// The location of a JSON value in a scenario file.
 struct Place {
@@ -117,8 +117,7 @@ impl Corpus {
         let releases = if random.below(3) == 0 { &self.releases } else { &own_releases };
         let release = random.one_of(releases).as_str();
         let title = format!("Variant {number}");
-        let mut file =
-            json!({ "title": title, "seed": number, "may_miss": true, "verdicts": { release: "holds" } });
+        let mut file = json!({ "title": title, "seed": number, "allow_no_effect": true, "verdicts": { release: "holds" } });
         for key in KEPT {
             if let Some(value) = original.get(key) {
                 file[key] = value.clone();

@@ -155,7 +155,7 @@ fn the_event_of_a_mark_is_shown() {
 
 #[test]
 fn a_violation_in_the_last_step_has_its_cause() {
-    let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" }, "may_miss": true,
+    let scenario = r#"{ "title": "t", "verdicts": { "4.4": "holds" }, "allow_no_effect": true,
         "cluster": { "controllers": 1, "brokers": 1, "disks": { "journal": "strict" } },
         "steps": [{ "power_off": "controller" }, { "restart": "controller-101" }] }"#;
     let said = why_of_text(scenario, "4.4", &[]);
@@ -260,7 +260,7 @@ const UNRELATED_LOSS: &str = r#"{
   "title": "A follower never rejoins the ISR, after an unrelated record was lost",
   "cluster": { "controllers": 1, "brokers": 2, "clients": { "producer-1": { "acks": 1 } },
     "topics": { "orders": { "assignment": [[0, 1]] } } },
-  "in_force": ["isr-refills"],
+  "also_check": ["isr-refills"],
   "steps": [
     { "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0", "as": "fetches" } },
     { "run_for": "1s" },

@@ -5,7 +5,7 @@
 //! - A run may skip impossible steps, such as restarting a running broker. Running a scenario with only the executed
 //!   steps must then give the same run hash.
 
-use simulator::scenarios::file::{Scenario, Ties};
+use simulator::scenarios::file::{EventOrder, Scenario};
 use simulator::scenarios::run::{Budget, first_era, realise, run};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::{ValidScenario, validate};
@@ -50,7 +50,7 @@ fn every_scenario_survives_writing_and_parsing() {
         for (index, step) in first.steps.iter().enumerate() {
             let alone = serde_json::to_value(step).expect("a step is JSON");
             let verbs = alone.as_object().into_iter().flat_map(|entries| entries.keys());
-            let verbs = verbs.filter(|key| *key != "may_miss").count();
+            let verbs = verbs.filter(|key| *key != "allow_no_effect").count();
             assert_eq!(verbs, 1, "step {index} of {name}");
         }
     }
@@ -58,14 +58,14 @@ fn every_scenario_survives_writing_and_parsing() {
 
 /// A test scenario with the parts of the file format that the repository's scenario files might not cover.
 const FORMS: &str = r#"{
-  "$schema": "x", "title": "\"quoted\" ö", "lesson": "l", "seed": 18446744073709551615, "ties": "drawn",
+  "$schema": "x", "title": "\"quoted\" ö", "lesson": "l", "seed": 18446744073709551615, "event_order": "drawn",
   "cluster": {
     "brokers": { "broker-0": { "broker.rack": "a" }, "broker-7": {} }, "network": { "latency": "2ms", "bandwidth": 5 },
     "disks": { "journal": "strict", "flush": "250us" },
     "topics": { "t": { "partitions": 2, "replication-factor": 2, "retention.ms": -1, "cleanup.policy": "delete" } },
     "clients": { "producer-1": { "acks": "-1" }, "consumer-1": { "assign": "t-0", "from": 7 } }
   },
-  "rules": { "truncation": "to-epoch-end" }, "in_force": ["isr-refills"], "trace": [],
+  "rules": { "truncation": "to-epoch-end" }, "also_check": ["isr-refills"], "trace": [],
   "steps": [
     { "say": { "2.0": "a", "else": "b" } },
     { "set": { "topic": "t", "settings": { "min.insync.replicas": 2, "retention.ms": null } } },
@@ -92,7 +92,7 @@ const FORMS: &str = r#"{
 #[test]
 fn every_form_survives_writing_and_parsing() {
     let first = scenario("forms.json", FORMS);
-    assert_eq!((first.seed, first.ties), (Some(u64::MAX), Ties::Drawn));
+    assert_eq!((first.seed, first.event_order), (Some(u64::MAX), EventOrder::Drawn));
     let text = write(&first);
     assert_eq!(scenario("forms.json", &text), first, "{text}");
     assert_eq!(write(&scenario("forms.json", &text)), text);
@@ -105,7 +105,7 @@ fn writing_a_parsed_scenario_keeps_its_default_release() {
     for (keys, release) in [
         (holds.to_owned(), "3.9.2"),
         (violates.to_owned(), "2.8.2"),
-        (format!(r#""told": "2.8", {holds}"#), "2.8.2"),
+        (format!(r#""story_release": "2.8", {holds}"#), "2.8.2"),
         (format!(r#""trace": ["2.8", "2.0"], {holds}"#), "2.8.2"),
     ] {
         let text = format!(
@@ -149,7 +149,7 @@ fn the_writer_uses_the_style_of_the_scenario_files() {
 /// A test scenario that contains impossible steps, such as restarting a broker that is already running. Some of these
 /// steps are in `when` blocks, which run once a condition is met. The condition of one block is never met.
 const PLAN: &str = r#"{
-  "title": "t", "seed": 5, "ties": "drawn",
+  "title": "t", "seed": 5, "event_order": "drawn",
   "cluster": { "brokers": 3, "topics": { "t": { "assignment": [[0, 1, 2]] } } },
   "steps": [
     { "restart": "broker-1" },

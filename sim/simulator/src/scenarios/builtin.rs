@@ -2,7 +2,7 @@
 //! and recordings of real clusters. Each file is named by its path in the repository.
 //!
 //! A path that a user gives means a file on disk if there is one, and otherwise a built-in file. The extension and the
-//! folder `scenarios` may be omitted (`truncation/high-watermark`). The former names of scenarios work too.
+//! folder `scenarios` may be omitted (`truncation/high-watermark`).
 //!
 //! A debug build inside the repository reads these files at run time, so that editing one needs no rebuild. Every other
 //! build embeds them (`build.rs`).
@@ -27,16 +27,6 @@ pub static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
     listing::builtin_files(Path::new(package)).into_iter().map(read).collect()
 });
 
-/// The former and the current short name of each scenario that was renamed.
-pub fn renamed() -> impl Iterator<Item = (&'static str, &'static str)> {
-    include_str!("builtin/renamed.tsv").lines().filter_map(|line| line.split_once('\t'))
-}
-
-/// The current short name of a scenario, given its current or its former short name.
-pub fn current_name(name: &str) -> &str {
-    renamed().find(|(former, _)| *former == name).map_or(name, |(_, current)| current)
-}
-
 /// The short name of a scenario file: `truncation/high-watermark` for `scenarios/truncation/high-watermark.json`.
 fn short_name(path: &str) -> Option<&str> {
     path.strip_prefix(SCENARIOS)?.strip_prefix('/')?.strip_suffix(".json")
@@ -53,18 +43,11 @@ pub fn text(path: &Path) -> Option<&'static str> {
     FILES.binary_search_by_key(&name.as_str(), |(known, _)| known).ok().map(|index| FILES[index].1)
 }
 
-/// Returns the sorted paths of the built-in files (files embedded in the executable) in `folder` and its subfolders. If
-/// `folder` is the former name of a scenario folder, returns the current paths of the scenarios that were in it.
+/// Returns the sorted paths of the built-in files in `folder` and its subfolders.
 pub fn below(folder: &Path) -> Vec<PathBuf> {
     let Some(name) = name_of(folder) else { return Vec::new() };
     let is_below = |known: &str| known.strip_prefix(&name).is_some_and(|rest| rest.starts_with('/'));
-    let files: Vec<PathBuf> =
-        FILES.iter().filter(|(known, _)| is_below(known)).map(|(known, _)| PathBuf::from(known)).collect();
-    if !files.is_empty() {
-        return files;
-    }
-    let was_below = |(former, _): &(&str, &str)| is_below(&format!("{SCENARIOS}/{former}"));
-    renamed().filter(was_below).map(|(_, current)| path_of(current)).collect()
+    FILES.iter().filter(|(known, _)| is_below(known)).map(|(known, _)| PathBuf::from(known)).collect()
 }
 
 /// The short name (`truncation/high-watermark`) and text of each built-in scenario.
@@ -106,10 +89,7 @@ fn spellings(given: &Path) -> Vec<PathBuf> {
     };
     let is_bare = given.extension().is_none_or(|extension| extension != "json");
     let all = all.iter().flat_map(|path| [Some(path.clone()), is_bare.then(|| with_extension(path))]);
-    let mut all: Vec<PathBuf> = all.flatten().collect();
-    let current = all.iter().find_map(|path| Some(path_of(current_name(short_name(&name_of(path)?)?))));
-    all.extend(current);
-    all
+    all.flatten().collect()
 }
 
 /// Converts a relative path to text with `/` as the separator on every system. `None` if the path is absolute or

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 impl World {
     /// Gives a node that is down the release and the settings that it has in `spec`. Its disk and its cluster id
-    /// stay. `in_force` names the properties that are checked in every release.
+    /// stay. `also_check` names the properties that are checked in every release.
     pub(crate) fn deploy(&mut self, node: NodeId, spec: &WorldSpec, in_force: &[String]) {
         let (index, id) = (usize::from(node.0), self.fault(Code::Deploy, node, &[]));
         let mut process = process_maker(spec)(node, &spec.nodes[index]);

@@ -116,7 +116,7 @@ fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
         Question::Judge { session } => judgement::judge(&session),
         Question::Save { session } => save::save(&session),
         Question::Story { name } => {
-            let found = builtin::scenarios().find(|(known, _)| *known == builtin::current_name(&name));
+            let found = builtin::scenarios().find(|(known, _)| *known == name);
             let near = || builtin::scenarios().map(|(known, _)| known);
             let (_, text) = found.ok_or_else(|| {
                 Problem::new(format!("there is no built-in scenario named `{name}`"))

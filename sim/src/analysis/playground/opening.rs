@@ -40,7 +40,7 @@ pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
 /// If the file's challenge is decided before the learner has acted.
 fn notes(subject: &Subject, prepared: &Prepared) -> Result<Vec<String>, Problem> {
     let mut notes = prepared.file.warnings();
-    let mut liveness = prepared.file.scenario().in_force.clone();
+    let mut liveness = prepared.file.scenario().also_check.clone();
     liveness.retain(|name| is_liveness(name));
     if !liveness.is_empty() {
         let names = liveness.join(", ");

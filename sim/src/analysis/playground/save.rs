@@ -8,7 +8,7 @@ use simulator::scenarios::run::played::Observe;
 use simulator::scenarios::run::run;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 
 /// Returns the `text` of the file, which expects the verdict of the session, and the `hash` of its run.
 pub(super) fn save(session: &Session) -> Result<Value, Problem> {
@@ -16,10 +16,12 @@ pub(super) fn save(session: &Session) -> Result<Value, Problem> {
     let played = prepared.play(Observe::default())?;
     let mut scenario = prepared.ready.scenario().clone();
     // A step that was missed must not end a run of the file.
-    for_each_missed(&mut scenario.steps, &played, &mut |step| *step = Step::MayMiss(Box::new(step.clone())));
+    for_each_missed(&mut scenario.steps, &played, &mut |step| {
+        *step = Step::AllowNoEffect(Box::new(step.clone()))
+    });
     scenario.title = format!("A session of trial play, from {}", session.subject.name);
     scenario.verdicts.0[0].1 = played.result.verdict;
-    let text = write_with_plain_names(&scenario);
+    let text = write(&scenario);
 
     let saved = read_text(Source::of("session.json", &text), None, &[], &[])?;
     let hash = run(&saved, &saved.eras[0], prepared.seed, false)?.hash;

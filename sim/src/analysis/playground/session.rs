@@ -121,18 +121,18 @@ pub(super) fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scen
         // A run with another seed than that of its file starts its timers at random points.
         phases: if seed == seed_of(ready, None) { ready.scenario().phases } else { Phases::Drawn },
         // A kept step may have had its effect after the click, and a cut link may have no traffic.
-        may_miss: true,
+        allow_no_effect: true,
         // The run ends at an arbitrary time, so liveness cannot be judged.
-        in_force: ready.scenario().in_force.iter().filter(|name| !is_liveness(name)).cloned().collect(),
+        also_check: ready.scenario().also_check.iter().filter(|name| !is_liveness(name)).cloned().collect(),
         lesson: None,
         about: Vec::new(),
         what_if: Vec::new(),
         challenge: None,
         control: None,
-        sees: Vec::new(),
-        told: None,
+        expect_notes: Vec::new(),
+        story_release: None,
         trace: None,
-        not_since: Table::default(),
+        impossible_since: Table::default(),
         ..ready.scenario().clone()
     };
     remove_ignored(&mut scenario, era);
@@ -143,8 +143,8 @@ pub(super) fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scen
 /// Makes a scenario check the properties that the goals of its challenge name, even if Kafka does not promise them.
 fn check_properties_of(challenge: &Challenge, scenario: &mut Scenario) {
     for name in challenge.goals.iter().flat_map(|goal| goal.causes.iter().chain(&goal.avoids)) {
-        if PROPERTIES.iter().any(|property| property.name == name) && !scenario.in_force.contains(name) {
-            scenario.in_force.push(name.clone());
+        if PROPERTIES.iter().any(|property| property.name == name) && !scenario.also_check.contains(name) {
+            scenario.also_check.push(name.clone());
         }
     }
 }
@@ -189,7 +189,7 @@ pub(super) fn for_each_missed(steps: &mut [Step], played: &Played, visit: &mut d
             if let Step::When(when) = step.bare_mut() {
                 within(&mut when.steps, &path.key("when").key("do"), played, visit);
             }
-            if played.missed_steps.contains(&path.to_string()) && !matches!(step, Step::MayMiss(_)) {
+            if played.missed_steps.contains(&path.to_string()) && !matches!(step, Step::AllowNoEffect(_)) {
                 visit(step);
             }
         }

@@ -149,7 +149,7 @@ fn worse_story(
                 _ = scenario.cluster.features.add(name.clone(), level.clone());
             }
             // The other releases of the scenario may not support these clients.
-            (scenario.verdicts, scenario.told) =
+            (scenario.verdicts, scenario.story_release) =
                 (Table(vec![(release.to_string(), Verdict::default())]), None);
         }
         let ready = validate(parsed, Some(&Era::of(release)), &[]).ok()?;

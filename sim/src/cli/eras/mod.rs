@@ -155,7 +155,7 @@ fn matrix(
         |index| {
             let (scenario, era) = jobs[index];
             let ready = &all[scenario];
-            let record = !ready.scenario().sees.is_empty();
+            let record = !ready.scenario().expect_notes.is_empty();
             let result = run_trial(ready, &ready.eras[era], seed_of(ready, None), record)?;
             let cell = match result.unmet {
                 Some(_) => Cell::NotReached,

@@ -51,9 +51,9 @@ impl Level {
 With one file, `run` prints the events of the scenario in one Kafka release. It then checks the verdict \
 that the file lists for each release.
 
---era selects the release whose events are printed. The default is the release in the file's `story_release` key \
-(older name: `told`). Without that key, it is the newest release in which the scenario fails, or the newest \
-release if the scenario never fails.
+--era selects the release whose events are printed. The default is the release in the file's `story_release` key. \
+Without that key, it is the newest release in which the scenario fails, or the newest release if the scenario \
+never fails.
 
 There is no verdict to check if the file lists none for the release, or if you use --rule or --set. The exit code \
 is then 1 if a property is violated.")]

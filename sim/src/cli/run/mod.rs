@@ -94,7 +94,7 @@ fn list(
         |index| {
             let (ready, era) = jobs[index];
             let level = arguments.zoom.filter(|_| arguments.format == Format::Json);
-            let record = level.is_some() || !ready.scenario().sees.is_empty();
+            let record = level.is_some() || !ready.scenario().expect_notes.is_empty();
             let result =
                 match run_as_asked(arguments, ready, era, seed_of(ready, arguments.which.seed), record) {
                     Ok(result) => result,

@@ -66,7 +66,7 @@ pub fn run(
         releases[0].differences.clear();
     }
     for other in eras_of(arguments, ready).into_iter().filter(|other| other.release != era.release) {
-        let Ok(result) = run_trial(ready, other, seed, !ready.scenario().sees.is_empty()) else {
+        let Ok(result) = run_trial(ready, other, seed, !ready.scenario().expect_notes.is_empty()) else {
             single.print_table(&releases, out);
             let Err(aborted) = run_trial(ready, other, seed, true) else {
                 unreachable!("a run must behave the same when its events are recorded")

@@ -25,7 +25,7 @@ pub fn run(
         all.iter().flat_map(|ready| eras_of(arguments, ready).into_iter().map(move |era| (ready, era)));
     for (index, (ready, era)) in runs.enumerate() {
         let seed = seed_of(ready, arguments.which.seed);
-        let result = run_trial(ready, era, seed, !ready.scenario().sees.is_empty())?;
+        let result = run_trial(ready, era, seed, !ready.scenario().expect_notes.is_empty())?;
         if let Some(disks) = disks.filter(|_| all.len() > 1 || era == first_era(ready)) {
             disks.write(ready, era, seed, &result.world)?;
         }

@@ -44,7 +44,7 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> CommandOutcome
 }
 
 /// Returns the reason why a scenario does not work in the Kafka release of this run. The scenario's author gives that
-/// reason in the file's `not_since` field.
+/// reason in the file's `impossible_since` field.
 ///
 /// Returns `None` unless a step of the run failed and the run has no verdict.
 pub fn why_not<'a>(
@@ -52,7 +52,7 @@ pub fn why_not<'a>(
     demanded: Option<&Verdict>,
     result: &RunResult,
 ) -> Option<&'a str> {
-    let why = eras::why_impossible(&ready.scenario().not_since, &result.era);
+    let why = eras::why_impossible(&ready.scenario().impossible_since, &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
 }
 

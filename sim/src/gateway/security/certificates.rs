@@ -9,6 +9,7 @@ use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::syntax::encoding::decode;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write};
@@ -144,8 +145,7 @@ fn read<T>(path: &Path, what: &str, parse: impl Fn(&[u8]) -> Result<T, pem::Erro
         return Err(problem(format!("is not a file of at most {} MiB", LARGEST_FILE >> 20)));
     }
     let bytes = std::fs::read(path).map_err(unreadable)?;
-    parse(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes))
-        .map_err(|_| problem(format!("has no {what}")))
+    parse(decode(&bytes).text.as_bytes()).map_err(|_| problem(format!("has no {what}")))
 }
 
 /// Returns the name and the contents of each file of a new directory. The certificates are valid from 1975 on, and

@@ -69,7 +69,7 @@ impl Stalls {
         for feed in service.observed.system.refusals.keys() {
             all.extend(refusals(*feed, service).into_iter().filter(|one| one.has_ended).map(|one| one.stall));
         }
-        // An older session does not say when its faults were active.
+        // A history has the times at which faults were active only if it has the limit, and a stall needs them.
         let of_system =
             all.into_iter().max_by_key(|stall| stall.waited).filter(|_| controls.longest_stall.is_some());
         Stalls { of_partition, of_system, limit: controls.longest_stall }

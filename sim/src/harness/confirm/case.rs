@@ -15,11 +15,11 @@ use simulator::scenarios::plan::plan;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
+use simulator::scenarios::syntax::fingerprint;
 use simulator::scenarios::validate::{ValidScenario, validate};
 use simulator::scenarios::words::Span;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
-use xxhash_rust::xxh3::xxh3_64;
 
 /// Both runs continue this long after the last step, so that a message in flight decides nothing.
 const SETTLING: Micros = Micros(200_000);
@@ -106,8 +106,7 @@ impl ConfirmedCase {
     pub fn fingerprint(&self) -> String {
         let scenario = self.ready.scenario();
         let steps = Vec::from_iter(scenario.steps.iter().filter(|step| !only_prints(step.bare())));
-        let text = serde_json::to_vec(&(&scenario.cluster, steps)).expect("a scenario can be written");
-        format!("{:016x}", xxh3_64(&text))
+        format!("{:016x}", fingerprint::of_steps(&scenario.cluster, &steps))
     }
 
     /// Plays the scenario on real Kafka.

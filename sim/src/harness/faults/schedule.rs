@@ -185,7 +185,7 @@ impl Schedule {
             ],
             seed: Some(seed),
             verdicts: Table(vec![(setup.era.release.to_string(), Verdict::default())]),
-            told: None,
+            story_release: None,
             trace: None,
             ..scenario
         };

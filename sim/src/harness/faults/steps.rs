@@ -79,7 +79,7 @@ pub fn restart(name: &str, has_zookeeper_session: bool) -> Vec<Step> {
 pub fn allowing_no_effect(steps: Vec<Step>) -> Vec<Step> {
     let allow = |step| match step {
         Step::RunFor(_) | Step::Skip(_) | Step::Say(_) => step,
-        fault => Step::MayMiss(Box::new(fault)),
+        fault => Step::AllowNoEffect(Box::new(fault)),
     };
     steps.into_iter().map(allow).collect()
 }

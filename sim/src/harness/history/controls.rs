@@ -14,7 +14,7 @@ pub(crate) struct Controls {
     pub last_round: Option<LastRound>,
     pub without_services: WithoutServices,
     pub calm: Calm,
-    /// The time without progress after which the service counts as stuck. Sessions up to format 4 lack it.
+    /// The time without progress after which the service counts as stuck.
     pub longest_stall: Option<Micros>,
     /// The longest stall of a partition that has ended, if it was long enough to be reported.
     pub stall: Option<PartitionStall>,

@@ -174,8 +174,8 @@ impl Support<'_> {
             When(when) => self.condition(&when.condition),
 
             Produce(_) | Workload(_) | StopWorkload(_) | Init(_) | Begin(_) | Commit(_) | Abort(_) => Ok(()),
-            Consume(_) | Subscribe(_) | Process(_) | PauseReading(_) | ReadOn(_) | Seek(_) | Close(_)
-            | Unsubscribe(_) => Ok(()),
+            Consume(_) | Subscribe(_) | Process(_) | PauseReading(_) | ResumeReading(_) | Seek(_)
+            | Close(_) | Unsubscribe(_) => Ok(()),
             Application(application) => {
                 refuse_any(&[(
                     "the key `commits_leader_epoch`",
@@ -323,7 +323,9 @@ impl Support<'_> {
             }
             OfflineDir(_) => Err(refusal("the condition `offline_dir`")),
             ReplicaDir(_) => Err(refusal("the condition `replica_dir`")),
-            Acked(_) | Failed(_) | Read(_) | Told(_) | Waited(_) | Owns(_) | Results(_) | Alive(_) => Ok(()),
+            Acked(_) | Failed(_) | Read(_) | CallResult(_) | Waited(_) | Owns(_) | Results(_) | Alive(_) => {
+                Ok(())
+            }
             Leader(_) | Isr(_) | Elr(_) | State(_) | Controller(_) | Quorum(_) | Fenced(_) | SessionOf(_) => {
                 Ok(())
             }

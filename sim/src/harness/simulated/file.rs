@@ -4,7 +4,8 @@
 use super::journal::Journal;
 use crate::harness::cluster::{Input, Steps};
 use crate::harness::plan::Setup;
-use crate::scenarios::text::parse::parse;
+use crate::migration::session::older_scenario_format;
+use crate::scenarios::text::parse::parse_with_default_format;
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
@@ -144,7 +145,7 @@ impl StoredSetup {
         }
     }
 
-    fn into_setup(self) -> Result<Setup, String> {
+    fn into_setup(self, format: u32) -> Result<Setup, String> {
         if !START_DATES.contains(&self.start_millis) {
             return Err(format!("has the invalid start date {}", self.start_millis));
         }
@@ -156,8 +157,11 @@ impl StoredSetup {
             self.addresses.into_iter().map(|(id, (host, port))| (BrokerId(id), (host.into(), port)));
         let record_id = self.record_id.as_deref().map(RecordId::of_session).transpose();
         Ok(Setup {
-            scenario: parse(Source::of(&self.name, &self.scenario))
-                .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?,
+            scenario: parse_with_default_format(
+                Source::of(&self.name, &self.scenario),
+                older_scenario_format(format),
+            )
+            .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?,
             era: eras::read(&self.release)
                 .map_err(|problem| format!("has an unknown release: {}", problem.what))?,
             set: self.set,
@@ -229,11 +233,12 @@ impl Entry {
         header[HEADER - 4..].copy_from_slice(&of_header.to_be_bytes());
     }
 
-    /// Takes the first entry from `bytes`. Returns `None` if they end before the entry does.
+    /// Takes the first entry from `bytes`, which are a part of a file with this `format`. Returns `None` if they end
+    /// before the entry does.
     ///
     /// # Errors
     /// What is wrong with the entry, as the predicate of a sentence.
-    fn decode(bytes: &mut Bytes) -> Result<Option<(Time, Entry)>, String> {
+    fn decode(bytes: &mut Bytes, format: u32) -> Result<Option<(Time, Entry)>, String> {
         let Some(mut header) = bytes.get(..HEADER) else { return Ok(None) };
         let of_header = checksum(&header[..HEADER - 4]);
         let kind = header.get_u8();
@@ -253,10 +258,10 @@ impl Entry {
         if checksum(&body) != of_body {
             return Err("has a wrong checksum".to_owned());
         }
-        Ok(Some((at, Entry::of_body(kind, body)?)))
+        Ok(Some((at, Entry::of_body(kind, body, format)?)))
     }
 
-    fn of_body(kind: u8, mut body: Bytes) -> Result<Entry, String> {
+    fn of_body(kind: u8, mut body: Bytes, format: u32) -> Result<Entry, String> {
         let number = |body: &mut Bytes| {
             body.try_get_u64().map_err(|_| "has fewer bytes than its fields need".to_owned())
         };
@@ -267,7 +272,7 @@ impl Entry {
             b'S' => {
                 let stored: StoredSetup = serde_json::from_slice(&body)
                     .map_err(|error| format!("is not a valid cluster setup: {error}"))?;
-                Entry::Setup(Box::new(stored.into_setup()?))
+                Entry::Setup(Box::new(stored.into_setup(format)?))
             }
             b'F' => Entry::Input(Input::Frame {
                 connection: number(&mut body)?,
@@ -336,7 +341,7 @@ impl SessionFile {
                     "to replay up to that entry, use a copy of the file's first {position} bytes"
                 ))
             };
-            match Entry::decode(&mut bytes).map_err(damaged)? {
+            match Entry::decode(&mut bytes, format).map_err(damaged)? {
                 Some((at, entry)) => file.add(at, entry).map_err(|what| damaged(what.to_owned()))?,
                 None if file.clusters.is_empty() => {
                     return Err(Problem::new(format!(

@@ -7,6 +7,7 @@ use crate::harness::history::system::{Item, Reading};
 use regex_lite::Regex;
 use simulator::base::markers::occurrences;
 use simulator::base::numeric_markers::NumericMarkers;
+use simulator::scenarios::syntax::encoding::decode;
 use simulator::scenarios::verbs::id_place::TextPlace;
 use std::sync::LazyLock;
 
@@ -20,18 +21,6 @@ const LINES_OF_ERROR: usize = 3;
 pub(super) struct StoreOutput {
     bytes: Vec<u8>,
     numeric: NumericMarkers,
-}
-
-/// Returns the text of bytes in UTF-16, with or without a byte order mark.
-fn of_utf16(bytes: &[u8]) -> Option<String> {
-    let unit = match bytes {
-        [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => u16::from_be_bytes,
-        _ => return None,
-    };
-    let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-    // Binary data can begin like such a text, and then has its ids in another form.
-    occurrences(bytes, NumericMarkers::default()).is_empty().then(|| String::from_utf16_lossy(&units))
 }
 
 fn sorts_by_first_column(command: &str) -> bool {
@@ -52,7 +41,11 @@ impl StoreOutput {
         if bytes.len() as u64 > MOST_BYTES {
             return None;
         }
-        let output = StoreOutput { bytes: of_utf16(&bytes).map_or(bytes, String::into_bytes), numeric };
+        let decoded = decode(&bytes);
+        // A store may also print binary data, whose ids are found in the bytes themselves.
+        let bytes =
+            if decoded.is_valid || decoded.is_utf_16 { decoded.text.as_bytes().to_vec() } else { bytes };
+        let output = StoreOutput { bytes, numeric };
         (output.lines().count() <= MOST_LINES).then_some(output)
     }
 
@@ -158,16 +151,11 @@ mod tests {
     #[test]
     fn a_text_in_utf_16_has_its_ids() {
         let id = marker(0, 1, UUID_LENGTH);
-        for mark in ["", "\u{feff}"] {
-            for unit in [u16::to_le_bytes, u16::to_be_bytes] {
-                let bytes = format!("{mark}{id}\r\n").encode_utf16().flat_map(unit).collect();
-                let items = StoreOutput::of(bytes, NumericMarkers::default()).unwrap().items(
-                    None,
-                    false,
-                    &Users::default(),
-                );
-                assert_eq!(items, [Item { ids: vec![id.as_str().into()], text: None }]);
-            }
+        for unit in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes = format!("\u{feff}{id}\r\n").encode_utf16().flat_map(unit).collect();
+            let output = StoreOutput::of(bytes, NumericMarkers::default()).unwrap();
+            let items = output.items(None, false, &Users::default());
+            assert_eq!(items, [Item { ids: vec![id.as_str().into()], text: None }]);
         }
     }
 }

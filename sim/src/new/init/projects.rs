@@ -3,6 +3,7 @@
 use super::words::normalized;
 use crate::formats::budget::Budget;
 use crate::new::input::spring;
+use simulator::scenarios::syntax::encoding::decode;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
@@ -72,7 +73,7 @@ pub(super) fn text_of(path: &Path, budget: &Budget) -> String {
     {
         std::fs::File::open(path).and_then(|file| file.take(LARGEST).read_to_end(&mut bytes)).ok();
     }
-    String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').replace("\r\n", "\n")
+    decode(&bytes).text.replace("\r\n", "\n")
 }
 
 /// Returns the entries of a directory in the order of their names.

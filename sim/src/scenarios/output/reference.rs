@@ -13,7 +13,6 @@ use simulator::scenarios::builtin;
 use simulator::scenarios::eras::with_zookeeper;
 use simulator::scenarios::file::strict_schema;
 use simulator::scenarios::problem::near;
-use simulator::scenarios::syntax::aliases::Scope;
 use simulator::scenarios::syntax::ordered::Ordered;
 use simulator::scenarios::syntax::slips;
 use simulator::scenarios::write::inline;
@@ -27,7 +26,7 @@ const STEPS: &str = "Steps: each step of a scenario is one name and its argument
      `producer-1`, `consumer-1`, `zookeeper`) or by its current role (`controller`, `leader of orders-0`, \
      `follower of orders-0`, `other follower of orders-0`). Write a duration as `500ms`, `10s` or `2m`. By \
      default, a step that has no effect fails the run. To allow such a step, add \
-     `\"allow_no_effect\": true` (older name: `may_miss`) next to its name. To expect that Kafka \
+     `\"allow_no_effect\": true` next to its name. To expect that Kafka \
      refuses an admin step, add `\"refused\": \"ERROR_NAME\"` there.";
 const CONDITIONS: &str = "Conditions: a `run_until` step waits for a condition, an `expect` step checks it, and a \
      `when` step runs other steps once it holds. A field that is omitted from a condition matches any value.";
@@ -106,17 +105,25 @@ const OF_APPLICATIONS: [(&str, &str); 9] = [
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
-    /// The older name of this scenario keyword (an action or a condition), if the keyword has two names. Searching the
-    /// help for either name finds this entry.
-    older_name: Option<String>,
     about: String,
     parts: Vec<(String, String)>,
     example: Option<String>,
 }
 
-impl Entry {
-    fn names(&self) -> impl Iterator<Item = &String> {
-        std::iter::once(&self.name).chain(&self.older_name)
+/// The two kinds of keyword that have a list of their own in the help.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Scope {
+    Step,
+    Condition,
+}
+
+impl Scope {
+    /// Returns the name of the JSON Schema's definition that lists these keywords.
+    fn definition(self) -> &'static str {
+        match self {
+            Scope::Step => "Step",
+            Scope::Condition => "Condition",
+        }
     }
 }
 
@@ -147,11 +154,8 @@ fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
     let schema = strict_schema();
     let examples = examples();
     let part = |(head, scope): &(&str, Scope)| {
-        let definition = schema
-            .pointer(scope.schema_pointers()[0])
-            .expect("the JSON Schema has a definition for steps and for conditions");
-        let forms = definition["oneOf"].as_array().into_iter().flatten();
-        let entries = forms.filter_map(|form| entry(&schema, *scope, form, &examples)).collect();
+        let forms = schema["$defs"][scope.definition()]["oneOf"].as_array().into_iter().flatten();
+        let entries = forms.map(|form| entry(&schema, *scope, form, &examples)).collect();
         Part { head: (*head).to_owned(), entries }
     };
     kinds.iter().map(part).collect()
@@ -167,8 +171,8 @@ pub fn settings(wanted: &str) -> Option<String> {
 pub fn of_word(word: &str) -> Option<String> {
     let parts = all_parts();
     let word = in_words(word);
-    let is_called = |entry: &Entry| entry.names().any(|name| in_words(name) == word);
-    let has_word = |entry: &Entry| entry.names().any(|name| in_words(name).contains(&word));
+    let is_called = |entry: &Entry| in_words(&entry.name) == word;
+    let has_word = |entry: &Entry| in_words(&entry.name).contains(&word);
     let Some(mut text) = selected(&parts, is_called) else { return selected(&parts, has_word) };
     let others = parts.iter().flat_map(|part| &part.entries).filter(|it| has_word(it) && !is_called(it));
     let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_btree_set());
@@ -220,13 +224,7 @@ fn all_parts() -> Vec<Part> {
 
 /// Returns an entry that has only a name and a description.
 fn plain(name: &str, about: &str) -> Entry {
-    Entry {
-        name: name.to_owned(),
-        older_name: None,
-        about: about.to_owned(),
-        parts: Vec::new(),
-        example: None,
-    }
+    Entry { name: name.to_owned(), about: about.to_owned(), parts: Vec::new(), example: None }
 }
 
 /// Builds the help sections that list the simulated settings.
@@ -275,23 +273,17 @@ fn setting_parts() -> Vec<Part> {
     ]
 }
 
-/// Builds the help entry for one scenario action (such as `kill`) or condition from the JSON Schema. If the keyword has
-/// two names, returns `None` for the older name. The entry for the newer name mentions the older name.
-fn entry(schema: &Value, scope: Scope, form: &Value, examples: &Examples) -> Option<Entry> {
+/// Builds the help entry for one scenario action (such as `kill`) or condition from the JSON Schema.
+fn entry(schema: &Value, scope: Scope, form: &Value, examples: &Examples) -> Entry {
     let name = form["required"][0]
         .as_str()
         .expect("the schema of a step or condition lists its name under `required`")
         .to_owned();
-    if scope.plain(&name) != name {
-        return None;
-    }
-    let older_name = Some(scope.original(&name).to_owned()).filter(|original| *original != name);
-    let mention = older_name.as_ref().map(|older| format!(" Older name: `{older}`.")).unwrap_or_default();
     let mut parts = parts_of(schema, &form["properties"][&name]);
     let beside = CONDITION_OPTIONS.iter().filter(|(of, ..)| *of == name);
     parts.extend(beside.map(|(_, key, about)| ((*key).to_owned(), (*about).to_owned())));
     let example = examples.get(&(scope, name.clone())).cloned();
-    Some(Entry { about: format!("{}{mention}", about(form)), name, older_name, parts, example })
+    Entry { about: about(form), name, parts, example }
 }
 
 fn about(value: &Value) -> String {
@@ -329,10 +321,7 @@ fn parts_of(schema: &Value, value: &Value) -> Vec<(String, String)> {
 fn allowed_values(schema: &Value, value: &Value) -> String {
     let forms = resolve_ref(schema, value)["oneOf"].as_array().into_iter().flatten();
     let has_objects = forms.clone().any(|form| form["type"] == "object");
-    let words: Vec<&str> = forms
-        .filter_map(|form| form["const"].as_str())
-        .filter(|word| Scope::Fault.plain(word) == *word)
-        .collect();
+    let words: Vec<&str> = forms.filter_map(|form| form["const"].as_str()).collect();
     let allowed_values = words.join(", ");
     let or_object = if has_objects { "an object, or " } else { "" };
     if words.is_empty() {
@@ -378,7 +367,7 @@ fn examples() -> Examples {
 fn steps(all: &Value, found: &mut Examples) {
     for step in all.as_array().into_iter().flatten().filter_map(Value::as_object) {
         for (verb, argument) in
-            step.iter().filter(|(verb, _)| !["may_miss", "refused"].contains(&Scope::Step.original(verb)))
+            step.iter().filter(|(verb, _)| !["allow_no_effect", "refused"].contains(&verb.as_str()))
         {
             keep(Scope::Step, verb, argument, found);
             if matches!(verb.as_str(), "run_until" | "expect" | "when") {
@@ -409,7 +398,6 @@ fn conditions_in(value: &Value, found: &mut Examples) {
 }
 
 fn keep(scope: Scope, name: &str, argument: &Value, found: &mut Examples) {
-    let name = scope.plain(name);
     let line = inline(&Ordered::of(&json!({ name: argument })));
     let known = found.entry((scope, name.to_owned())).or_insert_with(|| line.clone());
     if line.len() < known.len() {
@@ -424,7 +412,7 @@ fn text(mut parts: Vec<Part>, wanted: &str) -> Option<String> {
     let introduction = parts.extract_if(.., |part| part.entries.is_empty()).filter(|_| wanted.is_empty());
     let introduction: String =
         introduction.map(|part| wrapped(&part.head, PAGE).join("\n") + "\n\n").collect();
-    let text = selected(&parts, |entry| entry.names().any(|name| name.contains(wanted)))?;
+    let text = selected(&parts, |entry| entry.name.contains(wanted))?;
     Some(introduction + &text)
 }
 

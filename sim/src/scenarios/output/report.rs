@@ -19,7 +19,7 @@ use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::{PAGE, page, table, wrapped};
 use simulator::observers::trace::story::{Ending, StoryInput, render};
 use simulator::scenarios::file::{NOTHING_BROKEN, Verdict};
-use simulator::scenarios::run::compare::{differences, fits};
+use simulator::scenarios::run::compare::{differences, differences_with_cause, fits};
 use simulator::scenarios::run::{Aborted, RunResult, Unmet, numbers};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::simulation::World;
@@ -495,7 +495,7 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "verdict": verdict(&result.verdict),
         "nameless_losses": result.nameless_losses,
         "expected": expected.map(verdict),
-        "differences": differences(expected, result),
+        "differences": differences_with_cause(ready, expected, result),
         // Whether the run has the result that the file expects. Null if the file gives no expected result for this run.
         "as_expected": expected.map(|expected| differences(Some(expected), result).is_empty()),
         "as_the_file_expects": left_the_file(result).next().is_none(),

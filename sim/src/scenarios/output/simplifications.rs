@@ -1,15 +1,20 @@
-//! Words the notes about the simplifications that have affected a run.
+//! Words the notes about the simplifications that have affected a run, and about the possible cause of a run that
+//! differs from its verdict.
 
 use kafka::simplification::Simplification;
 use serde_json::{Value, json};
 use simulator::observers::trace::layout::{page, wrapped};
 use simulator::scenarios::run::RunResult;
+use simulator::scenarios::run::compare::possible_cause;
 use simulator::scenarios::run::simplifications::affecting;
 use simulator::scenarios::validate::ValidScenario;
 
 /// The notes of one or more runs of a scenario. Each simplification has the note of the first run that it affected.
 #[derive(Default)]
-pub struct Notes(Vec<(Simplification, String)>);
+pub struct Notes {
+    simplifications: Vec<(Simplification, String)>,
+    possible_cause: Option<String>,
+}
 
 impl Notes {
     /// Returns the notes of one run.
@@ -27,21 +32,25 @@ impl Notes {
             );
             notes.push((occurrence.simplification, text));
         }
-        Notes(notes)
+        let file = &ready.parsed.source.name;
+        let possible_cause = possible_cause(ready, result).map(|cause| format!("note: {file}: {cause}"));
+        Notes { simplifications: notes, possible_cause }
     }
 
     /// Adds the notes of another run whose simplifications have none yet.
     pub fn add(&mut self, other: Notes) {
-        for (simplification, text) in other.0 {
-            if self.0.iter().all(|(known, _)| *known != simplification) {
-                self.0.push((simplification, text));
+        self.possible_cause = self.possible_cause.take().or(other.possible_cause);
+        for (simplification, text) in other.simplifications {
+            if self.simplifications.iter().all(|(known, _)| *known != simplification) {
+                self.simplifications.push((simplification, text));
             }
         }
     }
 
     /// Returns the notes, each wrapped to the width of the page.
     pub fn lines(&self) -> Vec<String> {
-        self.0.iter().map(|(_, text)| wrapped(text, page() - 6).join("\n      ")).collect()
+        let all = self.simplifications.iter().map(|(_, text)| text).chain(&self.possible_cause);
+        all.map(|text| wrapped(text, page() - 6).join("\n      ")).collect()
     }
 }
 

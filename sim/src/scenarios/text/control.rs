@@ -13,7 +13,7 @@ use simulator::scenarios::source::{Found, Path, Source};
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Many, Setting, Table};
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 use std::collections::BTreeMap;
 
 /// The control of a scenario, ready to run.
@@ -53,15 +53,15 @@ pub(crate) fn control_of(
         what_if: Vec::new(),
         challenge: None,
         control: None,
-        sees: Vec::new(),
-        told: None,
+        expect_notes: Vec::new(),
+        story_release: None,
         trace: None,
         verdicts: Table(vec![(default_release.clone(), Verdict::default())]),
         ..(*written).clone()
     };
     let path = &original.parsed.source.name;
     let name = format!("{} (control)", path.strip_suffix(".json").unwrap_or(path));
-    let source = Source::of(&name, &write_with_plain_names(&scenario));
+    let source = Source::of(&name, &write(&scenario));
     let mut settings = given.to_vec();
     for (name, Setting(value)) in &control.set.0 {
         settings.push((name.clone(), value.clone()));

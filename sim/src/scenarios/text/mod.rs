@@ -4,7 +4,7 @@
 //! without optimization.
 //!
 //! - [`parse`] turns a file's text into a scenario, and [`step_list`] does so for steps that are sent to a server.
-//! - [`spelling`] accepts comments and common alternative spellings, and [`migration`] detects older formats.
+//! - [`spelling`] accepts comments and common alternative spellings.
 //! - [`mistakes`] and [`suggestions`] make errors readable.
 //! - [`edit`] removes or renames nodes, topics and partitions in a scenario's steps.
 //! - [`control`] derives the control of a scenario that shows a flaw.
@@ -12,7 +12,6 @@
 
 pub mod control;
 pub mod edit;
-pub mod migration;
 pub mod mistakes;
 pub mod parse;
 pub mod schema;

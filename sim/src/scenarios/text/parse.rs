@@ -1,50 +1,60 @@
 //! Parses text into a [`Scenario`], and turns serde's errors into readable messages.
 //!
-//! 1. Comments are removed. An empty file and a file with a newer format get their own errors.
+//! 1. Comments are removed. An empty file gets its own error, and an older file is brought to the current format.
 //! 2. serde_json deserializes the text, and `serde_path_to_error` records the path of an error. If parsing fails, it is
 //!    retried with alternative spellings normalized.
 //! 3. serde's message is split into the error, a suggested name and the expected values, and its position is marked.
 //! 4. The parsed scenario is validated as a whole ([`simulator::scenarios::validate`]).
 
-use super::{migration, mistakes, spelling, suggestions};
+use super::{mistakes, spelling, suggestions};
+use crate::migration::scenario::StoredScenario;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::order;
 use simulator::scenarios::problem::{Problem, either, near};
 use simulator::scenarios::source::{Path, Positions, Source};
-use simulator::scenarios::syntax::aliases::Scope;
 use simulator::scenarios::syntax::numbers::in_json_terms;
 use simulator::scenarios::syntax::parsed::Parsed;
-use simulator::scenarios::syntax::{json, slips, write};
+use simulator::scenarios::syntax::{format, json, slips};
 use std::ops::Range;
 use std::sync::Arc;
 
 /// Parses the text of a scenario file. The default Kafka release becomes the first key of `verdicts`.
 ///
-/// The `drop` step has different meanings in versions 1 and 2 of the file format. If a file uses `drop` and states no
-/// version, this function runs the scenario to detect the version. For a version 1 file,
-/// [`ValidScenario::warnings`](simulator::scenarios::validate::Ready::warnings) then includes a warning.
-///
 /// # Errors
 /// The first problem in the text.
 pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
-    let text = spelling::without_comments(&source.text).map_err(|start| {
-        Problem::new("this comment is never closed")
-            .at(&source, start..start + 2)
-            .help("end the comment with `*/`")
-    })?;
+    parse_with_default_format(source, None)
+}
+
+/// Parses like [`parse`]. If the text has no format number, it has `default_format`, or else the newest format.
+///
+/// # Errors
+/// The first problem in the text.
+pub fn parse_with_default_format(
+    source: Arc<Source>,
+    default_format: Option<u64>,
+) -> Result<Parsed, Problem> {
+    let text = spelling::without_comments(&source.text);
     if text.trim().is_empty() {
-        let file_name = &source.name;
-        return Err(Problem::new(format!("{file_name} is empty; expected a scenario"))
-            .help("`trial new NAME` creates an example scenario"));
+        let problem = Problem::new(format!("{} is empty; expected a scenario", source.name));
+        return Err(problem.help(match source.text.trim().is_empty() {
+            true => "`trial new NAME` creates an example scenario",
+            false => "it has only comments. A comment that starts with `/*` ends with `*/`",
+        }));
     }
-    let positions = Positions::of(&text);
-    migration::check(&source, &text, &positions)?;
-    let (mut scenario, positions) = match json::from_str(&text) {
-        Ok(scenario) => (scenario, positions),
+    let stored = StoredScenario::new(source, &text)?;
+    let (scenario, positions) = parse_current(stored.current()).map_err(|problem| stored.locate(problem))?;
+    Ok(stored.into_parsed(scenario, positions, default_format))
+}
+
+/// Parses a text that has the current format, and no comments.
+fn parse_current(source: &Arc<Source>) -> Result<(Scenario, Positions), Problem> {
+    let (mut scenario, positions) = match json::from_str(&source.text) {
+        Ok(scenario) => (scenario, Positions::of(&source.text)),
         Err(_) => {
-            let text = spelling::respelled(&text);
-            let scenario = grammar(&source, &text).map_err(|first| {
-                let again = |text: &str| grammar(&source, text).err();
+            let text = spelling::respelled(&source.text);
+            let scenario = grammar(source, &text).map_err(|first| {
+                let again = |text: &str| grammar(source, text).err();
                 Problem::first_of(mistakes::in_grammar(&text, first, again))
             })?;
             (scenario, Positions::of(&text))
@@ -52,14 +62,14 @@ pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
     };
     spelling::respell_names(&mut scenario);
     order::move_default_release_first(&mut scenario);
-    Ok(migration::migrated(Parsed { scenario: Arc::new(scenario), source, positions: Arc::new(positions) }))
+    Ok((scenario, positions))
 }
 
 /// Adds the keys that a file for `trial serve` may omit: a title, three brokers, no steps, and a verdict for the
 /// release `era` or else the newest. They follow the last value, so that errors keep their positions. Invalid JSON is
 /// left for [`parse`].
 pub fn with_defaults_of_serve(source: Arc<Source>, era: Option<&kafka::era::Era>) -> Arc<Source> {
-    let text = spelling::without_comments(&source.text).unwrap_or_default();
+    let text = spelling::without_comments(&source.text);
     if !serde_json::from_str::<serde_json::Map<_, _>>(&text).is_ok_and(|keys| !keys.is_empty()) {
         return source;
     }
@@ -182,22 +192,17 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 _ => format!("there is no {keyword_kind} `{given}`"),
             };
             let problem = Problem::new(message).label("unknown");
-            let scope = match keyword_kind {
-                "key" => Scope::File,
-                "step" => Scope::Step,
-                "condition" => Scope::Condition,
-                _ => Scope::Fault,
-            };
-            let mut known: Vec<&str> = expected.iter().map(|name| scope.plain(name)).collect();
+            let is_step_or_condition = matches!(keyword_kind, "step" | "condition");
+            let mut known: Vec<&str> = expected.iter().map(String::as_str).collect();
             if known.contains(&"verdicts") {
-                known.insert(0, write::KEY);
+                known.insert(0, format::KEY);
             }
-            let similar = near(given, known.iter().copied().chain(expected.iter().map(String::as_str)));
+            let similar = near(given, known.iter().copied());
             let mut meant = suggestions::by_other_name(given, &known);
             if meant.is_empty() {
                 meant.extend(similar);
             }
-            if meant.is_empty() && matches!(scope, Scope::Step | Scope::Condition) {
+            if meant.is_empty() && is_step_or_condition {
                 meant = suggestions::by_its_words(given, &known);
             }
             if let Some(place) = suggestions::right_place(given, &known) {
@@ -206,9 +211,9 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 problem.help(suggestions::RECORDS_STEP)
             } else if suggestions::belongs_in_machines(given, &known) {
                 problem.help(slips::MACHINES)
-            } else if scope == Scope::Condition && suggestions::means_expect_clients(given) {
+            } else if keyword_kind == "condition" && suggestions::means_expect_clients(given) {
                 problem.help(suggestions::EXPECT_CLIENTS)
-            } else if meant.is_empty() && matches!(scope, Scope::Step | Scope::Condition) {
+            } else if meant.is_empty() && is_step_or_condition {
                 problem.near_or_list(given, known).help("`trial help steps` lists all steps and conditions")
             } else if meant.is_empty() {
                 problem.near_or_list(given, known)

@@ -1,8 +1,8 @@
 //! Accepts alternative spellings in a scenario file: comments, trailing commas, quoted numbers and booleans, and
 //! keywords in any letter case.
 //!
-//! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes and the line
-//! breaks, so a position in the rewritten text is also a position in the user's file.
+//! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes, so a
+//! byte position in the rewritten text is also a position in the user's file.
 //!
 //! The JSON Schema of scenario files says where a number, a boolean or a keyword is expected, so a new kind of step
 //! needs no code here. [`widen`] adds the alternative spellings to the JSON Schema that text editors use to check these
@@ -16,55 +16,24 @@ use simulator::observers::checkers::PROPERTIES;
 use simulator::scenarios::eras::respell_override;
 use simulator::scenarios::file::{Scenario, strict_schema};
 use simulator::scenarios::source::{Positions, Segment, ValueSpan};
-use simulator::scenarios::step::Step;
+use simulator::scenarios::step::{Step, each_step};
 use simulator::scenarios::syntax::numbers::{forms, forms_of_part};
 use simulator::scenarios::syntax::strict::any_case;
 use std::ops::Range;
 
-/// Replaces `//` comments, `/* */` comments and trailing commas with spaces.
-///
-/// # Errors
-/// The position of a `/*` that is never closed.
-pub(super) fn without_comments(text: &str) -> Result<String, usize> {
-    let given = text.as_bytes();
-    let mut plain = given.to_vec();
-    // State for detecting trailing commas:
-    // - `last` is the last byte read so far, ignoring comments and white space.
-    // - `comma` is the position of a comma that follows a JSON value. It is a trailing comma if a closing bracket comes
-    //   next.
-    let (mut last, mut comma) = (b'[', None);
-    let mut at = 0;
-    while at < given.len() {
-        let comment = match &given[at..] {
-            [b'/', b'/', ..] => Some(text[at..].find(['\n', '\r']).unwrap_or(given.len() - at)),
-            [b'/', b'*', ..] => Some(text[at + 2..].find("*/").ok_or(at)? + 4),
-            _ => None,
-        };
-        if let Some(length) = comment {
-            plain[at..at + length].iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
-            at += length;
-            continue;
-        }
-        let byte = given[at];
-        if !byte.is_ascii_whitespace() {
-            if let (b']' | b'}', Some(trailing)) = (byte, comma) {
-                plain[trailing] = b' ';
-            }
-            comma = (byte == b',' && !matches!(last, b'[' | b'{' | b',' | b':')).then_some(at);
-            last = byte;
-        }
-        at += if byte == b'"' { string_length(&given[at..]) } else { 1 };
+/// Replaces comments and trailing commas with spaces. Every other byte keeps its position, but not always its line.
+pub(super) fn without_comments(text: &str) -> String {
+    // The library ends a comment only at a line feed.
+    let lines = text.replace('\r', "\n");
+    let mut plain = lines.clone();
+    if json_strip_comments::strip(&mut plain).is_err() {
+        // It has stopped after it blanked a `/` that starts no comment. With that put back, the JSON parser reports the
+        // file's first error, and its position.
+        let slash = lines.bytes().zip(plain.bytes()).rposition(|(before, after)| before != after);
+        let slash = slash.expect("the slash was replaced");
+        plain.replace_range(slash..=slash, "/");
     }
-    Ok(String::from_utf8(plain).expect("only whole characters are replaced"))
-}
-
-/// Returns the length of the JSON string that `bytes` starts with, including its quotes.
-fn string_length(bytes: &[u8]) -> usize {
-    let mut at = 1;
-    while at < bytes.len() && bytes[at] != b'"' {
-        at += if bytes[at] == b'\\' { 2 } else { 1 };
-    }
-    at + 1
+    plain
 }
 
 /// Rewrites a scenario's text into the spelling that the parser requires. Where the JSON Schema expects a number or a
@@ -141,7 +110,7 @@ fn strict_spelling(given: &str, allowed: &[&Value]) -> Option<String> {
 /// Also replaces each alias of a rule with the rule's original name.
 pub(super) fn respell_names(scenario: &mut Scenario) {
     let violated = scenario.verdicts.0.iter_mut().flat_map(|(_, verdict)| &mut verdict.violates);
-    for name in violated.chain(&mut scenario.in_force) {
+    for name in violated.chain(&mut scenario.also_check) {
         if PROPERTIES.iter().any(|property| property.name.eq_ignore_ascii_case(name)) {
             name.make_ascii_lowercase();
         }
@@ -152,10 +121,8 @@ pub(super) fn respell_names(scenario: &mut Scenario) {
         *entry = original_name(entry).to_owned();
     }
     let mut held_as = Vec::new();
-    simulator::scenarios::syntax::format::each_step(&mut scenario.steps, &mut |step| {
-        held_as.extend(step.rule_name().cloned().flatten())
-    });
-    simulator::scenarios::syntax::format::each_step(&mut scenario.steps, &mut |step| match step {
+    each_step(&mut scenario.steps, &mut |step| held_as.extend(step.rule_name().cloned().flatten()));
+    each_step(&mut scenario.steps, &mut |step| match step {
         Step::Release(name) if name.eq_ignore_ascii_case("all") && !held_as.contains(name) => {
             name.make_ascii_lowercase();
         }

@@ -4,6 +4,7 @@
 //! all states, and the runs of the rarest ones. A run is stored as its root's seed and its steps.
 
 use super::parts::SplitSearch;
+use crate::migration;
 use crate::search::explore::found::write_whole;
 use crate::search::explore::parts::file::checksum;
 use fs4::{FileExt, TryLockError};
@@ -21,7 +22,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The format version of a corpus file.
-const FORMAT: u64 = 1;
+const FORMAT: u64 = 2;
 
 /// The file name extension. It is not `json`, so that `trial run DIRECTORY` does not read the files as scenarios.
 const EXTENSION: &str = "corpus";
@@ -139,16 +140,21 @@ fn read(path: &Path, question: &Question) -> Result<Saved, Problem> {
         Problem::new(format!("{name} is damaged, or is not a corpus of `trial explore`"))
             .help("delete the file; the search then continues without its runs")
     };
-    let file: Value =
+    let mut file: Value =
         json::value_of(&Source::read_as(path, "corpus", LARGEST)?.text).map_err(|_| damaged())?;
-    if let Some(format) = file["format"].as_u64().filter(|format| *format > FORMAT) {
+    let format = file["format"].as_u64().ok_or_else(damaged)?;
+    if format > FORMAT {
         return Err(Problem::new(format!(
-            "{name} has format version {format}, but this Trial reads only {FORMAT}"
+            "{name} has format version {format}, but this Trial reads formats up to {FORMAT}"
         ))
         .help("use the version of Trial that wrote the file, or another `--corpus` directory"));
     }
-    let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
-    let saved = content.and_then(|content| json::from_value::<Saved>(content).ok()).ok_or_else(damaged)?;
+    let content = file["content"].take();
+    if file["checksum"] != checksum(&content) {
+        return Err(damaged());
+    }
+    let content = migration::corpus::to_current(content, format).ok_or_else(damaged)?;
+    let saved: Saved = json::from_value(&content).map_err(|_| damaged())?;
     match options(question).difference(&saved.search) {
         None if saved.next_trial == u64::MAX => Err(Problem::new(format!(
             "{name} cannot be continued: its search has reached the largest trial number"

@@ -495,7 +495,7 @@ fn final_idle_time(plan: &Scenario) -> Micros {
 fn same_world(one: &Scenario, other: &Scenario) -> bool {
     one.seed == other.seed
         && one.cluster == other.cluster
-        && (one.ties, one.phases) == (other.ties, other.phases)
+        && (one.event_order, one.phases) == (other.event_order, other.phases)
 }
 
 /// Reduces the simulation snapshots that were saved during a run to at most [`MOST_FORKS`]. The remaining snapshots are

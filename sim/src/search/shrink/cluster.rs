@@ -5,7 +5,7 @@
 use crate::scenarios::text::edit::{mentions, renamed, without};
 use kafka::ids::TopicPartition;
 use simulator::scenarios::cluster::{Cluster, Disks, Network, broker_id};
-use simulator::scenarios::file::{Phases, Scenario, Ties};
+use simulator::scenarios::file::{EventOrder, Phases, Scenario};
 use simulator::scenarios::step::Step;
 use simulator::scenarios::words::{Destination, Partition, Table};
 
@@ -219,7 +219,7 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     places
 }
 
-/// Returns copies of a scenario with fewer properties in `in_force`. That list names properties to check even if the
+/// Returns copies of a scenario with fewer properties in `also_check`. That list names properties to check even if the
 /// Kafka release does not guarantee them.
 ///
 /// The shrinker must try these copies before it removes steps. Otherwise a shortened run could violate such a property
@@ -227,12 +227,12 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();
-        less.in_force.remove(index);
+        less.also_check.remove(index);
         less
     };
-    let nothing = Scenario { in_force: Vec::new(), ..plan.clone() };
-    let all = (!plan.in_force.is_empty()).then_some(nothing);
-    all.into_iter().chain((0..plan.in_force.len()).map(without)).collect()
+    let nothing = Scenario { also_check: Vec::new(), ..plan.clone() };
+    let all = (!plan.also_check.is_empty()).then_some(nothing);
+    all.into_iter().chain((0..plan.also_check.len()).map(without)).collect()
 }
 
 /// Returns copies of a scenario that each lack one of these optional parts:
@@ -280,14 +280,14 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
 /// randomness, or starts timers without random offsets, or combines these changes.
 pub fn calmer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
-    for (seed, ties, phases) in [
-        (None, Ties::Caused, Phases::Fixed),
-        (None, plan.ties, Phases::Fixed),
-        (plan.seed, Ties::Caused, Phases::Fixed),
-        (plan.seed, Ties::Caused, plan.phases),
-        (plan.seed, plan.ties, Phases::Fixed),
+    for (seed, event_order, phases) in [
+        (None, EventOrder::Caused, Phases::Fixed),
+        (None, plan.event_order, Phases::Fixed),
+        (plan.seed, EventOrder::Caused, Phases::Fixed),
+        (plan.seed, EventOrder::Caused, plan.phases),
+        (plan.seed, plan.event_order, Phases::Fixed),
     ] {
-        let candidate = Scenario { seed, ties, phases, ..plan.clone() };
+        let candidate = Scenario { seed, event_order, phases, ..plan.clone() };
         if candidate != *plan && !candidates.contains(&candidate) {
             candidates.push(candidate);
         }

@@ -45,7 +45,7 @@ use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
-use simulator::scenarios::write::write_with_plain_names;
+use simulator::scenarios::write::write;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::executor::Executor;
 use simulator::search::causes::failure::Failure;
@@ -123,7 +123,7 @@ pub(crate) fn shrink_avoiding<C: Executor>(
 
 /// Checks that the file of a shrunk scenario can be read and is valid, so that no unusable file is written.
 fn read_back(scenario: &Scenario) -> Result<(), Problem> {
-    let parsed = parse(Source::of("the shrunk scenario", &write_with_plain_names(scenario)));
+    let parsed = parse(Source::of("the shrunk scenario", &write(scenario)));
     let valid = parsed.and_then(|parsed| validate(parsed, None, &[]));
     valid.map(drop).map_err(|problem| problem.help("this is a bug in Trial's shrinker; no file was changed"))
 }

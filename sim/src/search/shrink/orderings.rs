@@ -214,7 +214,7 @@ fn with_hold(plan: &Scenario, kind: &MessageKind, steps: Range<usize>) -> Scenar
     let mut names = (1..).map(|number| format!("late-{number}"));
     let name = names.find(|name| !used.contains(name)).expect("only some names are used");
     // With a seed that has the right order by itself, the hold finds no message.
-    let mut changed = Scenario { may_miss: true, ..plan.clone() };
+    let mut changed = Scenario { allow_no_effect: true, ..plan.clone() };
     if steps.end < plan.steps.len() {
         changed.steps.insert(steps.end, Step::Release(name.clone()));
     }

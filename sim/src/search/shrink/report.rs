@@ -62,7 +62,7 @@ pub fn finish<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     // A shrinker that was stopped early can leave waits that time out, which would end a run of the file.
     if bench.failure.is_of_verdict() && verdict(&scenario, release, case.seed).is_none() {
         for step in scenario.steps.iter_mut().filter(|step| matches!(step, Step::RunUntil(_))) {
-            *step = Step::MayMiss(Box::new(step.clone()));
+            *step = Step::AllowNoEffect(Box::new(step.clone()));
         }
     }
     if bench.unwanted.is_some() && bench.failure.is_of_verdict() {

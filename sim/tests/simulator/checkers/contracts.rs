@@ -30,7 +30,7 @@ const SCENARIO: &str = r#"{ "title": "All kinds of clients, and a change of the 
       "consumer-1": { "group.id": "classic", "enable.auto.commit": false, "auto.offset.reset": "earliest" },
       "consumer-2": { "group.id": "new", "group.protocol": "consumer", "subscribe": "in" },
       "consumer-3": { "group.id": "queue" } } },
-  "in_force": ["expected-errors"],
+  "also_check": ["expected-errors"],
   "steps": [
     { "transform": { "by": { "consumer-1": "producer-2" }, "from": "in", "to": "out" } },
     { "share_subscribe": { "by": "consumer-3", "to": "in" } },
@@ -203,7 +203,7 @@ fn a_replica_that_returns_to_a_partition_is_eligible_only_with_all_records() {
     const MOVED_AND_BACK: &str = r#"{ "title": "A replica is removed, and added again",
       "cluster": { "brokers": 2, "topics": { "t": { "assignment": [[0, 1], [0, 1]], "min.insync.replicas": 2 } } },
       "rules": { "eligible-replicas": "RULE" },
-      "in_force": ["eligible-completeness"],
+      "also_check": ["eligible-completeness"],
       "steps": [
         { "produce": { "to": "t-1", "value": "a" } }, { "run_until": { "acked": "a" } },
         { "reassign": { "t-1": [0] } }, { "run_for": "1s" },

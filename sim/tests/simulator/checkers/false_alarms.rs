@@ -29,7 +29,7 @@ const DEPOSED_LEADER: &str = r#"{ "title": "A deposed leader acknowledges the of
     "topics": { "t": { "assignment": [[0, 1]] }, "__transaction_state": { "assignment": [[1]] } },
     "clients": { "producer-1": {}, "producer-2": { "transactional.id": "a" },
       "consumer-1": { "isolation.level": "read_committed" } } },
-  "in_force": ["complete-read"],
+  "also_check": ["complete-read"],
   "steps": [
     { "produce": { "by": "producer-1", "to": "t-0", "value": "first" } }, { "run_for": "1s" },
     { "shutdown": "broker-1" }, { "run_for": "5s" },

@@ -37,7 +37,7 @@ const ALL_CLIENTS: &str = r#"{ "title": "All kinds of clients, and a commit that
       "consumer-1": { "group.id": "classic", "auto.offset.reset": "earliest", "subscribe": "in" },
       "consumer-2": { "group.id": "new", "group.protocol": "consumer", "subscribe": "in" },
       "consumer-3": { "group.id": "queue" } } },
-  "in_force": PROPERTIES,
+  "also_check": PROPERTIES,
   "steps": [
     { "share_subscribe": { "by": "consumer-3", "to": "in" } },
     { "produce": { "to": "in-0", "by": "producer-1", "count": 8, "every": "1s" } }, { "run_for": "10s" },
@@ -52,7 +52,7 @@ const IDLE_MEMBER: &str = r#"{ "title": "A member commits once, and stays for lo
     "topics": { "in": { "assignment": [[0]] }, "__consumer_offsets": { "assignment": [[0]] } },
     "clients": { "consumer-1": { "group.id": "g", "auto.commit.interval.ms": 70000, "subscribe": "in" } } },
   "rules": { "offset-expiry": "RULE" },
-  "in_force": PROPERTIES,
+  "also_check": PROPERTIES,
   "steps": [{ "run_for": "140s" }, { "kill": "consumer-1" }, { "run_for": "120s" }],
   "verdicts": { "4.4": "holds" } }"#;
 

@@ -15,7 +15,7 @@ const SCENARIO: &str = r#"{ "title": "A transaction, a reassignment, and a broke
     "features": { "transaction.version": 1 },
     "clients": { "producer-1": {}, "producer-2": { "transactional.id": "a" } } },
   "rules": { RULE },
-  "in_force": PROPERTIES,
+  "also_check": PROPERTIES,
   "steps": [
     { "init": "producer-2" }, { "begin": "producer-2" },
     { "produce": { "to": "t-0", "by": "producer-2", "value": "m1" } }, { "commit": "producer-2" },

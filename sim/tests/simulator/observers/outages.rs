@@ -16,7 +16,7 @@ fn ready(settings: &str, steps: &str) -> simulator::scenarios::validate::ValidSc
                 "settings": {{ "offsets.topic.num.partitions": 1, "auto.leader.rebalance.enable": false{settings} }},
                 "topics": {{ "t": {{ "assignment": [[0, 1], [2, 1]], "min.insync.replicas": 2 }},
                     "u": {{ "assignment": [[0, 1, 2]], "min.insync.replicas": 2 }} }} }},
-                "steps": [{steps}], "may_miss": true, "verdicts": {{ "2.8": "holds" }} }}"#
+                "steps": [{steps}], "allow_no_effect": true, "verdicts": {{ "2.8": "holds" }} }}"#
     );
     validate(parse(Source::of("t.json", &text)).unwrap(), None, &[]).unwrap()
 }

@@ -1,9 +1,7 @@
 //! Tests of `simulator::scenarios::builtin`.
 
-use simulator::scenarios::builtin::{
-    FILES, MUSEUM, below, locate, name_of, path_of, renamed, scenarios, text,
-};
-use std::path::{Path, PathBuf};
+use simulator::scenarios::builtin::{FILES, MUSEUM, below, locate, name_of, scenarios, text};
+use std::path::Path;
 
 #[test]
 fn files_are_found_by_what_people_call_them() {
@@ -29,19 +27,6 @@ fn files_are_found_by_what_people_call_them() {
 
 fn is_known(path: &Path) -> bool {
     text(path).is_some() || !below(path).is_empty()
-}
-
-#[test]
-fn former_names_and_folders_resolve_to_the_renamed_scenarios() {
-    assert!(renamed().count() > 114);
-    for (former, current) in renamed() {
-        assert!(text(&path_of(former)).is_none(), "the former name {former} is in use again");
-        assert!(text(&path_of(current)).is_some(), "{current} does not exist");
-        for given in [PathBuf::from(former), path_of(former)] {
-            assert_eq!(locate(&given), path_of(current));
-        }
-    }
-    assert_eq!(below(&locate(Path::new("fixes"))).len(), 80);
 }
 
 #[test]

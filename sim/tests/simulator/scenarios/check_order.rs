@@ -52,7 +52,7 @@ fn planned(ready: &ValidScenario) -> String {
 /// - the hash of the run;
 /// - the number of simulated events;
 /// - the property violations and lost records;
-/// - the events that the file expects in `sees` but that did not occur.
+/// - the events that the file expects in `expect_notes` but that did not occur.
 fn outcome(ready: &ValidScenario) -> (u64, u64, Verdict, Vec<String>) {
     let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
     (result.hash, result.events, result.verdict, result.unseen)
@@ -104,7 +104,10 @@ fn the_newest_failing_release_is_shown_unless_the_file_names_one() {
     assert_eq!(told(&some), "2.1.1 1.1.1 2.0.1 3.9.2");
     assert_eq!(told(&format!(r#""trace": ["1.1", "3.9"], {some}"#)), "1.1.1 2.0.1 2.1.1 3.9.2");
     assert_eq!(told(&format!(r#""trace": [], {some}"#)), "2.1.1 1.1.1 2.0.1 3.9.2");
-    assert_eq!(told(&format!(r#""told": "2.0.1", "trace": ["1.1"], {some}"#)), "2.0.1 1.1.1 2.1.1 3.9.2");
+    assert_eq!(
+        told(&format!(r#""story_release": "2.0.1", "trace": ["1.1"], {some}"#)),
+        "2.0.1 1.1.1 2.1.1 3.9.2"
+    );
 }
 
 #[test]

@@ -45,7 +45,7 @@ const ROWS: &str = r#"{
   "acked": ["m1", ["m1", "waits"]],
   "failed": ["expires", "waits"],
   "read": [{ "value": "m1", "by": "consumer-1" }, { "value": "uncommitted", "by": "consumer-2" }],
-  "told": [{ "by": "producer-2", "call": "init" }, { "by": "producer-2", "call": "commit" }],
+  "call_result": [{ "by": "producer-2", "call": "init" }, { "by": "producer-2", "call": "commit" }],
   "transaction": [{ "id": "x", "is": "Ongoing" }, { "id": "x", "is": "Empty" }],
   "last_stable_offset": [{ "of": "open-0", "is": 0 }, { "of": "down-0", "is": 0 }],
   "open_transactions": [{ "of": "open-0", "count": 1 }, { "of": "down-0", "count": 0 }],

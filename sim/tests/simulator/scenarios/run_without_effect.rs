@@ -167,11 +167,11 @@ fn steps_without_effect_are_reported() {
             vec![r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#, SECOND],
             "2 `slow_cpu` had no effect",
         ),
-        (vec![r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#, SECOND], "2 `disk` had no effect"),
+        (vec![r#"{ "disk": { "at": "broker-0", "fault": "repaired" } }"#, SECOND], "2 `disk` had no effect"),
         (
             vec![
                 r#"{ "disk": { "at": "broker-0", "fault": "broken" } }"#,
-                r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#,
+                r#"{ "disk": { "at": "broker-0", "fault": "repaired" } }"#,
                 SECOND,
             ],
             "2 `disk` had no effect: no simulated time passed after the step",
@@ -240,20 +240,20 @@ fn steps_without_effect_are_reported() {
         let told = told(&steps);
         let is_told = told.iter().any(|line| line.starts_with(wanted));
         assert!(is_told && told.len() == 1, "{steps:#?}\nwanted {wanted}\ntold {told:#?}");
-        // Repeat the test case with `"may_miss": true` added to every scenario step. That key allows a step to have no
-        // effect.
+        // Repeat the test case with `"allow_no_effect": true` added to every scenario step. That key allows a step to
+        // have no effect.
         let always =
             ["!2 consumer-1 is a member", "!2 consumer-2 never subscribes to a topic", "!2 no record"];
         if !always.iter().any(|refused| wanted.starts_with(refused)) {
             let allowed = |step: &&str| {
                 let end = step.rfind('}').expect("it is an object");
-                format!("{}, \"may_miss\": true }}", &step[..end])
+                format!("{}, \"allow_no_effect\": true }}", &step[..end])
             };
             let allowed: Vec<String> = steps.iter().map(allowed).collect();
             let allowed: Vec<&str> = allowed.iter().map(String::as_str).collect();
             let inner = wanted.contains("`kill`") || wanted.contains("`delete_znode`");
             assert_eq!(self::told(&allowed).is_empty(), !inner, "{allowed:#?}");
-            assert_eq!(result(&file(&steps, "\"may_miss\": true,")).unmet, None, "{steps:#?}");
+            assert_eq!(result(&file(&steps, "\"allow_no_effect\": true,")).unmet, None, "{steps:#?}");
         }
     }
 }
@@ -301,24 +301,24 @@ fn old_saved_plans_are_recognised_by_their_replay_line() {
     let steps = [r#"{ "hold": { "api": "AlterPartition" } }"#, SECOND];
     let line = r#""about": ["trial replay era=3.9.2 profile=elections seed=1"],"#;
     assert!(result(&file(&steps, line)).unmet.is_some());
-    assert!(result(&file(&steps, &format!("{line} \"ties\": \"drawn\","))).unmet.is_none());
+    assert!(result(&file(&steps, &format!("{line} \"event_order\": \"drawn\","))).unmet.is_none());
 }
 
 #[test]
-fn may_miss_is_written_as_it_is_read() {
-    let step = r#"{ "kill": "broker-1", "may_miss": true }"#;
+fn allow_no_effect_is_written_as_it_is_read() {
+    let step = r#"{ "kill": "broker-1", "allow_no_effect": true }"#;
     let text = file(
-        &[step, SECOND, r#"{ "restart": "broker-1", "may_miss": false }"#, SECOND],
-        "\"may_miss\": true,",
+        &[step, SECOND, r#"{ "restart": "broker-1", "allow_no_effect": false }"#, SECOND],
+        "\"allow_no_effect\": true,",
     );
     let scenario = parse(Source::of("x", &text)).unwrap().scenario;
     let written = write(&scenario);
     assert!(written.contains(step) && written.contains("{ \"restart\": \"broker-1\" }"), "{written}");
     assert_eq!(parse(Source::of("x", &written)).unwrap().scenario, scenario);
     for bad in [
-        r#"{ "say": "So.", "may_miss": true }"#,
-        r#"{ "may_miss": true }"#,
-        r#"{ "kill": "broker-1", "may_miss": 1 }"#,
+        r#"{ "say": "So.", "allow_no_effect": true }"#,
+        r#"{ "allow_no_effect": true }"#,
+        r#"{ "kill": "broker-1", "allow_no_effect": 1 }"#,
     ] {
         assert!(ready(&file(&[bad, SECOND], "")).is_err(), "{bad}");
     }

@@ -27,15 +27,20 @@ fn a_text_is_the_same_in_every_encoding() {
         std::fs::write(&path, bytes).unwrap();
         Source::read(&path).map(|source| source.text.clone())
     };
-    for mark in ["", "\u{feff}"] {
-        let marked = format!("{mark}{text}");
-        let units = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
-        for bytes in [marked.clone().into_bytes(), units(u16::to_le_bytes), units(u16::to_be_bytes)] {
-            assert_eq!(read(&bytes).unwrap(), text);
-        }
-        let cut = units(u16::to_le_bytes);
-        let problem = read(&cut[..cut.len() - 1]).unwrap_err().to_string();
-        assert!(problem.contains("a UTF-16 file, but is not valid UTF-16"), "{problem}");
+    let utf_16 =
+        |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<u8>>();
+    let marked = format!("\u{feff}{text}");
+    let little_endian = utf_16(&marked, u16::to_le_bytes);
+    for bytes in [text.as_bytes(), marked.as_bytes(), &little_endian, &utf_16(&marked, u16::to_be_bytes)] {
+        assert_eq!(read(bytes).unwrap(), text);
+    }
+    for (bytes, expected) in [
+        (&little_endian[..little_endian.len() - 1], "not a valid character of a UTF-16 text"),
+        (&utf_16("{}", u16::to_le_bytes)[..], "x.json:1:2: this is not a valid character of a UTF-8 text"),
+        (&b"{\n\"gr\xf6"[..], "x.json:2:4: this is not a valid character of a UTF-8 text"),
+    ] {
+        let problem = read(bytes).unwrap_err().to_string();
+        assert!(problem.contains(expected) && problem.contains("with a byte order mark"), "{problem}");
     }
 }
 

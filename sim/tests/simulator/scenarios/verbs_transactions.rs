@@ -41,7 +41,7 @@ fn records_of_a_transactional_producer_belong_to_a_transaction() {
     let perhaps = format!(r#"{{ "when": {{ "acked": "m2", "do": [{BEGIN}] }} }}"#);
     let other = m2.replace("\"to\"", "\"by\": \"producer-2\", \"to\"");
     assert_eq!(refused(&[INIT, &perhaps, &other, &m1]), "", "a trigger may begin a transaction at any time");
-    let meant = m1.replace(" } }", " }, \"may_miss\": true }");
+    let meant = m1.replace(" } }", " }, \"allow_no_effect\": true }");
     assert_eq!(refused(&[&meant]), "");
 }
 
@@ -59,7 +59,9 @@ fn transaction_steps_validate_their_arguments() {
     assert!(in_transaction(r#", "of": "consumer-1", "group": "g""#).contains("give either `of`"));
     assert!(in_transaction(r#", "group": "g", "offsets": { "orders-7": 5 }"#).contains("orders-7"));
     let told = |error: &str| {
-        refused(&format!(r#"{{ "run_until": {{ "told": {{ "by": "producer-1", "error": "{error}" }} }} }}"#))
+        refused(&format!(
+            r#"{{ "run_until": {{ "call_result": {{ "by": "producer-1", "error": "{error}" }} }} }}"#
+        ))
     };
     assert_eq!(told("ProducerFencedException"), "");
     assert!(told("ProducerFenced").contains("ProducerFencedException"));

@@ -116,7 +116,7 @@ fn the_lost_marker_of_another_producer_is_no_evidence() {
           "cluster": { "controller_at": "broker-0", "brokers": 3,
             "topics": { "t": { "assignment": [[1, 2]] }, "__transaction_state": { "assignment": [[0]] } },
             "clients": { "producer-1": { "transactional.id": "a" }, "producer-2": { "transactional.id": "b" } } },
-          "in_force": ["stable-offset-arrives"],
+          "also_check": ["stable-offset-arrives"],
           "steps": [
             { "init": ["producer-1", "producer-2"] }, { "begin": ["producer-1", "producer-2"] },
             { "produce": { "to": "t-0", "by": "producer-1", "value": "m1" } }, { "run_until": { "acked": "m1" } },

@@ -46,7 +46,7 @@ fn with(case: &Case, rule: &str, value: &str) -> Case {
 
 fn watch(case: &Case, mut observe: impl FnMut(&World)) -> World {
     let mut case = case.clone();
-    case.plan.in_force.extend(OF_TRIGGERS.map(|info| info.name.to_owned()));
+    case.plan.also_check.extend(OF_TRIGGERS.map(|info| info.name.to_owned()));
     let mut onlooker = |world: &World| {
         observe(world);
         true

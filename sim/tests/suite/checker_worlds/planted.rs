@@ -31,7 +31,7 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
       "consumer-1": {{ "assign": "orders-0", "from": "earliest" }}
     }}
   }},
-  "in_force": [{in_force}],
+  "also_check": [{in_force}],
   "steps": [{steps}],
   "verdicts": {{ "{era}": "holds" }}
 }}"#

@@ -46,7 +46,7 @@ fn a_power_failure_loses_the_records_that_the_shutdown_has_not_flushed_yet() {
             { "shutdown": "broker-1" },
             { "run_for": time },
             { "power_off": "broker-1" },
-            { "hold": { "api": "Fetch", "from": "broker-1" }, "may_miss": true },
+            { "hold": { "api": "Fetch", "from": "broker-1" }, "allow_no_effect": true },
             { "restart": "broker-1" },
             { "run_for": "40s" },
             { "expect": { "replica": { "at": "broker-1", "of": "t-0", "log_end_offset": log_end } } },

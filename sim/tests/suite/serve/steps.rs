@@ -31,7 +31,7 @@ fn only_idle_connections_are_closed() {
     server.steps(CREATE_ORDERS);
     let mut client = server.client(0, "shop");
     assert_eq!(client.produce("orders", -1, "a"), Some((0, 0)));
-    server.steps(r#"[{"close_idle": "1h", "may_miss": true}]"#);
+    server.steps(r#"[{"close_idle": "1h", "allow_no_effect": true}]"#);
     assert_eq!(client.produce("orders", -1, "b"), Some((0, 1)));
     server.steps(r#"[{"run_for": "20ms"}, {"close_idle": "10ms"}]"#);
     assert!(client.receive().is_none());

@@ -47,7 +47,7 @@ fn retention_may_delete_an_offset_that_a_transaction_has_committed() {
             "__consumer_offsets": { "assignment": [[0, 1]], "cleanup.policy": "delete", "retention.ms": 1000 } } },
         "steps": [{ "init": "producer-1" }, { "run_for": "3s" }, { "begin": "producer-1" },
         { "send_offsets": { "by": "producer-1", "group": "g", "offsets": { "t-0": 0 } } }, { "run_for": "1s" },
-        { "commit": "producer-1" }, { "run_until": { "told": { "by": "producer-1", "call": "commit" } } },
+        { "commit": "producer-1" }, { "run_until": { "call_result": { "by": "producer-1", "call": "commit" } } },
         { "run_for": "10s" }, { "shutdown": "broker-0" }, { "run_for": "10s" }] }"#,
     );
 }

@@ -184,7 +184,7 @@ fn releases_without_violation(file: &Value) -> Vec<&str> {
 fn steps_of(file: &Value) -> VecDeque<Value> {
     let steps = file["steps"].as_array().expect("a file has steps");
     let actions = steps.iter().filter(|step| REMARKS.iter().all(|verb| step.get(verb).is_none()));
-    let is_verb = |(key, _): &(&String, &Value)| !["may_miss", "allow_no_effect"].contains(&key.as_str());
+    let is_verb = |(key, _): &(&String, &Value)| *key != "allow_no_effect";
     actions
         .map(|step| {
             entries(step).filter(is_verb).map(|(verb, argument)| (verb.clone(), argument.clone())).collect()

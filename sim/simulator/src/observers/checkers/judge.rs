@@ -60,7 +60,7 @@ impl Default for Judge {
 }
 
 impl Judge {
-    /// Checks the properties that all brokers of a cluster guarantee, and those that `in_force` names.
+    /// Checks the properties that all brokers of a cluster guarantee, and those that `also_check` names.
     pub(crate) fn new(spec: &WorldSpec, in_force: &[String]) -> Judge {
         Judge::of(Judge::checked_in(spec, in_force))
     }

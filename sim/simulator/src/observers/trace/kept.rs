@@ -41,8 +41,8 @@ pub enum Source {
 pub struct Kept {
     /// Where the fact comes from, such as a node's report, a network message or a change in a connection.
     pub source: Source,
-    /// The kind of fact, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. The `sees` field of a
-    /// scenario file uses these names to list the events that nodes must report.
+    /// The kind of fact, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. The `expect_notes` field of
+    /// a scenario file uses these names to list the events that nodes must report.
     pub kind: &'static str,
     /// The partition that the fact is about, if any.
     pub partition: Option<TopicPartition>,

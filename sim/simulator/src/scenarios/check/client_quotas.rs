@@ -3,7 +3,7 @@
 use super::validate::ValidScenario;
 use crate::scenarios::names::ClientKind;
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::format::each_step;
+use crate::scenarios::step::each_step;
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {

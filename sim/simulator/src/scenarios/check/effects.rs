@@ -9,19 +9,18 @@
 //! - A step can end a fault only if the fault was injected.
 //! - Members of a consumer group must subscribe at some point.
 //!
-//! Each kind of step checks its own requirements in `Verb::effect`. A step that is marked with `allow_no_effect`, also
-//! spelled `may_miss`, is exempt. Even then, a consumer cannot combine subscription and manual partition assignment,
-//! because Kafka rejects that.
+//! Each kind of step checks its own requirements in `Verb::effect`. A step that is marked with `allow_no_effect` is
+//! exempt. Even then, a consumer cannot combine subscription and manual partition assignment, because Kafka rejects
+//! that.
 
 use crate::scenarios::condition::Condition;
 use crate::scenarios::eras::of_node;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{is_violated_as_written, may_miss, seed_of};
+use crate::scenarios::run::{is_violated_as_written, seed_of};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::validate::ValidScenario;
 use crate::scenarios::words::{Partition, Setting};
 use kafka::collections::Collect;
@@ -49,13 +48,13 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
 }
 
 /// Finds the first step of the scenario that cannot have an effect on the cluster. Skips steps that the scenario file
-/// marks with `allow_no_effect` (older name: `may_miss`).
+/// marks with `allow_no_effect`.
 pub fn first_step_without_effect(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
-    if may_miss(scenario) {
+    if scenario.allow_no_effect {
         return None;
     }
     let whole = EffectContext::of(scenario, names, eras);
-    let mut strict = whole.steps.iter().filter(|(step, _)| !matches!(step, Step::MayMiss(_)));
+    let mut strict = whole.steps.iter().filter(|(step, _)| !matches!(step, Step::AllowNoEffect(_)));
     strict
         .try_for_each(|(step, path)| step.effect(&whole, path))
         .and_then(|()| time_passes(&scenario.steps))
@@ -216,10 +215,9 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
         .iter()
         .enumerate()
         .skip(last)
-        .find(|(_, step)| !matches!(step, Step::MayMiss(_)) && waits(step));
+        .find(|(_, step)| !matches!(step, Step::AllowNoEffect(_)) && waits(step));
     let Some((index, step)) = found else { return Ok(()) };
-    let problem =
-        Problem::new(format!("the run ends before `{}` can have an effect", Scope::Step.plain(step.verb())));
+    let problem = Problem::new(format!("the run ends before `{}` can have an effect", step.verb()));
     let help = "add a later step that advances time: {\"run_for\": \"10s\"}, or {\"run_until\": ...} with the \
          condition that you expect";
     Err((Path::default().key("steps").index(index), problem.help(help)))

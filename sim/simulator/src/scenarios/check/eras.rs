@@ -194,12 +194,13 @@ pub fn apply(era: &mut Era, rules: &Table<String>) -> Result<(), Found> {
 }
 
 /// Returns the scenario file's explanation of why the scenario cannot happen in the Kafka release `era`, if there is
-/// one. An explanation under the file's `not_since` key applies to its release and to all later releases.
-pub fn why_impossible<'a>(not_since: &'a Table<String>, era: &Era) -> Option<&'a str> {
+/// one. An explanation under the file's `impossible_since` key applies to its release and to all later releases.
+pub fn why_impossible<'a>(impossible_since: &'a Table<String>, era: &Era) -> Option<&'a str> {
     let since = |name: &str| {
         Release::line_range(name).map(|range| range.0).or_else(|| Some(Era::parse(name).ok()?.release))
     };
-    let all = not_since.0.iter().filter(|(name, _)| since(name).is_some_and(|since| since <= era.release));
+    let all =
+        impossible_since.0.iter().filter(|(name, _)| since(name).is_some_and(|since| since <= era.release));
     all.max_by_key(|(name, _)| since(name)).map(|(_, why)| why.as_str())
 }
 

@@ -100,7 +100,7 @@ fn listed_clients(step: &mut Step) -> Option<&mut Vec<String>> {
         | Step::Commit(clients)
         | Step::Abort(clients)
         | Step::StopWorkload(clients) => clients,
-        Step::PauseReading(step) | Step::ReadOn(step) => &mut step.by,
+        Step::PauseReading(step) | Step::ResumeReading(step) => &mut step.by,
         Step::Subscribe(step) => &mut step.by,
         Step::ShareSubscribe(step) => &mut step.by,
         Step::Process(step) => &mut step.by,

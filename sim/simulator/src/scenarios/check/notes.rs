@@ -111,10 +111,12 @@ impl ValidScenario {
                 ));
             }
         }
-        for era in self.eras.iter().filter(|era| why_impossible(&self.scenario().not_since, era).is_some()) {
+        for era in
+            self.eras.iter().filter(|era| why_impossible(&self.scenario().impossible_since, era).is_some())
+        {
             notes.push(format!(
-                "the file has an expected result for {era}, but `impossible_since` (or `not_since`) \
-                 says that the scenario cannot happen in that release"
+                "the file has an expected result for {era}, but `impossible_since` says that the scenario \
+                 cannot happen in that release"
             ));
         }
         notes

@@ -7,7 +7,7 @@
 //!   order.
 //! - Expected results (`verdicts`) are sorted by Kafka release, except that the file's default release
 //!   ([`default_release`]) comes first. Trial prints the run of that release, and checks the file's expected events
-//!   (`sees`) in that run.
+//!   (`expect_notes`) in that run.
 //! - Reassigned partitions are sorted by topic and number.
 //! - In a variation of the scenario (`what_if`), general settings come first, so that the settings for one node or
 //!   topic override them.
@@ -29,8 +29,11 @@ use kafka::ids::TopicPartition;
 pub fn normalize(scenario: &mut Scenario) {
     topics(&mut scenario.cluster.topics);
     clients(&mut scenario.cluster.clients);
-    let told = default_release(scenario).map(str::to_owned);
-    scenario.verdicts.0.sort_by_cached_key(|(name, _)| (Some(name) != told.as_ref(), Release::parse(name)));
+    let story_release = default_release(scenario).map(str::to_owned);
+    scenario
+        .verdicts
+        .0
+        .sort_by_cached_key(|(name, _)| (Some(name) != story_release.as_ref(), Release::parse(name)));
     steps(&mut scenario.steps);
     for change in &mut scenario.what_if {
         settings(&mut change.set);
@@ -45,7 +48,7 @@ pub fn normalize(scenario: &mut Scenario) {
 /// there is none, the default is the newest release in `verdicts`.
 pub fn default_release(scenario: &Scenario) -> Option<&str> {
     let verdicts = &scenario.verdicts.0;
-    let named = scenario.told.iter().chain(scenario.trace.iter().flatten()).next();
+    let named = scenario.story_release.iter().chain(scenario.trace.iter().flatten()).next();
     let named = named
         .and_then(|named| verdicts.iter().find(|(name, _)| Release::parse(name) == Release::parse(named)));
     let newest = |breaks: bool| {

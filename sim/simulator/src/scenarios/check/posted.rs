@@ -8,6 +8,7 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Source};
 use crate::scenarios::step::Step;
+use crate::scenarios::syntax::encoding::decode;
 use crate::scenarios::syntax::parsed::Parsed;
 use crate::scenarios::words::Table;
 use kafka::collections::Collect;
@@ -72,8 +73,8 @@ pub(in crate::scenarios) fn read(
     match steps {
         Steps::Built(steps) => validate(steps).map_err(|(_, problem)| problem),
         Steps::Written(json) => {
-            let json = json.trim_start_matches('\u{feff}');
-            let Parsed { scenario, source, positions } = parse_list(json)?;
+            let json: &str = &decode(json.as_bytes()).text;
+            let Parsed { scenario, source, positions, .. } = parse_list(json)?;
             validate(&scenario.steps)
                 .map_err(|(path, problem)| in_list(problem.at(&source, positions.find(&path)), json))
         }

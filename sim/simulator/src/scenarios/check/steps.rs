@@ -63,12 +63,11 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
 
 /// Validates one step at the top level of a scenario.
 pub(super) fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
-    if matches!(step, Step::MayMiss(_)) && step.kind() == Kind::Words {
-        let problem = Problem::new(
-            "`allow_no_effect` (or `may_miss`) cannot be used with `say`, `ask`, `answer` or `expect`",
-        );
+    if matches!(step, Step::AllowNoEffect(_)) && step.kind() == Kind::Words {
+        let problem =
+            Problem::new("`allow_no_effect` cannot be used with `say`, `ask`, `answer` or `expect`");
         let help = "use `allow_no_effect` only on a step that performs an action or waits for a condition";
-        return Err((path.name("may_miss"), problem.help(help)));
+        return Err((path.name("allow_no_effect"), problem.help(help)));
     }
     let each = one_for_each_node(step, &|role| names.each_node(role));
     match each.map_err(|problem| (path.key(step.verb()), problem))? {

@@ -10,11 +10,11 @@ use super::effects::collect;
 use super::valid::ValidScenario;
 use crate::scenarios::eras::of_node;
 use crate::scenarios::file::Scenario;
+use crate::scenarios::grammar::missing_topics::AUTO_CREATE_TOPICS;
 use crate::scenarios::names::Names;
 use crate::scenarios::problem::{Problem, near};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::format::{AUTO_CREATE_TOPICS, brokers_create_topics};
 use crate::scenarios::words::{Destination, Partition};
 use kafka::config::{ConfigKind, Definition, is_missing_from};
 use kafka::coordinator::is_internal;
@@ -156,7 +156,7 @@ fn add_automatic_topics(scenario: &Scenario, steps: &[&Step], names: &mut Names)
 impl ValidScenario {
     /// Returns a note for each topic that only a client can create, and for each `--set` that misses those topics.
     pub(super) fn automatic_topic_notes(&self) -> Vec<String> {
-        let consequence = if brokers_create_topics(self.scenario()) {
+        let consequence = if self.scenario().brokers_create_topics() {
             "so it exists only once a client has had it created, with the brokers' `num.partitions` and \
              `default.replication.factor`"
                 .to_owned()

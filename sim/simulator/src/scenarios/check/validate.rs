@@ -29,7 +29,7 @@ use crate::scenarios::order;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::source::{Found, Path, Positions, Source};
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::parsed::Parsed;
+use crate::scenarios::syntax::parsed::{Parsed, Remarks};
 use kafka::collections::{Collect, SortedSet};
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
@@ -47,7 +47,11 @@ impl ValidScenario {
     /// The first problem in the scenario.
     pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
         let (source, positions) = (Source::of(name, ""), Arc::new(Positions::of("")));
-        validate(Parsed { scenario: Arc::new(scenario), source, positions }, None, &[])
+        validate(
+            Parsed { scenario: Arc::new(scenario), source, positions, remarks: Remarks::default() },
+            None,
+            &[],
+        )
     }
 
     /// Returns the parsed contents of the scenario file that was validated.
@@ -147,7 +151,7 @@ fn validate_for(
     // Reject a scenario file with a step that cannot have an effect on the cluster. Skip this check for scenarios that
     // a program generated, which are recognised by their empty source text.
     if !parsed.source.text.is_empty() {
-        effects::check(&scenario, &names, &known).map_err(fail)?;
+        effects::check(&scenario, &names, &known).map_err(|found| parsed.with_possible_cause(fail(found)))?;
     }
     let mut unused = BTreeSet::new();
     for era in known.iter().chain(&asked) {
@@ -309,8 +313,8 @@ fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(
     Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)))
 }
 
-/// Returns all event names that are valid in a scenario's `sees` key, which lists the events that must occur in the
-/// run.
+/// Returns all event names that are valid in a scenario's `expect_notes` key, which lists the events that must occur in
+/// the run.
 pub fn note_names() -> impl Iterator<Item = &'static str> {
     let all = [
         ReplicaNote::NAMES,
@@ -327,25 +331,25 @@ pub fn note_names() -> impl Iterator<Item = &'static str> {
 
 fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found> {
     let root = Path::default();
-    for (index, name) in scenario.in_force.iter().enumerate() {
-        property(name, root.key("in_force").index(index))?;
+    for (index, name) in scenario.also_check.iter().enumerate() {
+        property(name, root.key("also_check").index(index))?;
     }
-    for (index, name) in scenario.sees.iter().enumerate() {
+    for (index, name) in scenario.expect_notes.iter().enumerate() {
         if !note_names().any(|note| note == name) {
             let problem = Problem::new(format!(
-                "`{name}` is not the name of an event; `sees` lists the events that must occur in the run"
+                "`{name}` is not the name of an event; `expect_notes` lists the events that must occur in the run"
             ));
             let problem = problem.near_or_list(name, note_names().collect_set());
-            return Err((root.key("sees").index(index), problem));
+            return Err((root.key("expect_notes").index(index), problem));
         }
     }
-    let told = scenario
-        .told
+    let story_release = scenario
+        .story_release
         .iter()
-        .map(|name| (name, "the scenario key `story_release` (older name: `told`)", root.key("told")));
+        .map(|name| (name, "the scenario key `story_release`", root.key("story_release")));
     let traced = scenario.trace.iter().flatten().enumerate();
     let traced = traced.map(|(index, name)| (name, "`trace`", root.key("trace").index(index)));
-    for (name, key, path) in told.chain(traced) {
+    for (name, key, path) in story_release.chain(traced) {
         let era = eras::read(name).map_err(|problem| (path.clone(), problem))?;
         if !known.iter().any(|known| known.release == era.release) {
             let problem = Problem::new(format!(
@@ -354,14 +358,14 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
             return Err((path, problem.near_or_list(name, scenario.verdicts.names())));
         }
     }
-    for (era, why) in &scenario.not_since.0 {
-        let path = root.key("not_since");
+    for (era, why) in &scenario.impossible_since.0 {
+        let path = root.key("impossible_since");
         eras::read(era).map_err(|problem| (path.name(era), problem))?;
         if why.trim().is_empty() {
             return Err((
                 path.key(era),
                 Problem::new(
-                    "the reason is empty: `impossible_since` (or `not_since`) must say why the scenario \
+                    "the reason is empty: `impossible_since` must say why the scenario \
                      cannot happen from this Kafka release on",
                 ),
             ));

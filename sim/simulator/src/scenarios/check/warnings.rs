@@ -3,7 +3,6 @@
 use super::effects::first_step_without_effect;
 use crate::scenarios::eras::has_quorum;
 use crate::scenarios::run::ONLY_A_WARNING;
-use crate::scenarios::syntax::format::{additions_note, migration_note};
 use crate::scenarios::validate::ValidScenario;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
@@ -11,14 +10,13 @@ use kafka::rules::isr_writer::IsrWriter;
 impl ValidScenario {
     /// Returns warnings for the author of a scenario file. There are these kinds:
     ///
-    /// - The file uses an older format.
+    /// - The reader of the file has left a note.
     /// - A scenario step cannot have an effect.
     /// - The file overrides a release-specific Kafka behaviour, but the override cannot have an effect.
     /// - The file sets a `request_percentage` quota, but does not simulate the thread time of requests.
     pub fn warnings(&self) -> Vec<String> {
-        migration_note(&self.parsed)
-            .into_iter()
-            .chain(additions_note(&self.parsed).filter(|_| !self.is_changed))
+        let note = self.parsed.remarks.note.clone().filter(|_| !self.is_changed);
+        note.into_iter()
             .chain(self.step_without_effect())
             .chain(self.ignored_rule())
             .chain(self.unmeasured_request_quota())

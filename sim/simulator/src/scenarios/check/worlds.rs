@@ -110,7 +110,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
         let path = Path::default().key("cluster").key("acls").index(index);
         acl.exists(&Cluster { era, has_quorum, word: "acls" }).map_err(|problem| (path, problem))?;
     }
-    let why_not = |(path, problem): Found| match eras::why_impossible(&scenario.not_since, era) {
+    let why_not = |(path, problem): Found| match eras::why_impossible(&scenario.impossible_since, era) {
         Some(why) => (path, problem.help(why)),
         None => (path, problem),
     };

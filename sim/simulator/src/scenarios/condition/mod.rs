@@ -39,7 +39,6 @@ use super::problem::Problem;
 use super::run::watch::Watch;
 use super::source::{Found, Path};
 use super::strict::written;
-use super::syntax::aliases::Scope;
 use super::syntax::tagged::{self, Tagged};
 use super::words::{Many, Role, Span, Table};
 use crate::engine::kernel::changes::LooksAt;
@@ -158,7 +157,7 @@ conditions! {
     Read(Reading) = "read";
     /// The last call of the transactional producer `by` has succeeded or, if `error` is given, has thrown that
     /// exception. If `call` names a method, the last call of that method is checked.
-    Told(ToldIs) = "told";
+    CallResult(CallResultIs) = "call_result";
     /// The transactional id given in `id` is in the state given in `is`, according to its transaction coordinator's
     /// log.
     Transaction(TransactionIs) = "transaction";
@@ -301,7 +300,7 @@ impl Condition {
             Condition::Not(one) => one.exists(cluster, &path),
             Condition::InEra(table) => own(table, cluster.era).map_or(Ok(()), |all| each(&all.0, &path)),
             _ => {
-                let cluster = Cluster { word: Scope::Condition.plain(self.word()), ..*cluster };
+                let cluster = Cluster { word: self.word(), ..*cluster };
                 self.exists_itself(&cluster).map_err(|problem| (path, problem))
             }
         }
@@ -310,7 +309,6 @@ impl Condition {
 
 impl Tagged for Condition {
     const WHAT: &'static str = "a condition is one name and its argument, as in {\"acked\": \"m1\"}";
-    const SCOPE: Scope = Scope::Condition;
 
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error> {
         Condition::deserialize(entry)

@@ -24,7 +24,7 @@ use std::fmt;
 /// The expected result of a transactional producer's last call.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-pub struct ToldIs {
+pub struct CallResultIs {
     /// The name of the producer.
     pub by: String,
     /// The kind of call whose last result is checked. Default: the last call of any kind.
@@ -99,7 +99,7 @@ pub struct OpenTransactionsAre {
     pub count: u32,
 }
 
-objects!(ToldIs, TransactionIs, LastStableOffsetIs, OpenTransactionsAre);
+objects!(CallResultIs, TransactionIs, LastStableOffsetIs, OpenTransactionsAre);
 words!(CallWord, TransactionStateWord);
 
 impl CallWord {
@@ -119,8 +119,8 @@ fn thrown(watch: &Watch<'_>, node: NodeId, error: ClientError) -> String {
     exceptions::class(error, &watch.world.nodes.slot(node).era)
 }
 
-impl Claim<ToldIs> for claim::Told {
-    fn check(call: &ToldIs, names: &Names, path: &Path) -> Result<(), Found> {
+impl Claim<CallResultIs> for claim::CallResult {
+    fn check(call: &CallResultIs, names: &Names, path: &Path) -> Result<(), Found> {
         transactional(names, &call.by, &path.key("by"))?;
         let Some(error) = &call.error else { return Ok(()) };
         let known = exceptions::classes();
@@ -133,7 +133,7 @@ impl Claim<ToldIs> for claim::Told {
         Err((path.key("error"), problem.near_or_list(error, known.iter().map(String::as_str))))
     }
 
-    fn holds(call: &ToldIs, watch: &Watch<'_>) -> bool {
+    fn holds(call: &CallResultIs, watch: &Watch<'_>) -> bool {
         let Some(node) = watch.world.nodes.find(&call.by) else { return false };
         match watch.sends.calls.last(node, call.call.map(CallWord::value)) {
             Some((_, Some(Ok(())))) => call.error.is_none(),
@@ -142,7 +142,7 @@ impl Claim<ToldIs> for claim::Told {
         }
     }
 
-    fn what_is(call: &ToldIs, watch: &Watch<'_>) -> Vec<String> {
+    fn what_is(call: &CallResultIs, watch: &Watch<'_>) -> Vec<String> {
         let producer = &call.by;
         let last = watch.world.nodes.find(producer).and_then(|node| {
             let (call, outcome) = watch.sends.calls.last(node, call.call.map(CallWord::value))?;
@@ -159,7 +159,7 @@ impl Claim<ToldIs> for claim::Told {
         }]
     }
 
-    fn say(call: &ToldIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn say(call: &CallResultIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let transactional_call = match call.call {
             Some(call) => format!("`{method}`", method = call.value().name()),
             None => "the last transactional call".to_owned(),

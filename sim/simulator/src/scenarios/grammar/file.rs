@@ -15,7 +15,7 @@ use crate::scenarios::grammar::short_forms::{As, List};
 use crate::scenarios::problem::near;
 use crate::scenarios::step::Step;
 use crate::scenarios::strict::{is_default, objects, words};
-use crate::scenarios::syntax::{aliases, format};
+use crate::scenarios::syntax::format;
 use crate::scenarios::words::Table;
 use kafka::rules::original_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -54,7 +54,7 @@ pub struct Scenario {
     pub seed: Option<u64>,
     /// The order in which simultaneous events are processed.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub ties: Ties,
+    pub event_order: EventOrder,
     /// Whether the timers of each process start from zero or at a random point, as in a long-running cluster. This key
     /// applies only to runs with seed 0 or this file's `seed`. With any other seed, the timers start at a random point.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -62,7 +62,7 @@ pub struct Scenario {
     /// If true, the steps of the scenario are allowed to have no effect. By default, Trial checks, for example, that a
     /// `drop` step really drops a message. Randomly generated scenarios set this key.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub may_miss: bool,
+    pub allow_no_effect: bool,
     /// Overrides individual Kafka behaviours that normally depend on the release. Each key names a behaviour, and its
     /// value selects how Kafka behaves, as in `{ "high-watermark": "committed-isr" }`.
     #[serde(default, skip_serializing_if = "Table::is_empty", serialize_with = "with_original_names")]
@@ -71,7 +71,7 @@ pub struct Scenario {
     /// guarantees with the simulated release and settings. The properties listed here are always checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<String>>")]
-    pub in_force: Vec<String>,
+    pub also_check: Vec<String>,
     /// The steps to execute, in order.
     #[serde(with = "As::<List<Step>>")]
     pub steps: Vec<Step>,
@@ -93,13 +93,13 @@ pub struct Scenario {
     /// scenario runs on its default Kafka release (see the `story_release` key).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<String>>")]
-    pub sees: Vec<String>,
+    pub expect_notes: Vec<String>,
     /// The Kafka release on which Trial runs and prints this scenario by default. If this key is omitted, Trial uses
     /// the first release listed under the `trace` key. If there is none, Trial uses the newest release whose expected
     /// result (`verdicts`) is a property violation or a loss of records. Failing that, it uses the newest release in
     /// `verdicts`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub told: Option<String>,
+    pub story_release: Option<String>,
     /// The Kafka releases for which Trial's snapshot tests store the full output of this scenario. An empty list means
     /// no snapshots. Default: only the scenario's default release (see the `story_release` key).
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -111,7 +111,7 @@ pub struct Scenario {
     /// The Kafka release from which this scenario can no longer run, as a map from that release to the reason. For
     /// example: `{ "4.0": "There is no ZooKeeper." }`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
-    pub not_since: Table<String>,
+    pub impossible_since: Table<String>,
 }
 
 /// Serializes the `rules` key, which overrides release-specific Kafka behaviours. Writes each behaviour's original
@@ -123,7 +123,7 @@ fn with_original_names<S: Serializer>(rules: &Table<String>, serializer: S) -> R
 /// The order in which simultaneous events are processed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
-pub enum Ties {
+pub enum EventOrder {
     /// Simultaneous events are processed in the order in which they were scheduled.
     #[default]
     Caused,
@@ -252,20 +252,20 @@ impl Scenario {
             read: Vec::new(),
             cluster,
             seed: None,
-            ties: Ties::default(),
+            event_order: EventOrder::default(),
             phases: Phases::default(),
-            may_miss: false,
+            allow_no_effect: false,
             rules: Table::default(),
-            in_force: Vec::new(),
+            also_check: Vec::new(),
             steps: Vec::new(),
             what_if: Vec::new(),
             challenge: None,
             control: None,
-            sees: Vec::new(),
-            told: None,
+            expect_notes: Vec::new(),
+            story_release: None,
             trace: None,
             verdicts: Table::default(),
-            not_since: Table::default(),
+            impossible_since: Table::default(),
         }
     }
 
@@ -416,14 +416,12 @@ impl JsonSchema for Verdict {
 }
 
 objects!(Broken);
-words!(DeclaredLoss, Phases, Ties);
+words!(DeclaredLoss, Phases, EventOrder);
 
 /// Returns a JSON Schema of scenario files that is stricter than the parser. It rejects numbers and booleans in quotes,
-/// and keywords in a different letter case. Like the parser, it accepts the aliases of keywords.
+/// and keywords in a different letter case.
 pub fn strict_schema() -> serde_json::Value {
-    let mut schema = schemars::schema_for!(Scenario).to_value();
-    aliases::add_to_schema(&mut schema);
-    schema
+    schemars::schema_for!(Scenario).to_value()
 }
 
 /// Returns the number of steps in a scenario, including those inside a `when`. Remarks, questions and answers only add

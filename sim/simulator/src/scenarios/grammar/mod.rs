@@ -7,6 +7,7 @@ mod controllers;
 pub mod file;
 pub(in crate::scenarios) mod forms;
 pub mod groups;
+pub mod missing_topics;
 pub mod own_assignor;
 pub(in crate::scenarios) mod short_forms;
 pub mod step;

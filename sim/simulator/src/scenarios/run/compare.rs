@@ -3,6 +3,7 @@
 
 use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenarios::run::RunResult;
+use crate::scenarios::validate::ValidScenario;
 use kafka::collections::SharedSort;
 
 /// Compares the result of a run with the result that its scenario file expects. Returns one line of text for each
@@ -17,9 +18,28 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
     }
     for event_name in &result.unseen {
         lines.push(format!(
-            "the event {event_name} did not occur, but the scenario file expects it (key `expect_notes` or \
-             `sees`)"
+            "the event {event_name} did not occur, but the scenario file expects it (key `expect_notes`)"
         ));
+    }
+    lines
+}
+
+/// Returns the possible cause that the reader of a file has named, if the run differs from the file's verdict.
+pub fn possible_cause<'a>(ready: &'a ValidScenario, result: &RunResult) -> Option<&'a str> {
+    let cause = ready.parsed.remarks.if_different.as_deref().filter(|_| !ready.is_changed)?;
+    let expected = ready.verdict(&result.era)?;
+    (!differences(Some(expected), result).is_empty()).then_some(cause)
+}
+
+/// Returns the [`differences`], followed by their [`possible_cause`].
+pub fn differences_with_cause(
+    ready: &ValidScenario,
+    expected: Option<&Verdict>,
+    result: &RunResult,
+) -> Vec<String> {
+    let mut lines = differences(expected, result);
+    if expected.is_some() {
+        lines.extend(possible_cause(ready, result).map(str::to_owned));
     }
     lines
 }

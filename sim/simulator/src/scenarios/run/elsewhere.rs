@@ -84,17 +84,17 @@ pub(in crate::scenarios) fn is_violated_as_written(ready: &ValidScenario, seed: 
     })
 }
 
-/// Returns whether the events that the scenario file requires (key `sees`) all occur in some other Kafka release that
-/// the file lists. Reruns the scenario in those releases to find out.
+/// Returns whether the events that the scenario file requires (key `expect_notes`) all occur in some other Kafka
+/// release that the file lists. Reruns the scenario in those releases to find out.
 ///
-/// Always returns false if the file names the release in which the events must occur (key `told`).
+/// Always returns false if the file names the release in which the events must occur (key `story_release`).
 fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);
-    scenario.told.is_none()
+    scenario.story_release.is_none()
         && others.any(|other| {
             let run = run_within(ready, other, seed, true, Budget::default());
             let noted = run.as_ref().map(|result| result.world.recorder.noted());
-            noted.is_ok_and(|noted| scenario.sees.iter().all(|fact| noted.contains(fact.as_str())))
+            noted.is_ok_and(|noted| scenario.expect_notes.iter().all(|fact| noted.contains(fact.as_str())))
         })
 }

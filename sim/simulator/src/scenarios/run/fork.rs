@@ -221,7 +221,8 @@ impl Fork {
         b.steps.len() >= past
             && a.steps[..past] == b.steps[..past]
             && a.cluster == b.cluster
-            && (&a.rules, &a.in_force, a.ties, a.phases) == (&b.rules, &b.in_force, b.ties, b.phases)
+            && (&a.rules, &a.also_check, a.event_order, a.phases)
+                == (&b.rules, &b.also_check, b.event_order, b.phases)
             && of.names.clients == other.names.clients
             && watched(a) == watched(b)
     }
@@ -258,7 +259,7 @@ impl Fork {
             listed: fork.listed,
             orders: fork.orders,
             tracker: None,
-            may_miss: false,
+            allow_no_effect: false,
             not_reached: Vec::new(),
             triggers: fork.triggers,
             quiet,

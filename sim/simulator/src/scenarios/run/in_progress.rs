@@ -71,7 +71,7 @@ pub fn trial() -> Option<u64> {
 pub fn run() -> Option<InProgress> {
     RUN.with_borrow(|run| {
         let Run { scenario, era, seed, steps, skipped } = run.as_ref()?;
-        let mut scenario = Scenario { seed: Some(*seed), may_miss: true, ..(**scenario).clone() };
+        let mut scenario = Scenario { seed: Some(*seed), allow_no_effect: true, ..(**scenario).clone() };
         let of_release = Rules::of(era.release).values();
         let rules = era.rules.values().into_iter().filter(|rule| !of_release.contains(rule));
         scenario.rules = Table(rules.map(|(rule, value)| (rule.to_owned(), value.to_owned())).collect());

@@ -572,7 +572,7 @@ impl<'a> Runner<'a> {
     fn continue_task(&mut self, list: &mut List) -> Result<Option<Time>, Stop> {
         let Some(task) = &mut list.task else { return Ok(None) };
         match (task.proceed(self), &list.steps[list.index]) {
-            (Err(stop), Step::MayMiss(_)) => {
+            (Err(stop), Step::AllowNoEffect(_)) => {
                 self.say_no_effect(&self.failure(stop).what, &list.path.index(list.index));
                 Ok(None)
             }
@@ -596,7 +596,7 @@ impl<'a> Runner<'a> {
             }
             Step::RunUntil(until) => Some(until.begin(self)),
             _ => {
-                let is_strict = self.tracker.is_some() && !matches!(step, Step::MayMiss(_));
+                let is_strict = self.tracker.is_some() && !matches!(step, Step::AllowNoEffect(_));
                 match step.no_effect(self) {
                     Some(why) if is_strict => {
                         self.check_topics(step, path)?;

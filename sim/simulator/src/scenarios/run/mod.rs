@@ -77,7 +77,7 @@ pub use fork::{Fork, Going, Gone, Keep, go};
 pub(crate) use fork::{go_prepared, go_until_recovered};
 pub(crate) use recovery::Passes;
 pub use result::{Aborted, RunResult, Unmet, numbers};
-pub(in crate::scenarios) use without_effect::{EffectTracker, Needs, may_miss};
+pub(in crate::scenarios) use without_effect::{EffectTracker, Needs};
 
 use crate::base::facts::MessageRuleId;
 use crate::base::spec::WorldSpec;
@@ -89,7 +89,7 @@ use crate::observers::unmet_steps::StepProblem;
 use crate::scenarios::check::deployments::Deployments;
 use crate::scenarios::check::several::{one_for_each_node, targets};
 use crate::scenarios::condition::Condition;
-use crate::scenarios::file::{Phases, Scenario, Ties};
+use crate::scenarios::file::{EventOrder, Phases, Scenario};
 use crate::scenarios::names::Names;
 use crate::scenarios::plan::plan;
 use crate::scenarios::source::{Found, Path};
@@ -154,7 +154,7 @@ pub struct Runner<'a> {
     /// `None` if this check is disabled for the run.
     pub tracker: Option<EffectTracker>,
     /// Whether the current scenario step may have no effect on the cluster without failing the run.
-    may_miss: bool,
+    allow_no_effect: bool,
     /// The scenario steps that fail the run because they had no effect on the cluster. Filled in after the last step.
     not_reached: Vec<Unmet>,
     triggers: Triggers,
@@ -209,12 +209,12 @@ impl<'a> Runner<'a> {
     ) -> Runner<'a> {
         let options = RunOptions { seed, record, check: true };
         let mut world = World::new(&plan.spec, &options);
-        let in_force = &ready.scenario().in_force;
-        if !in_force.is_empty() {
-            world.checks = Checks::new(&plan.spec, in_force);
+        let also_check = &ready.scenario().also_check;
+        if !also_check.is_empty() {
+            world.checks = Checks::new(&plan.spec, also_check);
         }
-        world.report_on_request(&ready.scenario().sees);
-        if ready.scenario().ties == Ties::Drawn {
+        world.report_on_request(&ready.scenario().expect_notes);
+        if ready.scenario().event_order == EventOrder::Drawn {
             world.draw_ties();
         }
         if ready.scenario().phases == Phases::Drawn {
@@ -239,8 +239,8 @@ impl<'a> Runner<'a> {
             stages: Vec::new(),
             listed: Vec::new(),
             orders: VecDeque::new(),
-            tracker: (!may_miss(ready.scenario())).then(EffectTracker::default),
-            may_miss: false,
+            tracker: (!ready.scenario().allow_no_effect).then(EffectTracker::default),
+            allow_no_effect: false,
             not_reached: Vec::new(),
             triggers: Triggers::default(),
             quiet: any_condition(&ready.scenario().steps, &asks_for_quiet).then(Fingerprint::default),
@@ -304,10 +304,10 @@ impl<'a> Runner<'a> {
                 self.with_headings(headings, |run| run.attempt(step, path.clone(), in_trigger))
             });
         }
-        if let Step::MayMiss(step) = step {
-            return self.attempt_may_miss(step, path, in_trigger);
+        if let Step::AllowNoEffect(step) = step {
+            return self.attempt_allowing_no_effect(step, path, in_trigger);
         }
-        self.may_miss = false;
+        self.allow_no_effect = false;
         let acts = self.check_before_step(step, &path);
         let at = At::new(step, &path, in_trigger);
         let result = self.act(step, &at);
@@ -355,15 +355,15 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Executes a scenario step that is marked as allowed to have no effect (`may_miss`). If the step fails, the run
-    /// prints the reason and continues.
-    fn attempt_may_miss(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
-        self.may_miss = true;
+    /// Executes a scenario step that is marked as allowed to have no effect (`allow_no_effect`). If the step fails, the
+    /// run prints the reason and continues.
+    fn attempt_allowing_no_effect(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
+        self.allow_no_effect = true;
         let result = self.act(step, &At::new(step, &path, in_trigger));
-        self.may_miss = false;
+        self.allow_no_effect = false;
         self.waits_until = None;
         match (step, self.triggers.waiting.last_mut(), self.orders.back_mut()) {
-            (Step::When(_), Some(trigger), _) => trigger.may_miss = true,
+            (Step::When(_), Some(trigger), _) => trigger.allow_no_effect = true,
             (step, _, Some((_, order))) if in_trigger && step.kind() == Kind::Operator => {
                 *order = Order::Ignored
             }
@@ -412,16 +412,16 @@ impl<'a> Runner<'a> {
         gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
-        // Allow the steps of the returned scenario to have no effect (`may_miss`); normally a step without effect fails
-        // the run. Randomly generated steps often have no effect. Also, when a failing scenario is minimised, removing
-        // one step can leave another step without an effect.
-        Scenario { steps, may_miss: true, ..scenario.clone() }
+        // Allow the steps of the returned scenario to have no effect (`allow_no_effect`); normally a step without
+        // effect fails the run. Randomly generated steps often have no effect. Also, when a failing scenario is
+        // minimised, removing one step can leave another step without an effect.
+        Scenario { steps, allow_no_effect: true, ..scenario.clone() }
     }
 
     fn abort(mut self, found: Found, seed: u64) -> Box<Aborted> {
         self.world.recorder.finish();
         self.record_step(StepProblem::Impossible, &found.0, &found.1.what, &[]);
-        let problem = self.ready.place(found);
+        let problem = self.ready.parsed.with_possible_cause(self.ready.place(found));
         Box::new(Aborted { problem, era: self.era.clone(), seed, world: self.world })
     }
 
@@ -610,8 +610,8 @@ impl<'a> Runner<'a> {
 }
 
 /// Returns a copy of the scenario steps `steps`, with some steps removed. `gone` holds the JSON paths of the steps to
-/// remove. A `when` step is also removed if none of its nested steps remain. The copy drops each step's `may_miss` flag
-/// (which allows the step to have no effect).
+/// remove. A `when` step is also removed if none of its nested steps remain. The copy drops each step's
+/// `allow_no_effect` flag (which allows the step to have no effect).
 fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     steps.iter().enumerate().filter_map(|(index, step)| rest_of(step, &path.index(index), gone)).collect()
 }

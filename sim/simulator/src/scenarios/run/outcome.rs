@@ -112,7 +112,7 @@ impl Runner<'_> {
             true => self
                 .ready
                 .scenario()
-                .sees
+                .expect_notes
                 .iter()
                 .filter(|name| !noted.contains(name.as_str()))
                 .cloned()

@@ -63,9 +63,9 @@ pub struct RunResult {
     /// also tolerated by `run_regardless`.
     #[doc(hidden)]
     pub missed: Vec<Unmet>,
-    /// The names of the events, such as `Truncated`, that the scenario file expects (in its `sees` list) but that did
-    /// not occur. They are checked only in the scenario's default Kafka release, and only if the run keeps a history of
-    /// its events.
+    /// The names of the events, such as `Truncated`, that the scenario file expects (in its `expect_notes` list) but
+    /// that did not occur. They are checked only in the scenario's default Kafka release, and only if the run keeps a
+    /// history of its events.
     #[doc(hidden)]
     pub unseen: Vec<String>,
     /// The simulated cluster at the end of the run, with the recorded events.

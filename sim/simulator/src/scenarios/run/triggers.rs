@@ -27,7 +27,7 @@ pub(super) struct Trigger {
     /// The time at which the `when` step started to wait for its condition.
     pub since: Time,
     /// Whether this `when` step may never fire without failing the run.
-    pub may_miss: bool,
+    pub allow_no_effect: bool,
     /// The time at which the `when` step expires, unless its condition has become true by then.
     pub until: Time,
     /// The time at which the steps nested in this `when` step are due. It is set when the condition becomes true.
@@ -105,7 +105,7 @@ impl Runner<'_> {
             when: Arc::new(when.clone()),
             path,
             since,
-            may_miss: false,
+            allow_no_effect: false,
             until: when.within.map_or(Time::NEVER, |span| since + span.0),
             due: None,
             looks_at: when.condition.looks_at(),

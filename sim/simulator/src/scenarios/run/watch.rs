@@ -117,14 +117,16 @@ pub fn asks_for_quiet(condition: &Condition) -> bool {
 /// - which records consumers have read or processed;
 /// - the result of a transactional producer's last call.
 pub fn asks_for_reads(condition: &Condition) -> bool {
-    asks(condition, |one| matches!(one, Condition::Read(_) | Condition::Results(_) | Condition::Told(_)))
+    asks(condition, |one| {
+        matches!(one, Condition::Read(_) | Condition::Results(_) | Condition::CallResult(_))
+    })
 }
 
 /// Returns whether a scenario condition expects a transactional producer's call to throw `IllegalStateException`.
 pub fn asks_for_illegal_state(condition: &Condition) -> bool {
     asks(
         condition,
-        |one| matches!(one, Condition::Told(result_of) if result_of.error.as_deref() == Some("IllegalStateException")),
+        |one| matches!(one, Condition::CallResult(result_of) if result_of.error.as_deref() == Some("IllegalStateException")),
     )
 }
 

@@ -8,7 +8,7 @@
 //!    - An injected disk fault must affect a disk operation.
 //!    - A `when` step, which waits for a condition in the background, must run its nested steps.
 //! 3. A step without effect fails the run with the result "not reached", and is reported with its location. A step that
-//!    is marked with `may_miss` is allowed to have no effect.
+//!    is marked with `allow_no_effect` is allowed to have no effect.
 //!
 //! These checks are off for generated scenarios, and in runs that skip the steps that cannot be executed.
 
@@ -19,10 +19,8 @@ use crate::base::facts::MessageRuleId;
 use crate::base::nodes::Status;
 use crate::observers::trace::entry::Voice;
 use crate::observers::unmet_steps::StepProblem;
-use crate::scenarios::file::{Scenario, Ties};
 use crate::scenarios::source::Path;
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::words::Span;
 use kafka::collections::SharedSort;
 use kafka::command::{ClientError, Delivery, TransactionCall};
@@ -129,8 +127,7 @@ struct Miss {
 
 impl Miss {
     fn new(path: &Path, verb: &str, why: &str) -> Miss {
-        let scenario_step = Scope::Step.plain(verb);
-        let what = format!("`{scenario_step}` had no effect: {why}");
+        let what = format!("`{verb}` had no effect: {why}");
         Miss { path: path.clone(), what, instead: Vec::new(), is_illegal_call: false }
     }
 }
@@ -216,14 +213,6 @@ impl EffectTracker {
             _ => {}
         }
     }
-}
-
-/// Returns whether all steps of the scenario are allowed to have no effect. Normally, a step without effect fails the
-/// run. The scenario file allows such steps by setting `may_miss`. They are also allowed in files that older versions
-/// of `trial explore` generated, because those files lack that key.
-pub(in crate::scenarios) fn may_miss(scenario: &Scenario) -> bool {
-    let is_found = |line: &String| line.starts_with("trial replay era=");
-    scenario.may_miss || scenario.ties == Ties::Drawn && scenario.about.first().is_some_and(is_found)
 }
 
 impl Runner<'_> {
@@ -337,11 +326,11 @@ impl Runner<'_> {
 
     /// Remembers that the scenario step `at` made a call on a transactional producer. If the call later throws
     /// `IllegalStateException`, the step is reported as having no effect. The step is not reported if the scenario
-    /// expects that exception, or if the step is marked `may_miss`.
+    /// expects that exception, or if the step is marked `allow_no_effect`.
     pub(in crate::scenarios) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
         let Some(tracker) = &mut self.tracker else { return };
         let observed = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
-        let is_meant = self.may_miss || *tracker.is_about_illegal_state.get_or_insert_with(observed);
+        let is_meant = self.allow_no_effect || *tracker.is_about_illegal_state.get_or_insert_with(observed);
         tracker.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 
@@ -402,10 +391,10 @@ impl Runner<'_> {
     /// Returns the failure to report for a `when` step whose nested steps have not run by the end of the scenario. A
     /// `when` step waits in the background for a condition, and then runs its nested steps.
     ///
-    /// Returns `None` if the step is allowed to have no effect (`may_miss`). Also returns `None`, and only prints a
-    /// message, if the step's own timeout (`within`) has expired.
+    /// Returns `None` if the step is allowed to have no effect (`allow_no_effect`). Also returns `None`, and only
+    /// prints a message, if the step's own timeout (`within`) has expired.
     fn never_fired(&mut self, trigger: &Trigger) -> Option<Miss> {
-        let Trigger { when, path, due, may_miss, .. } = trigger;
+        let Trigger { when, path, due, allow_no_effect, .. } = trigger;
         let condition = &when.condition;
         let why = match (due, when.within) {
             (Some(_), _) => {
@@ -430,6 +419,6 @@ impl Runner<'_> {
             (None, None) => format!("the step's condition never held: {condition}"),
         };
         let instead = if due.is_none() { self.watch().what_is(condition) } else { Vec::new() };
-        (!may_miss).then(|| Miss { instead, ..Miss::new(path, "when", &why) })
+        (!allow_no_effect).then(|| Miss { instead, ..Miss::new(path, "when", &why) })
     }
 }

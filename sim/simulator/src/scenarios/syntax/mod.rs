@@ -4,6 +4,7 @@
 //! package `trial`, which has the parser.
 //!
 //! - [`source`] reads a file and enforces size limits. [`parsed`] is a scenario with its source.
+//! - [`encoding`] turns a file's bytes into text.
 //! - [`json`] reads any type of the file format.
 //! - [`tagged`] reads objects of the form `{"verb": argument}`.
 //! - [`strict`] rejects JSON forms that serde would accept but the file format does not.
@@ -11,10 +12,11 @@
 //! - `serialize` and [`mod@write`] write a scenario. A failing trial needs that text for its replay line.
 //! - [`ordered`] is the JSON value with which they do so.
 //! - [`step_words`] names a step in a sentence.
-//! - [`mod@format`] handles the version of the file format.
-//! - [`aliases`] defines alternative names for the keywords of the file format.
+//! - [`mod@format`] reads and writes the number of the file format.
+//! - [`fingerprint`] identifies a scenario by a hash that is the same in all versions of Trial.
 
-pub mod aliases;
+pub mod encoding;
+pub mod fingerprint;
 pub mod format;
 pub mod json;
 pub mod numbers;

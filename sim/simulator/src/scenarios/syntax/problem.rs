@@ -16,16 +16,12 @@ pub struct Problem {
     /// The main text of the error message: one sentence that says what is wrong with the user's input.
     pub what: String,
     /// A short label, such as "unknown" or "end of file". The error message prints it next to the underlined input.
-    #[doc(hidden)]
     pub label: Option<&'static str>,
     /// Help lines: the expected values, a suggested name, or how to fix the error.
-    #[doc(hidden)]
     pub help: Vec<String>,
     /// The position of the error in its file.
-    #[doc(hidden)]
     pub place: Option<Place>,
     /// Further errors in the same file.
-    #[doc(hidden)]
     pub more: Box<[Problem]>,
 }
 
@@ -48,14 +44,12 @@ const MOST_LISTED: usize = 5;
 
 impl Problem {
     /// Creates an input error that has no position in a file.
-    #[doc(hidden)]
     pub fn new(what: impl Into<String>) -> Problem {
         Problem { what: what.into(), label: None, help: Vec::new(), place: None, more: Box::default() }
     }
 
     /// Sets the position of the error in its source file.
     #[must_use]
-    #[doc(hidden)]
     pub fn at(mut self, source: &Arc<Source>, bytes: Range<usize>) -> Problem {
         self.place = Some(Place { source: source.clone(), bytes });
         self
@@ -63,7 +57,6 @@ impl Problem {
 
     /// Sets the short text, such as "unknown", that the error message prints next to the underlined part of the input.
     #[must_use]
-    #[doc(hidden)]
     pub fn label(mut self, label: &'static str) -> Problem {
         self.label = Some(label);
         self
@@ -71,7 +64,6 @@ impl Problem {
 
     /// Adds a line of advice to the error message, such as the expected values or how to fix the error.
     #[must_use]
-    #[doc(hidden)]
     pub fn help(mut self, help: impl Into<String>) -> Problem {
         self.help.push(help.into());
         self
@@ -81,7 +73,6 @@ impl Problem {
     ///
     /// # Panics
     /// If `problems` is empty.
-    #[doc(hidden)]
     pub fn first_of(problems: impl IntoIterator<Item = Problem>) -> Problem {
         let mut problems = problems.into_iter();
         let first = problems.next().expect("there is at least one problem");
@@ -90,7 +81,6 @@ impl Problem {
 
     /// Adds the nearest name in `known` to an error about the unknown name `given`, or all of them if they are few.
     #[must_use]
-    #[doc(hidden)]
     pub fn near_or_list<'a>(self, given: &str, known: impl IntoIterator<Item = &'a str>) -> Problem {
         let known: Vec<&str> = known.into_iter().collect();
         if known.is_empty() { self } else { self.help(advice(given, &known)) }

@@ -2,22 +2,20 @@
 //!
 //! 1. Before it is read, the file is checked: it must not be a directory or larger than [`FILE_BYTES`]. If it does not
 //!    exist, a built-in scenario with that name is used.
-//! 2. The file must be UTF-8 or UTF-16. The error for invalid UTF-8 gives the position of the first invalid byte. A
-//!    byte order mark is skipped.
+//! 2. The file must be UTF-8, or UTF-16 with a byte order mark. The error for any other gives the first invalid place.
 //! 3. [`Positions`] maps the path of every value (`steps[3].kill`) to its bytes, so that an error found after parsing
 //!    can show its line. It is meant for valid JSON, but tolerates any text.
 
-use super::aliases::is_plain_name;
+use super::encoding::{Decoded, decode};
 use crate::scenarios::builtin;
+use crate::scenarios::limits::{FILE_BYTES, SERVED_FILE_BYTES};
 use crate::scenarios::problem::{Problem, either, list, near};
+use kafka::rules::plain_name;
 use std::fmt;
 use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path as FilePath;
 use std::sync::{Arc, OnceLock};
-
-/// The maximum size of a scenario file in bytes.
-use crate::scenarios::limits::{FILE_BYTES, SERVED_FILE_BYTES};
 
 /// The name and text of an input file.
 #[derive(Debug)]
@@ -50,20 +48,6 @@ impl Source {
     /// # Errors
     /// In the same cases as [`Source::read`].
     pub fn read_as(path: &FilePath, kind: &str, largest: u64) -> Result<Arc<Source>, Problem> {
-        Source::read_with(path, kind, largest, None)
-    }
-
-    /// Reads a file like [`Source::read_as`]. A file that is neither UTF-8 nor UTF-16 is decoded with `other_encoding`,
-    /// if that is given.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub fn read_with(
-        path: &FilePath,
-        kind: &str,
-        largest: u64,
-        other_encoding: Option<fn(&[u8]) -> String>,
-    ) -> Result<Arc<Source>, Problem> {
         if path.as_os_str().is_empty() {
             return Err(Problem::new("the file name is empty").help(format!("expected a {kind} file")));
         }
@@ -104,42 +88,24 @@ impl Source {
             return Err(Problem::new(format!("{name} is too large for a {kind}{size}"))
                 .help(format!("the file size limit is {largest} bytes")));
         }
-        if let Some(units) = utf_16(&bytes) {
-            let odd = (bytes.len() % 2 == 1).then_some(Err(()));
-            let text = char::decode_utf16(units)
-                .map(|one| one.map_err(drop))
-                .chain(odd)
-                .collect::<Result<String, ()>>();
-            return text.map(|text| Source::of(&name, &text)).map_err(|()| {
-                Problem::new(format!("{name} looks like a UTF-16 file, but is not valid UTF-16"))
-                    .help("is the file truncated? Save it as UTF-8")
-            });
-        }
-        match String::from_utf8(bytes) {
-            Ok(text) => Ok(Source::of(&name, &text)),
-            Err(error) => {
-                if let Some(decode) = other_encoding {
-                    return Ok(Source::of(&name, &decode(error.as_bytes())));
-                }
-                let offset = error.utf8_error().valid_up_to();
-                let bytes = error.into_bytes();
-                let text = String::from_utf8_lossy(&bytes[..offset]).into_owned();
-                let source = Source { name, text };
-                let (line, column) = source.line_and_column(offset);
-                let (file_name, byte_value) = (&source.name, bytes[offset]);
-                Err(Problem::new(format!(
-                    "{file_name}:{line}:{column}: byte {offset} (0x{byte_value:02x}) is not valid UTF-8"
-                ))
-                .help(format!("a {kind} file must be encoded in UTF-8 or UTF-16")))
-            }
-        }
+        let Decoded { text, is_utf_16, is_valid } = decode(&bytes);
+        let source = Source { name, text: text.into_owned() };
+        // UTF-16 without its mark can be valid UTF-8, but is then full of zeros, which no text file has.
+        let is_invalid = |letter: char| letter == '\0' || !is_valid && letter == char::REPLACEMENT_CHARACTER;
+        let Some(invalid) = source.text.find(is_invalid) else { return Ok(Arc::new(source)) };
+        let (line, column) = source.line_and_column(invalid);
+        let encoding = if is_utf_16 { "UTF-16" } else { "UTF-8" };
+        Err(Problem::new(format!(
+            "{}:{line}:{column}: this is not a valid character of a {encoding} text",
+            source.name
+        ))
+        .help(format!("save the {kind} file as UTF-8, or as UTF-16 with a byte order mark")))
     }
 
     /// Creates an input file called `name` from a text in memory, without reading the disk. A leading byte order mark
     /// is removed.
     pub fn of(name: &str, text: &str) -> Arc<Source> {
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        Arc::new(Source { name: name.to_owned(), text: text.to_owned() })
+        Arc::new(Source { name: name.to_owned(), text: decode(text.as_bytes()).text.into_owned() })
     }
 
     /// Returns a hash of the scenario file's contents. The output of a run shows this hash to identify the file.
@@ -171,21 +137,6 @@ impl Source {
             self.text.split_inclusive('\n').take(line.saturating_sub(1)).map(|line| line.len()).sum();
         (start + column).min(self.text.len())
     }
-}
-
-/// Returns the UTF-16 code units of a file's bytes, or `None` if the file is not UTF-16. Windows tools often write this
-/// encoding. It is detected by a byte order mark, or by a zero byte in the first character, which in JSON is always
-/// ASCII.
-fn utf_16(bytes: &[u8]) -> Option<impl Iterator<Item = u16> + '_> {
-    let big = match *bytes.first_chunk::<2>()? {
-        [0xff, 0xfe] => false,
-        [0xfe, 0xff] => true,
-        [one, 0] if one > 0 => false,
-        [0, one] if one > 0 => true,
-        _ => return None,
-    };
-    let pairs = bytes.chunks_exact(2).map(|pair| [pair[0], pair[1]]);
-    Some(pairs.map(move |pair| if big { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }))
 }
 
 fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
@@ -329,15 +280,22 @@ pub struct ValueSpan {
 }
 
 impl ValueSpan {
-    /// Returns the child of this JSON value at `segment`. A path always has the original name of a key, but the file
-    /// may use the key's alias, so both names are tried.
+    /// Returns the child of this JSON value at `segment`. A path has the original name of a rule, but the file may
+    /// use its other name, so both are tried.
     fn child(&self, segment: &Segment) -> Option<&ValueSpan> {
         let is_alias = |part: &Segment| match (part, segment) {
-            (Segment::Key(written), Segment::Key(original)) => is_plain_name(written, original),
+            (Segment::Key(written), Segment::Key(original)) => plain_name(original) == Some(written.as_str()),
             _ => false,
         };
         let exact = self.parts.iter().find(|(part, _)| part == segment);
         exact.or_else(|| self.parts.iter().find(|(part, _)| is_alias(part))).map(|(_, child)| child)
+    }
+
+    fn shift(&mut self, moved: &dyn Fn(usize) -> usize) {
+        for bytes in [&mut self.key, &mut self.value] {
+            *bytes = moved(bytes.start)..moved(bytes.end);
+        }
+        self.parts.iter_mut().for_each(|(_, part)| part.shift(moved));
     }
 }
 
@@ -348,6 +306,11 @@ impl Positions {
         Positions(scan.value())
     }
 
+    /// Replaces each byte position with the one that `moved` returns for it.
+    pub fn shift(&mut self, moved: &dyn Fn(usize) -> usize) {
+        self.0.shift(moved);
+    }
+
     /// Returns the byte range in the file of the JSON value at `path`. If there is no such value, returns the range of
     /// the nearest enclosing value.
     pub fn find(&self, path: &Path) -> Range<usize> {
@@ -356,9 +319,6 @@ impl Positions {
     }
 
     /// Returns the byte range in the file of the JSON value at `path`, or `None` if there is no such value.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn exactly(&self, path: &Path) -> Option<Range<usize>> {
         let mut spot = &self.0;
         for segment in path.segments() {
@@ -369,9 +329,6 @@ impl Positions {
 
     /// Returns the position in the file of the outermost JSON value, together with the positions of all values nested
     /// in it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn root(&self) -> &ValueSpan {
         &self.0
     }

@@ -4,7 +4,6 @@
 //! - A struct written as a list of its field values. [`Object`] rejects this form.
 //! - An enum variant without data written as `{"word": null}` instead of `"word"`. [`Word`] rejects this form.
 
-use super::aliases::Scope;
 use serde::de::value::StringDeserializer;
 use serde::de::{Deserializer, EnumAccess, Error, IntoDeserializer, VariantAccess, Visitor};
 use serde::forward_to_deserialize_any;
@@ -144,15 +143,14 @@ impl<'de, E: Error> VariantAccess<'de> for Unit<E> {
 }
 
 /// A deserializer for enums in scenario files. A variant without data is written as a JSON string. A variant with data
-/// is written as a JSON object with one key, the variant's name. The `Scope` field selects the aliases that are
-/// accepted for the variant names.
-pub struct WordOrEntry<D>(pub D, pub Scope);
+/// is written as a JSON object with one key, the variant's name.
+pub struct WordOrEntry<D>(pub D);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_any(TextsOrEntries(visitor, self.1))
+        self.0.deserialize_any(TextsOrEntries(visitor))
     }
 
     forward_to_deserialize_any! {
@@ -161,7 +159,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {
     }
 }
 
-struct TextsOrEntries<V>(V, Scope);
+struct TextsOrEntries<V>(V);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
     type Value = V::Value;
@@ -171,14 +169,13 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<V::Value, E> {
-        Texts(self.0).visit_str(self.1.original(text))
+        Texts(self.0).visit_str(text)
     }
 
     fn visit_map<A: serde::de::MapAccess<'de>>(self, mut map: A) -> Result<V::Value, A::Error> {
         let Some(key) = map.next_key::<String>()? else {
             return Err(A::Error::custom("the JSON object is empty: it must have exactly one key"));
         };
-        let key = self.1.original(&key).to_owned();
         let value = self.0.visit_enum(super::tagged::Entry { key, map: &mut map })?;
         match map.next_key::<String>()? {
             None => Ok(value),

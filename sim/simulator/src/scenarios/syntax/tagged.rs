@@ -7,8 +7,6 @@
 //!
 //! This module therefore reads the object's keys itself, and passes only the variant's key and value to the enum.
 
-use super::aliases::{Keys, Scope};
-use crate::scenarios::problem::near;
 use serde::de::value::EnumAccessDeserializer;
 use serde::de::{Deserialize, Visitor};
 use serde::de::{
@@ -21,9 +19,6 @@ use std::marker::PhantomData;
 pub trait Tagged: Sized {
     /// The text with which error messages describe the expected JSON form of this enum.
     const WHAT: &'static str;
-    /// Selects the aliases that are accepted for this enum's variant names in a scenario file. For example, steps such
-    /// as `kill` have one set of aliases, and conditions have another.
-    const SCOPE: Scope;
 
     /// Deserializes the enum from one key-value pair of a JSON object. The key is the name of the variant.
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error>;
@@ -32,27 +27,20 @@ pub trait Tagged: Sized {
 /// Reads an enum from a JSON object. One key of the object is the name of the variant, and the callback `other` reads
 /// any additional keys.
 ///
-/// `other` is called for every key, after aliases have been replaced with the original names. It returns true if it has
-/// read the key's value. The one key for which it returns false is taken as the name of the variant.
+/// `other` is called for every key. It returns true if it has read the key's value. The one key for which it returns
+/// false is taken as the name of the variant.
 pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     map: &mut A,
     mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
 ) -> Result<T, A::Error> {
     let mut found = None;
-    let mut keys = Keys::new(T::SCOPE);
-    while let Some(given) = map.next_key::<String>()? {
-        let key = keys.original::<A::Error>(&given)?;
+    while let Some(key) = map.next_key::<String>()? {
         if other(&key, map)? {
             continue;
         }
-        if T::SCOPE == Scope::Step && key != "may_miss" && near(&given, ["allow_no_effect"]).is_some() {
-            return Err(A::Error::custom(format!(
-                "unknown key `{given}` in this step: did you mean `allow_no_effect`?"
-            )));
-        }
         if found.is_some() {
             let hint = nesting(&key, T::WHAT);
-            return Err(A::Error::custom(format!("the key `{given}` does not belong here: {hint}")));
+            return Err(A::Error::custom(format!("the key `{key}` does not belong here: {hint}")));
         }
         found = Some(T::from_entry(EnumAccessDeserializer::new(Entry { key, map: &mut *map }))?);
     }

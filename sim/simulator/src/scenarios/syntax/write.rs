@@ -10,47 +10,57 @@ use super::ordered::{Entries, Ordered};
 use crate::observers::trace::layout::harmless_page;
 use crate::scenarios::file::Scenario;
 use crate::scenarios::order;
+use kafka::rules::plain_name;
 use serde_json::Value;
 
 /// The maximum line width. Only a single long string can exceed it.
 const WIDTH: usize = 120;
 
 /// Returns the text of a scenario file, which parses to an equal scenario. Control characters are written as JSON
-/// escapes. Keywords have their original names, because programs read the plans that a search has found.
+/// escapes. A rule with two names has the one that the manual uses.
 pub fn write(scenario: &Scenario) -> String {
-    harmless_page(&layout(&entries(scenario)), false).into_owned()
-}
-
-/// Like [`write`](fn@write), but with the names that the manual uses, for a file that people read and keep.
-pub fn write_with_plain_names(scenario: &Scenario) -> String {
     let mut entries = entries(scenario);
-    super::aliases::use_plain_names(&mut entries);
+    for (key, value) in &mut entries {
+        match key.as_str() {
+            "rules" => value.rename_keys(&plain_rule),
+            "read" => value.each(&|source| source.rename_word(&plain_rule)),
+            "steps" => value.each(&use_plain_rules),
+            "what_if" => value.each(&|variation| {
+                if let Some(rules) = variation.get_mut("rules") {
+                    rules.rename_keys(&plain_rule);
+                }
+            }),
+            _ => {}
+        }
+    }
     harmless_page(&layout(&entries), false).into_owned()
 }
 
-/// Formats a scenario as the text of a scenario file, but omits the `format` key (the version of the file format).
-///
-/// The `trial replay` commands that Trial prints contain a hash of this text. For those commands to keep working, the
-/// text for a given scenario must be the same in all versions of Trial.
-pub(crate) fn without_format(scenario: &Scenario) -> String {
-    let mut entries = entries(scenario);
-    entries.retain(|(key, _)| key != KEY);
-    layout(&entries)
+fn plain_rule(name: &str) -> &str {
+    plain_name(name).unwrap_or(name)
 }
 
-fn entries(scenario: &Scenario) -> Entries {
+fn use_plain_rules(step: &mut Ordered) {
+    if let Some(rules) = step.get_mut("show").and_then(|show| show.get_mut("rules")) {
+        rules.each(&|rule| rule.rename_word(&plain_rule));
+    }
+    if let Some(steps) = step.get_mut("when").and_then(|when| when.get_mut("do")) {
+        steps.each(&use_plain_rules);
+    }
+}
+
+pub(super) fn entries(scenario: &Scenario) -> Entries {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::default_release(scenario) {
-        // Write the scenario's default Kafka release (the one whose run Trial prints) to the `story_release` key. In
-        // memory, the default release is the first key of `verdicts`, the expected results. The parser ignores the
-        // order of keys, so without `told` it would choose a different default release when it reads this file.
-        return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
+        // In memory, the default release is the first key of `verdicts`. The parser ignores the order of keys, so
+        // without `story_release` it would choose another one.
+        return entries(&Scenario { story_release: first.map(str::to_owned), ..scenario.clone() });
     }
     let Ordered::Object(entries) = Ordered::of(scenario) else { unreachable!("a scenario is an object") };
     entries
 }
 
-fn layout(entries: &[(String, Ordered)]) -> String {
+pub(super) fn layout(entries: &[(String, Ordered)]) -> String {
     let mut text = String::from("{\n");
     let last = entries.len() - 1;
     for (index, (key, value)) in entries.iter().enumerate() {
@@ -152,6 +162,3 @@ fn spread(value: &Ordered, indent: usize, text: &mut String) {
     }
     text.push(close);
 }
-
-/// The JSON key under which a scenario file states the version of its format.
-pub const KEY: &str = "format";

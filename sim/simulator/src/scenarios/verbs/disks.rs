@@ -9,7 +9,6 @@ use crate::scenarios::names::Names;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
-use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::syntax::strict::{WordOrEntry, objects, words, written};
 use crate::scenarios::words::Role;
 use kafka::ids::{NodeId, TopicPartition};
@@ -125,7 +124,7 @@ pub enum Fault {
     /// The disk is full: writes fail with ENOSPC.
     Full,
     /// Repairs the disk: operations no longer fail because it is `broken` (EIO) or `full` (ENOSPC).
-    Mended,
+    Repaired,
     /// Every disk operation takes this many times as long: a flush 500 µs times the factor, and an append 1 µs times
     /// the factor. 1 is normal speed. A broker without `machines` gets the default machine.
     Slow(#[schemars(range(min = 1, max = 1_000_000))] u32),
@@ -159,7 +158,7 @@ written!(Fault);
 
 impl<'de> de::Deserialize<'de> for Fault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Fault::deserialize(WordOrEntry(deserializer, Scope::Fault))
+        Fault::deserialize(WordOrEntry(deserializer))
     }
 }
 
@@ -206,7 +205,7 @@ impl Fault {
         match self {
             Fault::Broken => (format!("the disk of {node} fails: EIO"), vec![DiskFault::Broken(true)]),
             Fault::Full => (format!("the disk of {node} is full: ENOSPC"), vec![DiskFault::Full(true)]),
-            Fault::Mended => (
+            Fault::Repaired => (
                 format!("the disk of {node} works again"),
                 vec![DiskFault::Broken(false), DiskFault::Full(false)],
             ),
@@ -273,7 +272,7 @@ impl Verb<DiskStep> for verb::Disk {
 
     fn no_effect(disk: &DiskStep, run: &Runner<'_>) -> Option<String> {
         let (broken, full, slow) = run.world.disk(run.who(&disk.at)?).troubles();
-        if disk.fault == Fault::Mended && !broken && !full && slow > 1 {
+        if disk.fault == Fault::Repaired && !broken && !full && slow > 1 {
             return Some(
                 "`repaired` ends only `broken` and `full`; to end a slow disk, write {\"slow\": 1}"
                     .to_owned(),
@@ -282,7 +281,7 @@ impl Verb<DiskStep> for verb::Disk {
         let is_so = match disk.fault {
             Fault::Broken => broken,
             Fault::Full => full,
-            Fault::Mended => !broken && !full,
+            Fault::Repaired => !broken && !full,
             Fault::Slow(factor) => slow == u64::from(factor),
             _ => false,
         };
@@ -295,7 +294,7 @@ impl Verb<DiskStep> for verb::Disk {
         let (node, node_name) = run.find(&disk.at, &at.argument.key("at"))?;
         let (mut text, faults) = disk.fault.text_and_faults(&node_name);
         let (_, _, slow) = run.world.disk(node).troubles();
-        if disk.fault == Fault::Mended && slow > 1 {
+        if disk.fault == Fault::Repaired && slow > 1 {
             text += ", but stays slow";
         }
         run.heading(&text);

@@ -363,7 +363,7 @@ impl Verb<PartitionsOf> for verb::PauseReading {
     }
 
     fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut EffectTracker) {
-        run.undo(earlier, "read_on", first(run, &reading.by));
+        run.undo(earlier, "resume_reading", first(run, &reading.by));
     }
 
     fn no_effect(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
@@ -382,7 +382,7 @@ impl Verb<PartitionsOf> for verb::PauseReading {
     }
 }
 
-impl Verb<PartitionsOf> for verb::ReadOn {
+impl Verb<PartitionsOf> for verb::ResumeReading {
     fn check(reading: &PartitionsOf, names: &Names, path: &Path) -> Result<(), Found> {
         reading.check(names, path)
     }

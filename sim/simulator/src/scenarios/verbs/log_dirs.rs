@@ -12,7 +12,6 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{At, EffectTracker, Needs, Runner, Stop};
 use crate::scenarios::source::{Found, Path};
 use crate::scenarios::step::Sentence;
-use crate::scenarios::syntax::aliases::Scope;
 use crate::scenarios::syntax::strict::{WordOrEntry, objects, written};
 use crate::scenarios::words::{Bandwidth, ByteSize, Partition, Role};
 use kafka::command::NodeCommand;
@@ -82,9 +81,7 @@ written!(LogDirFault);
 
 impl<'de> Deserialize<'de> for LogDirFault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // Parse with the keyword aliases of steps. The aliases of disk faults (`Scope::Fault`) would replace `repaired`
-        // with an older keyword that `LogDirFault` does not accept.
-        LogDirFault::deserialize(WordOrEntry(deserializer, Scope::Step))
+        LogDirFault::deserialize(WordOrEntry(deserializer))
     }
 }
 

@@ -59,7 +59,7 @@ use super::names::Names;
 use super::problem::Problem;
 use super::run::{At, EffectTracker, Needs, Runner, Stop};
 use super::source::{Found, Path};
-use super::step::{Sentence, may_miss_beside};
+use super::step::{Sentence, add_keys_beside};
 use super::words::{Jump, Many, Partition, Role, Span, Table};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -192,7 +192,7 @@ macro_rules! with_verb {
                 type $marker = Refused;
                 $call
             }
-            Step::MayMiss(_) => unreachable!("`bare` removes the `MayMiss` wrapper"),
+            Step::AllowNoEffect(_) => unreachable!("`bare` removes the `AllowNoEffect` wrapper"),
         }
     };
 }
@@ -205,16 +205,16 @@ macro_rules! verbs {
         /// One step of a scenario: its kind, such as `kill`, and its argument.
         #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
         #[serde(remote = "Self")]
-        #[schemars(rename = "Step", transform = may_miss_beside)]
+        #[schemars(rename = "Step", transform = add_keys_beside)]
         pub enum Step {
             $($(#[$about])* #[serde(rename = $word)] $(#[serde(with = $form)])? $verb($argument),)*
             /// Wraps a scenario step that is allowed to have no effect, such as a `drop` step that may match no
             /// message. Normally a step without effect fails the run. In a scenario file, the step has the key
-            /// `"may_miss": true`.
+            /// `"allow_no_effect": true`.
             #[serde(skip)]
-            MayMiss(Box<Step>),
-            /// An admin step with the key `refused` next to it. Unlike `MayMiss`, it is not the same as the step inside
-            /// it, which changes nothing in the cluster.
+            AllowNoEffect(Box<Step>),
+            /// An admin step with the key `refused` next to it. Unlike `AllowNoEffect`, it is not the same as the step
+            /// inside it, which changes nothing in the cluster.
             #[serde(skip)]
             Refused(Box<Refused>),
         }
@@ -239,7 +239,7 @@ macro_rules! verbs {
             fn row(&self) -> (&'static str, Kind) {
                 match self {
                     $(Step::$verb(_) => ($word, Kind::$kind),)*
-                    Step::MayMiss(step) => step.row(),
+                    Step::AllowNoEffect(step) => step.row(),
                     Step::Refused(refused) => refused.step.row(),
                 }
             }
@@ -249,7 +249,7 @@ macro_rules! verbs {
         }
 
         /// These methods dispatch on the kind of scenario step, such as `kill`: each calls the method of the same name
-        /// in that kind's `Verb` implementation. For the `MayMiss` wrapper, they dispatch on the step inside it.
+        /// in that kind's `Verb` implementation. For the `AllowNoEffect` wrapper, they dispatch on the step inside it.
         impl Step {
             pub(in crate::scenarios) fn names(&self, names: &mut Names, path: &Path) -> Result<(), Found> {
                 with_verb!(self, [$($verb)*], |V, argument| {
@@ -361,7 +361,7 @@ verbs! {
     /// records from these partitions.
     PauseReading(PartitionsOf) = "pause_reading", Fault;
     /// The consumers listed in `by` call `resume` on the paused partitions listed in `of`.
-    ReadOn(PartitionsOf) = "read_on", Fault;
+    ResumeReading(PartitionsOf) = "resume_reading", Fault;
     /// A consumer (`by`) seeks to a new position (`to`) in a partition (`of`).
     Seek(Seek) = "seek", Application;
     /// Prints what the threads of consumers are doing, as `jstack` would. Takes one or more consumer names.

@@ -127,7 +127,7 @@ impl Runner<'_> {
         let index = usize::from(node.0);
         let changed = NodeSpec { era: deployed.era, kind: deployed.kind, ..spec.nodes[index].clone() };
         let initial = std::mem::replace(&mut spec.nodes[index], changed);
-        self.world.deploy(node, spec, &scenario.in_force);
+        self.world.deploy(node, spec, &scenario.also_check);
         spec.nodes[index] = initial;
         change.user().into_iter().for_each(|user| self.world.set_user(node, user));
         Ok(())

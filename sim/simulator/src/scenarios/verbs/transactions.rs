@@ -1,5 +1,5 @@
 //! The scenario steps for transactional producers. A step only starts a call such as `commitTransaction`. The result
-//! arrives later, and a scenario can wait for it with the `call_result` condition (also named `told`).
+//! arrives later, and a scenario can wait for it with the `call_result` condition.
 
 use super::{Verb, verb};
 use crate::scenarios::check::effects::{ALLOW, EffectContext};

@@ -19,7 +19,7 @@ use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, Going, Gone, Keep, Onlooker, Passes, RunResult, go, go_until_recovered};
 use crate::scenarios::source::{Path, Positions, Source};
 use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::syntax::parsed::Parsed;
+use crate::scenarios::syntax::parsed::{Parsed, Remarks};
 use crate::scenarios::validate::{ValidScenario, validate_with};
 use crate::scenarios::verbs::calls::{Call, Method};
 use crate::scenarios::words::Table;
@@ -75,9 +75,9 @@ impl Case {
             what_if: Vec::new(),
             challenge: None,
             control: None,
-            sees: Vec::new(),
-            told: None,
-            not_since: Table::default(),
+            expect_notes: Vec::new(),
+            story_release: None,
+            impossible_since: Table::default(),
             trace: None,
             steps,
             phases: scenario.phases_from(seed),
@@ -163,7 +163,8 @@ impl Case {
     pub fn ready_with(&self, settings: &[Given]) -> Result<ValidScenario, Problem> {
         let source = Source::of("plan", "");
         let positions = Arc::new(Positions::of(""));
-        let parsed = Parsed { scenario: Arc::new(self.plan.clone()), source, positions };
+        let parsed =
+            Parsed { scenario: Arc::new(self.plan.clone()), source, positions, remarks: Remarks::default() };
         validate_with(parsed, Some(&Era::of(self.release)), &self.rules, settings)
     }
 

@@ -29,7 +29,7 @@ use super::support::{Schedule, Support, Timing, Variation};
 use crate::base::spec::NetworkSpec;
 use crate::scenarios::run::{Fork, Going, Keep};
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::format::each_step;
+use crate::scenarios::step::each_step;
 use crate::scenarios::words::Span;
 use crate::simulation::World;
 use kafka::ids::NodeId;

@@ -102,7 +102,7 @@ impl<'a> WrongTriggers<'a> {
     /// Returns the wrong triggers, oldest first.
     fn find(&self) -> Vec<WrongTrigger> {
         let mut case = self.case.clone();
-        case.plan.in_force.extend(protocols::OF_TRIGGERS.map(|info| info.name.to_owned()));
+        case.plan.also_check.extend(protocols::OF_TRIGGERS.map(|info| info.name.to_owned()));
         let mut wrong = Vec::new();
         let mut read = 0;
         let mut is_damaged = false;

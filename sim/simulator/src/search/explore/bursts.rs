@@ -282,7 +282,7 @@ fn undoes_fault(step: &Step) -> bool {
         Step::When(_) => false,
         Step::SlowLink(_) => true,
         Step::SlowCpu(slow) => slow.factor == 1,
-        Step::Disk(disk) => matches!(disk.fault, DiskFault::Mended | DiskFault::Slow(1)),
+        Step::Disk(disk) => matches!(disk.fault, DiskFault::Repaired | DiskFault::Slow(1)),
         step => ends(step),
     }
 }

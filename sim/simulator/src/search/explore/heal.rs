@@ -55,7 +55,7 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
             last.extend(Fault::slow_cpu(node, 1).end);
         }
         if has(|step| matches!(step, Step::Disk(_))) {
-            last.extend([disk(node, DiskFault::Mended), disk(node, DiskFault::Slow(1))]);
+            last.extend([disk(node, DiskFault::Repaired), disk(node, DiskFault::Slow(1))]);
         }
         last.push(Step::Resume(node.clone()));
     }

@@ -28,12 +28,11 @@ use super::{
     transactions, transforms,
 };
 use crate::scenarios::cluster::Cluster;
-use crate::scenarios::file::{Scenario, Ties, Verdict};
+use crate::scenarios::file::{EventOrder, Scenario, Verdict};
 use crate::scenarios::run::own_applications::OwnApplications;
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::format::disable_topic_creation;
+use crate::scenarios::syntax::fingerprint;
 use crate::scenarios::words::{Span, Table};
-use crate::scenarios::write::without_format;
 use kafka::collections::SharedSort;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
@@ -85,8 +84,8 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     add_optional_parts(&mut plan, &draws, question);
 
     let Draft { cluster, shape, planned, kinds, ends_at, repairs, cleanup, liveness, unchecked, .. } = plan;
-    let mut in_force = [heal::liveness(&shape), liveness].concat();
-    in_force.retain(|name| !unchecked.contains(&name.as_str()));
+    let mut also_check = [heal::liveness(&shape), liveness].concat();
+    also_check.retain(|name| !unchecked.contains(&name.as_str()));
     let mut steps = in_order(planned, ends_at);
     if quorum::has_quorum(&cluster, era) {
         quorum::adapt_steps(&mut steps, era);
@@ -101,18 +100,18 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     let title = format!("Drawn: {era}, {profile}, seed {seed}");
     let mut scenario = Scenario {
         seed: Some(seed),
-        ties: Ties::Drawn,
+        event_order: EventOrder::Drawn,
         phases: question.phases,
-        may_miss: true,
+        allow_no_effect: true,
         rules: Table(question.rules.clone()),
-        in_force,
+        also_check,
         steps,
         trace: Some(Vec::new()),
         verdicts: Table(vec![(era.to_string(), Verdict::default())]),
         ..Scenario::without_steps(title, cluster)
     };
     // A topic that a client creates would lack the replicas on which the plan's budget of faults relies.
-    disable_topic_creation(&mut scenario);
+    scenario.disable_topic_creation();
     (GeneratedPlan { scenario, kinds, heals_at }, shape)
 }
 
@@ -222,7 +221,7 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     steps
 }
 
-/// Returns the hash of a plan's text, without the flag `may_miss`, which every generated scenario sets.
+/// Returns the hash of a plan's text, without the flag `allow_no_effect`, which every generated scenario sets.
 pub fn hash(plan: &Scenario) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(without_format(&Scenario { may_miss: false, ..plan.clone() }).as_bytes())
+    fingerprint::of_scenario(&Scenario { allow_no_effect: false, ..plan.clone() })
 }

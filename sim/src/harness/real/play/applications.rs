@@ -145,7 +145,7 @@ impl Player<'_> {
             Step::PauseReading(which) => {
                 self.tell(&which.by, &json!({ "do": "pause", "partitions": which.of.0 }))?
             }
-            Step::ReadOn(which) => {
+            Step::ResumeReading(which) => {
                 self.tell(&which.by, &json!({ "do": "resume", "partitions": which.of.0 }))?
             }
             Step::Seek(seek) => {

@@ -6,7 +6,7 @@ use crate::harness::real::running::clients::SendResult;
 use crate::harness::real::running::metadata::PartitionState;
 use kafka::ids::{BrokerId, TopicPartition};
 use serde_json::json;
-use simulator::scenarios::condition::{Condition, MetricIs, Presence, ShareIs, ToldIs};
+use simulator::scenarios::condition::{CallResultIs, Condition, MetricIs, Presence, ShareIs};
 use simulator::scenarios::groups::{GroupIs, StateWord};
 use simulator::scenarios::words::Role;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +60,7 @@ impl Player<'_> {
                     .any(|node| reading.by.as_ref().is_none_or(|by| by == self.cluster.layout.name(*node)));
                 require(is_read, || format!("{name} was not read"))
             }),
-            Condition::Told(is) => self.has_call_result(is),
+            Condition::CallResult(is) => self.has_call_result(is),
             Condition::Waited(is) => {
                 let own = self.cluster.clients.sent.iter().filter(|sent| {
                     // The Java producer reveals the partition that it has chosen only with the acknowledgement.
@@ -240,7 +240,7 @@ impl Player<'_> {
         Ok(())
     }
 
-    fn has_call_result(&self, is: &ToldIs) -> Holds {
+    fn has_call_result(&self, is: &CallResultIs) -> Holds {
         let mut calls = self
             .applications
             .get(&self.named(&is.by)?)

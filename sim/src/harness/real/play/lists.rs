@@ -43,8 +43,11 @@ impl Player<'_> {
         for (index, step) in steps.iter().enumerate().filter(|(_, step)| !only_prints(step.bare())) {
             let posted =
                 if let Owner::Harness(id) = list.owner { Some(StepPlace { list: id, index }) } else { None };
-            let origin =
-                Origin { path: path.index(index), may_miss: matches!(step, Step::MayMiss(_)), posted };
+            let origin = Origin {
+                path: path.index(index),
+                allow_no_effect: matches!(step, Step::AllowNoEffect(_)),
+                posted,
+            };
             list.steps.push_back((step.clone(), origin));
         }
         // The steps of a `when` come before those that have waited for the same condition.
@@ -93,7 +96,7 @@ impl Player<'_> {
                     let unmet = Unmet { place: self.place(origin), ..unmet };
                     self.added_stages.clear();
                     self.executed.retain(|step| Some(*step) != origin.posted);
-                    if !origin.may_miss {
+                    if !origin.allow_no_effect {
                         return Err(Stop::NotReached(unmet));
                     }
                     if origin.posted.is_none() {
@@ -178,7 +181,7 @@ impl Player<'_> {
     }
 
     fn begin_step(&mut self, step: &Step, origin: &Origin) -> Result<(), Stop> {
-        use Step::{Close, PauseReading, PollAgain, ReadOn, StopPolling, Unsubscribe};
+        use Step::{Close, PauseReading, PollAgain, ResumeReading, StopPolling, Unsubscribe};
         let now = self.cluster.now();
         self.cluster.log(format_args!("── {}", serde_json::to_string(step).expect("a step can be written")));
         self.executed.extend(origin.posted);
@@ -221,9 +224,8 @@ impl Player<'_> {
             }
             Step::RollingRestart(roll) => self.begin_rolling_restart(roll)?,
             Step::Fence(role) | Step::ExpireSession(role) => self.end_session(role)?,
-            StopPolling(_) | PollAgain(_) | PauseReading(_) | ReadOn(_) | Close(_) | Unsubscribe(_) => {
-                self.use_client(step, &origin.path)?
-            }
+            StopPolling(_) | PollAgain(_) | PauseReading(_) | ResumeReading(_) | Close(_)
+            | Unsubscribe(_) => self.use_client(step, &origin.path)?,
             _ => match step.kind() {
                 Kind::Application => self.use_client(step, &origin.path)?,
                 Kind::Operator => self.operate(step)?,
@@ -253,7 +255,7 @@ impl Player<'_> {
                 continue;
             }
             let Trigger { when, mut origin, .. } = trigger;
-            origin.may_miss |= when.steps.iter().any(|step| matches!(step, Step::MayMiss(_)));
+            origin.allow_no_effect |= when.steps.iter().any(|step| matches!(step, Step::AllowNoEffect(_)));
             let path = origin.path.key("when").key("do");
             self.add_list(Owner::When(origin), &when.steps, &path);
         }
@@ -370,7 +372,7 @@ impl Player<'_> {
         }
         for (origin, what) in idle {
             let unmet = Unmet { what, instead: Vec::new(), place: self.place(origin) };
-            if origin.may_miss || self.ready.scenario().may_miss {
+            if origin.allow_no_effect || self.ready.scenario().allow_no_effect {
                 self.tolerated.push(unmet);
             } else if !self.simulation.without_effect.contains(&unmet.place) {
                 return Some(unmet);

@@ -59,7 +59,7 @@ impl From<io::Error> for Stop {
 #[derive(Clone)]
 pub(super) struct Origin {
     pub path: Path,
-    pub may_miss: bool,
+    pub allow_no_effect: bool,
     /// Its place in a list that the harness has posted.
     pub posted: Option<StepPlace>,
 }

@@ -218,7 +218,7 @@ impl Fuzzer<'_> {
             6 => json!([{ "skip": { "for": "35s", "expire": "clients" } }]),
             7 if self.logins.is_some() => {
                 let user = self.random.pick(&USERS);
-                json!([{ "invalidate_password": user }, { "expire_user_sessions": user, "may_miss": true }, between, { "restore_password": user }])
+                json!([{ "invalidate_password": user }, { "expire_user_sessions": user, "allow_no_effect": true }, between, { "restore_password": user }])
             }
             _ => json!([skip]),
         };

@@ -19,6 +19,7 @@ use simulator::observers::checkers::findings::ExceptionId;
 use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::file::DeclaredLoss;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::syntax::encoding::decode;
 use simulator::scenarios::validate::note_names;
 use simulator::search::causes::change::Change;
 use simulator::search::causes::fixing_changes::Cause;
@@ -36,7 +37,7 @@ use std::sync::LazyLock;
 /// The prefix and the suffix in the names of the result files that `trial explore --part` writes.
 pub(super) const NAMED: (&str, &str) = ("part-", ".result");
 
-/// The format version of the result files that `trial explore --part` writes. A file without a version has format 1.
+/// The format version of the result files that `trial explore --part` writes.
 const FORMAT: u64 = 1;
 
 /// The result of one process that has finished its share of the trials (`trial explore --part`).
@@ -89,8 +90,7 @@ impl Finished {
         };
         let bytes = std::fs::read(path)
             .map_err(|error| Problem::new(format!("{result_file} cannot be read: {error}")))?;
-        let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
-        let file: Value = serde_json::from_slice(text).map_err(|_| damaged())?;
+        let file: Value = serde_json::from_str(&decode(&bytes).text).map_err(|_| damaged())?;
         if let Some(format) = file["format"].as_u64().filter(|format| *format > FORMAT) {
             return Err(Problem::new(format!(
                 "{result_file} has file format version {format}, but trial {BUILD} reads only version {FORMAT}"
@@ -107,8 +107,8 @@ impl Finished {
             ));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
-        let worst = Option::<SearchFigures>::deserialize(&file["content"]["worst"]).ok();
-        content.and_then(Finished::load).zip(worst.map(Option::unwrap_or_default)).ok_or_else(damaged)
+        let worst = SearchFigures::deserialize(&file["content"]["worst"]).ok();
+        content.and_then(Finished::load).zip(worst).ok_or_else(damaged)
     }
 
     fn load(content: &Value) -> Option<Finished> {

@@ -97,13 +97,8 @@ impl SplitSearch {
     /// Returns the cluster and the applications of the file given with `--cluster`.
     fn own(&self) -> serde_json::Result<Option<Own>> {
         let Some((file, cluster)) = &self.cluster else { return Ok(None) };
-        let mut cluster: Cluster = json::from_value(cluster)?;
-        // Older search parts have the applications as an entry of `eras`.
-        let stored = cluster.eras.0.extract_if(.., |(key, _)| key == "\0applications").next();
-        let applications = match stored {
-            Some((_, text)) => json::from_str(&text)?,
-            None => self.applications.as_ref().map(json::from_value).transpose()?,
-        };
+        let cluster: Cluster = json::from_value(cluster)?;
+        let applications = self.applications.as_ref().map(json::from_value).transpose()?;
         Ok(Some(Own { file: file.clone(), cluster, applications }))
     }
 
@@ -178,6 +173,8 @@ mod tests {
         let applications = stored.applications.take().expect("the file has a workload");
         assert!(search.difference(&stored).is_some());
         stored.cluster.as_mut().unwrap().1["eras"] = json!({ "\u{0}applications": applications.to_string() });
-        assert_eq!(search.difference(&stored), None);
+        let content =
+            crate::migration::corpus::to_current(json!({ "search": stored, "plans": [] }), 1).unwrap();
+        assert_eq!(search.difference(&json::from_value(&content["search"]).unwrap()), None);
     }
 }

@@ -73,8 +73,8 @@ impl Checks {
     /// Creates the property checkers for a cluster. By default, a protocol invariant is checked only if no broker is
     /// older than the release that introduced it.
     ///
-    /// `in_force` names further properties to check. Kafka need not guarantee these with this cluster's broker releases
-    /// or client settings.
+    /// `also_check` names further properties to check. Kafka need not guarantee these with this cluster's broker
+    /// releases or client settings.
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
         let is_named = |property: &Property| in_force.iter().any(|name| name == property.name);
         let mut ledger = Ledger::new(spec);

@@ -127,7 +127,7 @@ impl<'a> DrivenRun<'a> {
             seed: Some(self.seed),
             phases: start.phases_from(self.seed),
             // The run may stop before a step has had its effect.
-            may_miss: true,
+            allow_no_effect: true,
             steps: with_closed_narration(
                 self.steps_with_calls().into_iter().map(|(_, step)| step.clone()).collect(),
             ),

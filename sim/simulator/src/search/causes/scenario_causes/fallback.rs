@@ -121,7 +121,7 @@ impl Fallback<'_> {
                 Step::Hold(_) | Step::Delay(_) | Step::Drop(_) => Step::Release("all".to_owned()),
                 Step::Cut(cut) => Step::Heal(Link { from: cut.from, to: cut.to }),
                 Step::StopPolling(consumers) => Step::PollAgain(consumers),
-                Step::PauseReading(partitions) => Step::ReadOn(partitions),
+                Step::PauseReading(partitions) => Step::ResumeReading(partitions),
                 _ => continue,
             };
             if !ends.contains(&end) {

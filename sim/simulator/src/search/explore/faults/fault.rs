@@ -109,7 +109,7 @@ impl Fault {
 
     /// Breaks or fills the disk of a broker, which then exits.
     pub fn fail_disk(broker: &Role, how: DiskFault) -> Fault {
-        let end = vec![disk(broker, DiskFault::Mended), Step::Restart(broker.clone())];
+        let end = vec![disk(broker, DiskFault::Repaired), Step::Restart(broker.clone())];
         Fault { start: vec![disk(broker, how)], end }
     }
 
@@ -179,6 +179,6 @@ impl Fault {
 
     pub fn pause_partitions(member: &str, of: Many<Partition>) -> Fault {
         let partitions = PartitionsOf { by: by(member), of };
-        Fault::new(Step::PauseReading(partitions.clone()), Step::ReadOn(partitions))
+        Fault::new(Step::PauseReading(partitions.clone()), Step::ResumeReading(partitions))
     }
 }

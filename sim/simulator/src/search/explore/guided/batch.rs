@@ -162,7 +162,7 @@ fn failing_scenario(run: &Run<'_>) -> GeneratedPlan {
         // The faults have not ended, so liveness cannot be judged.
         let is_liveness =
             |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind == PropertyKind::Liveness);
-        scenario.in_force.retain(|name| !is_liveness(name));
+        scenario.also_check.retain(|name| !is_liveness(name));
     }
     GeneratedPlan { heals_at: scenario.steps.len(), scenario, kinds: run.faults.clone() }
 }

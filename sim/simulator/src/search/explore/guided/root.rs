@@ -93,7 +93,7 @@ impl Root {
         }
         if question.has_episodes() && question.episodes_of(seed).is_none() {
             // The search's own actions reach the safety checks as episodes do.
-            scenario.in_force.extend(protocols::ALL.map(|info| info.name.to_owned()));
+            scenario.also_check.extend(protocols::ALL.map(|info| info.name.to_owned()));
         }
         let has_quorum = quorum::has_quorum(&scenario.cluster, era);
         let mut controller_faults = if has_quorum { profile.controller_kinds() } else { Vec::new() };

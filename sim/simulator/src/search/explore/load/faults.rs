@@ -89,7 +89,7 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random, machine: &MachineSpec) 
         plan.planned.extend(operation.later.map(|step| (starts + lasts, once_led(of, vec![step]))));
         // The removal may fail, because the limit is gone already or the cluster has not recovered. The liveness checks
         // report the second case.
-        let removal = operation.removal.map(|step| Step::MayMiss(Box::new(step)));
+        let removal = operation.removal.map(|step| Step::AllowNoEffect(Box::new(step)));
         plan.cleanup.extend(removal.filter(|step| !plan.cleanup.contains(step)));
     }
     let has_quota = plan.kinds.contains(&FaultKind::Quota);
