@@ -10,7 +10,6 @@
 mod about;
 mod costs;
 pub mod files;
-mod intervene;
 mod judgement;
 mod opening;
 mod picture;
@@ -40,7 +39,6 @@ use simulator::scenarios::builtin;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{RunResult, first_era, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
 
 /// A request that the playground page in the browser sends to the simulator.
@@ -74,8 +72,6 @@ enum Question {
     Check { subject: Subject },
     /// Runs a scenario and returns its trace, optionally with a second run for comparison.
     Run { subject: Subject },
-    /// Returns the text of a scenario that runs like the given one until `at_us`, and then executes `step`.
-    Intervene { subject: Subject, at_us: u64, step: Option<Box<Step>> },
     /// Runs a scenario once in each Kafka release for which the scenario file gives an expected result.
     Releases { subject: Subject },
     /// Runs a scenario several times, once for each random seed in a range.
@@ -147,9 +143,6 @@ fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
                 first["trace"]["beside"] = second["trace"].take();
             }
             Ok(first)
-        }
-        Question::Intervene { subject, at_us, step } => {
-            intervene::intervene(&subject, Time(at_us), step.map(|step| *step)).map(Value::from)
         }
         Question::Releases { subject } => {
             let ready = Subject { era: String::new(), ..subject.clone() }.validated()?;

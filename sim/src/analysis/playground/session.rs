@@ -115,7 +115,7 @@ impl Prepared {
 }
 
 /// Returns a copy of a scenario that names one release and seed, and says nothing about how its run goes.
-pub(super) fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scenario {
+fn without_story(ready: &ValidScenario, era: &Era, seed: u64) -> Scenario {
     let mut scenario = Scenario {
         seed: (seed != 0).then_some(seed),
         // A run with another seed than that of its file starts its timers at random points.
