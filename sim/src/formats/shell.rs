@@ -1,12 +1,14 @@
 //! Writes words so that they can be pasted into a shell, and splits a command into its words.
 
+use shlex::Quoter;
+
 /// Quotes a name for a shell, if it needs quoting.
 pub fn quoted(name: &str) -> String {
-    let plain =
-        |c: char| c.is_alphanumeric() || matches!(c, '/' | '.' | '-' | '_' | '+' | ',' | '=' | ':' | '@');
+    // The library would also quote `acks=all`, `a,b` and `é`, which printed commands have without quotes.
+    let plain = |c: char| c.is_alphanumeric() || "/.-_+,=:@".contains(c);
     match !name.is_empty() && name.chars().all(plain) {
         true => name.to_owned(),
-        false => format!("'{}'", name.replace('\'', r"'\''")),
+        false => Quoter::new().allow_nul(true).quote(name).expect("only NUL can be refused").into_owned(),
     }
 }
 
@@ -15,26 +17,11 @@ pub fn command_of(words: &[String]) -> String {
     Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
 }
 
-/// Splits a command at the spaces that have neither quotes nor a backslash, as Compose does. No shell reads it.
-pub fn words_of(command: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut letters = command.chars();
-    while let Some(letter) = letters.next() {
-        match (quote, letter) {
-            (None, _) if letter.is_whitespace() => words.extend(word.take()),
-            (None, '"' | '\'') => {
-                quote = Some(letter);
-                word.get_or_insert_default();
-            }
-            (Some(open), _) if letter == open => quote = None,
-            (None | Some('"'), '\\') => word.get_or_insert_default().extend(letters.next()),
-            _ => word.get_or_insert_default().push(letter),
-        }
-    }
-    words.extend(word);
-    words
+/// Splits a command at the spaces that have neither quotes nor a backslash. Returns `None` if a quote is not closed.
+pub fn words_of(command: &str) -> Option<Vec<String>> {
+    // Compose and Dockerfiles have no comments within a command. NUL stands in for `#`, because no argument has one.
+    let words = shlex::split(&command.replace('#', "\0"))?;
+    Some(words.iter().map(|word| word.replace('\0', "#")).collect())
 }
 
 /// Returns each value of an option, which follows it after a space or `=`.
@@ -45,21 +32,27 @@ pub fn values_of_option<'a>(words: &'a [String], names: &'a [&str]) -> impl Iter
     })
 }
 
-/// Returns whether a command ends within quotes, so that a further word would be a part of its last one.
-pub fn has_open_quote(command: &str) -> bool {
-    words_of(&format!("{command}  next")).last().is_none_or(|last| last != "next")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::quoted;
+    use super::{command_of, quoted, words_of};
 
     #[test]
     fn a_name_can_be_pasted_into_a_shell() {
-        for (name, wanted) in
-            [("a/b-1.json", "a/b-1.json"), ("a b.json", "'a b.json'"), ("it's", r"'it'\''s'")]
-        {
+        for (name, wanted) in [
+            ("a/b-1.json", "a/b-1.json"),
+            ("acks=all", "acks=all"),
+            ("a b.json", "'a b.json'"),
+            ("it's", r#""it's""#),
+        ] {
             assert_eq!(quoted(name), wanted);
         }
+    }
+
+    #[test]
+    fn a_command_is_split_into_the_words_that_it_was_made_of() {
+        let words = ["echo", "", "it's $HOME", r#"a\"b"#, "#fff"].map(str::to_owned);
+        assert_eq!(words_of(&command_of(&words)), Some(words.to_vec()));
+        assert_eq!(words_of("paint #fff all"), Some(["paint", "#fff", "all"].map(str::to_owned).to_vec()));
+        assert_eq!(words_of("echo 'a b"), None);
     }
 }

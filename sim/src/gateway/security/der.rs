@@ -183,7 +183,9 @@ fn attribute(reader: BERReader<'_, '_>) -> ASN1Result<String> {
         [TAG_UTF8STRING, TAG_PRINTABLESTRING, TAG_IA5STRING, TAG_TELETEXSTRING].contains(&value.tag());
     Ok(match keyword {
         Some(keyword) if is_text => format!("{keyword}={}", escaped(&String::from_utf8_lossy(value.value()))),
-        _ => format!("{}=#{}", keyword.map_or_else(|| kind.to_string(), str::to_owned), hexadecimal(&value)),
+        _ => {
+            format!("{}=#{}", keyword.map_or_else(|| kind.to_string(), str::to_owned), encoded_as_hex(&value))
+        }
     })
 }
 
@@ -198,9 +200,8 @@ fn escaped(text: &str) -> String {
     text.char_indices().flat_map(with_escape).collect()
 }
 
-fn hexadecimal(value: &TaggedDerValue) -> String {
-    let bytes = yasna::construct_der(|writer| writer.write_tagged_der(value));
-    Vec::from_iter(bytes.iter().map(|byte| format!("{byte:02x}"))).concat()
+fn encoded_as_hex(value: &TaggedDerValue) -> String {
+    hex::encode(yasna::construct_der(|writer| writer.write_tagged_der(value)))
 }
 
 /// Returns a PKCS #12 file in which Java trusts `certificate`. It has no password, and opens with any.

@@ -7,7 +7,6 @@ use crate::harness::history::baseline::{Output, Part};
 use serde_json::value::RawValue;
 use simulator::observers::trace::layout::{abbreviated, few};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
 
 /// The depth from which a nested JSON value counts as one field.
 const DEEPEST: usize = 16;
@@ -97,23 +96,19 @@ pub(super) fn differing(one: &Entry, other: &Entry) -> BTreeSet<Part> {
 }
 
 /// Returns bytes as hexadecimal digits, with `..` for each one that is left out.
-fn hexadecimal(bytes: &[u8], left_out: &BTreeSet<Part>) -> String {
-    let mut text = "0x".to_owned();
-    for (index, byte) in bytes.iter().enumerate() {
-        if left_out.contains(&Part::Byte(index)) {
-            text += "..";
-        } else {
-            write!(text, "{byte:02x}").expect("a string can be written");
-        }
+fn masked(bytes: &[u8], left_out: &BTreeSet<Part>) -> String {
+    let mut digits = hex::encode(bytes);
+    for index in (0..bytes.len()).filter(|index| left_out.contains(&Part::Byte(*index))) {
+        digits.replace_range(2 * index..2 * index + 2, "..");
     }
-    text
+    format!("0x{digits}")
 }
 
 /// Returns a record without the parts `left_out`.
 pub(super) fn without(entry: &Entry, left_out: &BTreeSet<Part>) -> Output {
     let mut parts = Vec::new();
     if let Some(key) = entry.key.as_ref().filter(|_| !left_out.contains(&Part::Key)) {
-        let text = as_text(key).map_or_else(|| hexadecimal(key, &BTreeSet::new()), str::to_owned);
+        let text = as_text(key).map_or_else(|| format!("0x{}", hex::encode(key)), str::to_owned);
         parts.push(("the key".to_owned(), text));
     }
     match Value::of(entry) {
@@ -130,7 +125,7 @@ pub(super) fn without(entry: &Entry, left_out: &BTreeSet<Part>) -> Output {
             let shown = |(index, word)| if left_out.contains(&Part::Word(index)) { "* " } else { word };
             parts.push(("the value".to_owned(), words.into_iter().enumerate().map(shown).collect()));
         }
-        Value::Binary(bytes) => parts.push(("the value".to_owned(), hexadecimal(bytes, left_out))),
+        Value::Binary(bytes) => parts.push(("the value".to_owned(), masked(bytes, left_out))),
     }
     Output { topic: entry.position.dataset().name().to_owned(), parts }
 }

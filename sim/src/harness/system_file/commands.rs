@@ -53,7 +53,8 @@ impl Node<'_> {
     fn words_at(self, key: &str) -> Result<Option<Vec<String>>, Problem> {
         let Some(value) = self.yaml.get(key) else { return Ok(None) };
         if value.text().is_some() {
-            return Ok(Some(words_of(self.at(key).text()?)));
+            let words = words_of(self.at(key).text()?);
+            return words.map(Some).ok_or_else(|| self.at(key).problem("a quote is not closed"));
         }
         self.items(key).map(|word| Ok(word.text()?.to_owned())).collect::<Result<_, _>>().map(Some)
     }

@@ -165,7 +165,7 @@ fn add_sample(
         }
         (None, _) => bytes_of(path)?,
     };
-    records.sample = Some(bytes.iter().map(|byte| format!("{byte:02x}")).collect());
+    records.sample = Some(hex::encode(bytes));
     records.id = id.map(str::to_owned);
     Ok(())
 }

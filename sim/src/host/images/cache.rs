@@ -75,12 +75,8 @@ impl<R: Read> Read for Hashed<'_, R> {
     }
 }
 
-fn hexadecimal(digest: ring::digest::Digest) -> String {
-    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn digest_of(bytes: &[u8]) -> String {
-    hexadecimal(ring::digest::digest(&SHA256, bytes))
+    hex::encode(ring::digest::digest(&SHA256, bytes))
 }
 
 fn description_in(bytes: &[u8]) -> io::Result<Description> {
@@ -239,7 +235,7 @@ fn unpack(
         let mut bytes = Hashed { inner, context: Context::new(&SHA256), is_cancelled: loading.is_cancelled };
         unpacker.apply(&mut bytes)?;
         io::copy(&mut bytes.by_ref().take(LONGEST_PADDING), &mut io::sink())?;
-        if *digest != format!("sha256:{}", hexadecimal(bytes.context.finish())) {
+        if *digest != format!("sha256:{}", hex::encode(bytes.context.finish())) {
             return Err(invalid(format!("its layer {} is damaged: it has another digest", layer.display())));
         }
     }

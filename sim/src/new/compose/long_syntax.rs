@@ -1,7 +1,7 @@
 //! Gives the keys of a service the long syntax of the Compose specification, and resolves their paths.
 
 use super::variables::Variables;
-use crate::formats::shell::has_open_quote;
+use crate::formats::shell::words_of;
 use crate::formats::yaml::tree::{Value, Yaml};
 use simulator::scenarios::problem::Problem;
 use std::collections::BTreeMap;
@@ -148,7 +148,7 @@ pub(super) fn lengthen_service(service: &mut Yaml, base: Base<'_>) -> Result<(),
             "depends_on" => as_dependencies(value)?,
             "networks" => as_map(value)?,
             "image" | "user" | "working_dir" | "hostname" | "container_name" => _ = text_of(value)?,
-            "command" | "entrypoint" if value.text().is_some_and(has_open_quote) => {
+            "command" | "entrypoint" if value.text().is_some_and(|text| words_of(text).is_none()) => {
                 return Err(value.place.problem("a quote is not closed"));
             }
             "build" => lengthen_build(value, base)?,

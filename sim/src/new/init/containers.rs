@@ -124,7 +124,7 @@ impl Reader<'_> {
     /// Compose splits a text into words, and runs no shell.
     fn words(&self, key: &str) -> Option<Vec<String>> {
         let value = self.service.yaml.get(key)?;
-        Some(value.text().map_or_else(|| value.items().iter().map(Yaml::as_setting).collect(), words_of))
+        value.text().map_or_else(|| Some(value.items().iter().map(Yaml::as_setting).collect()), words_of)
     }
 
     fn build(&self) -> Option<Build> {

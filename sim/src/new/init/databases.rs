@@ -114,7 +114,7 @@ fn options_of(member: &Member, database: Database) -> Option<Vec<String>> {
         && !script.contains([';', '&', '|', '$'])
         && !database.is_server(&words[0])
     {
-        words = words_of(script);
+        words = words_of(script)?;
     }
     let start = words
         .iter()

@@ -139,7 +139,7 @@ impl Stage {
         let pieces = Vec::from_iter(
             pieces.map(|(index, piece)| piece.replace(if is_quoted(index) { "$" } else { "\\$" }, "$$")),
         );
-        let words = exec_form(arguments).unwrap_or_else(|| words_of(&pieces.join("'")));
+        let words = exec_form(arguments).or_else(|| words_of(&pieces.join("'"))).unwrap_or_default();
         words.iter().map(|word| self.expanded(word)).collect()
     }
 

@@ -77,7 +77,7 @@ pub(super) fn spring_configuration(
     let command = member.container.values.resolved(&member.command().join(" "));
     let command = interpolated(&command, &mut Shell(&values)).unwrap_or(command);
     let options = WITH_OPTIONS.iter().filter_map(|name| values.get(*name)).chain([&command]);
-    for word in Vec::from_iter(options.flat_map(|text| words_of(text))) {
+    for word in Vec::from_iter(options.filter_map(|text| words_of(text)).flatten()) {
         let property =
             word.strip_prefix("-D").or(word.strip_prefix("--")).and_then(|own| own.split_once('='));
         if let Some((name, value)) = property {

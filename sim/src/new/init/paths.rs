@@ -52,7 +52,7 @@ fn sources_of(copy: &Copy, rest: &Path) -> Vec<PathBuf> {
 /// Returns the arguments of the `go build` that creates a program, without its option `-o`.
 fn go_arguments(run: &Run, program: &Path) -> Option<Vec<String>> {
     run.text.split(['&', ';']).find_map(|command| {
-        let mut words = words_of(command.split_once("go build")?.1).into_iter();
+        let mut words = words_of(command.split_once("go build")?.1)?.into_iter();
         let mut output = None;
         let mut options = Vec::new();
         let mut packages = Vec::new();

@@ -54,10 +54,12 @@ fn scripts_of(member: &Member, budget: &Budget) -> String {
 
 /// Adds the topics that one command of a shell creates. Returns whether it is understood.
 fn add_of_command(command: &str, created: &mut Created) -> bool {
-    let words = words_of(command);
+    // A script is cut into commands without regard to its quotes, so the last word may lack its closing one.
+    let words_of = |text: &str| ["", "\"", "'"].iter().find_map(|quote| words_of(&format!("{text}{quote}")));
+    let Some(words) = words_of(command) else { return false };
     let option = |names: &'static [&str]| values_of_option(&words, names).next();
     let (names, partitions) = if let Some((_, rest)) = command.split_once("topic create ") {
-        let names = words_of(rest).into_iter().take_while(|word| !word.starts_with('-'));
+        let names = words_of(rest).into_iter().flatten().take_while(|word| !word.starts_with('-'));
         (names.collect(), option(&["-p", "--partitions"]))
     } else if words.iter().any(|word| word == "--create") {
         (Vec::from_iter(option(&["--topic"]).map(str::to_owned)), option(&["--partitions"]))
