@@ -14,7 +14,7 @@ mod with_cli {
     pub use crate::scenarios::output::{deciding_rule, reference, report, what_if};
     pub use crate::scenarios::text::{parse, schema};
     pub use crate::search::explore::{found, line_reading, parts, report as search_report};
-    pub use crate::search::jobs::in_order;
+    pub use crate::search::variants::Variants;
 
     pub mod log {
         pub use crate::cli::log::{set_up_from_environment, subscriber};

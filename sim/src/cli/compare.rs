@@ -9,7 +9,7 @@ use crate::analysis::recording::group_cases::GroupCase;
 use crate::analysis::recording::log_cases::CaseFile;
 use crate::analysis::recording::report;
 use crate::analysis::recording::share_cases::ShareCase;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use clap::Args;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
@@ -102,17 +102,10 @@ fn compare_clusters(
         }
         return report_unreadable(bad, out).map_or(Ok(CommandOutcome::AsExpected), Err);
     }
-    let mut printed = 0;
-    jobs::in_order(
-        all.len(),
-        |index| play(&all[index]),
-        |comparison| {
-            out.text(&report::told(&all[printed], &comparison));
-            printed += 1;
-            count.add(&comparison);
-            true
-        },
-    );
+    Variants::new(&all, None).each(play, |recording, comparison| {
+        out.text(&report::told(recording, &comparison));
+        count.add(&comparison);
+    });
     if files.len() > 1 {
         let (recording_count, counts_by_result) = (files.len(), count.in_words(bad.len()));
         out.line(&format!("{recording_count} recordings, {counts_by_result}"));

@@ -7,6 +7,7 @@ use crate::analysis::perf::{CpuSpeed, Row, Test, ValidTest, run, sweep_text};
 use crate::formats::numbers::whole;
 use crate::scenarios::text::parse;
 use crate::search::jobs;
+use crate::search::variants::Variants;
 use clap::Args;
 use kafka::config::{self, ConfigKind, Definition};
 use kafka::era::Era;
@@ -528,18 +529,10 @@ pub fn perf(arguments: &PerfArguments, out: &mut Out) -> Result<CommandOutcome, 
         }
         return Ok(outcome(report.is_complete()));
     };
-    let mut reports = Vec::new();
-    jobs::in_order(
-        tests.len(),
-        |index| run(&tests[index], name == "partitions", &progress),
-        |report| {
-            reports.push(report);
-            reports.iter().all(Result::is_ok)
-        },
-    );
+    let reports = Variants::new(&tests, None).try_map(|test| run(test, name == "partitions", &progress))?;
     let mut rows = Vec::new();
     for ((report, valid), value) in reports.into_iter().zip(&tests).zip(values) {
-        rows.push(Row { value, test: &valid.test, report: report? });
+        rows.push(Row { value, test: &valid.test, report });
     }
     match arguments.format {
         Format::Text => out.text(&sweep_text(name, &rows)),

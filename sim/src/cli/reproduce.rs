@@ -8,7 +8,7 @@ use super::out::Out;
 use crate::formats::shell::quoted;
 use crate::search::explore::line_reading;
 use crate::search::explore::line_reading::Asked;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::problem::Problem;
@@ -112,14 +112,14 @@ impl Recorded {
     fn other_seeds(&self, ready: &ValidScenario) -> (u64, BTreeMap<String, Vec<u64>>) {
         let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
         let (mut tried, mut count) = (0, 0);
-        let found = |index: usize| match index as u64 + 1 {
+        let found = |seed: u64| match seed {
             seed if seed == seed_of(ready, None) => Vec::new(),
             seed => with_seed(ready, seed).map(|(result, _)| self.found_in(&result)).unwrap_or_default(),
         };
-        jobs::in_order(SEEDS, found, |properties| {
-            tried += 1;
+        Variants::numbered(SEEDS, None, |index| index as u64 + 1).each_while(found, |seed, properties| {
+            tried = seed;
             count += usize::from(!properties.is_empty());
-            properties.into_iter().for_each(|property| failing.entry(property).or_default().push(tried));
+            properties.into_iter().for_each(|property| failing.entry(property).or_default().push(seed));
             count < ENOUGH
         });
         (tried, failing)

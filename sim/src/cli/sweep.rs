@@ -13,7 +13,7 @@ use crate::scenarios::output::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
 use crate::scenarios::text::parse::read_with;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use clap::{Args, ValueEnum};
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::problem::Problem;
@@ -115,23 +115,17 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
     }
     let mut rows = Vec::new();
     let place = place(arguments)?;
-    jobs::in_order_on(
-        arguments.workers.jobs,
-        all.len(),
-        |index| {
-            let ready = &all[index];
+    Variants::new(&Vec::from_iter(all.iter().zip(&points)), arguments.workers.jobs).each(
+        |&(ready, point)| {
             let run = run_measured(ready, first_era(ready), seed, false);
-            Row::new(points[index].clone(), run, |result| match arguments.format {
+            Row::new(point.clone(), run, |result| match arguments.format {
                 Format::Json => report::json(ready, result, None),
                 _ => serde_json::Value::Null,
             })
         },
-        |row| {
-            match arguments.format {
-                Format::Json => out.line(&row.json().to_string()),
-                _ => rows.push(row),
-            }
-            true
+        |_, row| match arguments.format {
+            Format::Json => out.line(&row.json().to_string()),
+            _ => rows.push(row),
         },
     );
     if arguments.format == Format::Text {
@@ -209,17 +203,13 @@ fn from_seeds(
     }
     let mut samples = Vec::new();
     let mut spreads = Vec::new();
-    jobs::in_order_on(
-        arguments.workers.jobs,
-        runs,
-        |index| {
-            let (ready, seed) = (&all[index / many], seeds.start() + (index % many) as u64);
-            Sample::new(seed, run_measured(ready, first_era(ready), seed, false))
-        },
-        |sample| {
+    let value_and_seed = |index| (index / many, seeds.start() + (index % many) as u64);
+    Variants::numbered(runs, arguments.workers.jobs, value_and_seed).each(
+        |(value, seed)| Sample::new(seed, run_measured(&all[value], first_era(&all[value]), seed, false)),
+        |(value, _), sample| {
             samples.push(sample);
             if samples.len() == many {
-                let spread = Spread::new(points[spreads.len()].clone(), std::mem::take(&mut samples));
+                let spread = Spread::new(points[value].clone(), std::mem::take(&mut samples));
                 if arguments.format == Format::Json {
                     let mut object = spread.json();
                     object["scenario"] = first.parsed.source.name.as_str().into();
@@ -229,7 +219,6 @@ fn from_seeds(
                 }
                 spreads.push(spread);
             }
-            true
         },
     );
     if arguments.format == Format::Csv {

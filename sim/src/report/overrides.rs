@@ -28,7 +28,7 @@ pub fn without_effect(
         }
         let (roles, mut is_same) = (Roles::of(&without, seed).ok()?, true);
         let repeat = |run: &&IncidentRun| run.cost_for(&without, &roles).is_some_and(|cost| cost == run.cost);
-        plan.each(&runs, &format!("without --set {name}"), repeat, |is_equal| {
+        plan.variants(&runs, &format!("without --set {name}")).each_while(repeat, |_, is_equal| {
             is_same &= is_equal;
             is_same
         });

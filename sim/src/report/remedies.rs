@@ -195,7 +195,7 @@ pub(super) fn advice(subject: &Subject, rows: &[Row], plan: &RunOptions) -> Advi
     };
     let may_help = |candidate: &&Candidate| worst.iter().any(|run| (candidate.may_help)(&run.cost));
     let tried: Vec<_> = CANDIDATES.iter().filter(may_help).filter_map(applied).collect();
-    let harms = plan.map(&tried, "single settings", |(_, changed)| {
+    let harms = plan.variants(&tried, "single settings").map(|(_, changed)| {
         let costs = worst.iter().map(|run| run.cost_for(changed, &Roles::of(changed, run.seed).ok()?));
         Some(total(costs.collect::<Option<Vec<Cost>>>()?.iter()))
     });

@@ -1,6 +1,6 @@
 //! Selects the run that `trial report --replay` shows.
 
-use super::aims::Roles;
+use super::aims::{Roles, Target};
 use super::incidents::StandardIncident;
 use super::runs::{IncidentRun, RunOptions, Runs};
 use super::subject::Subject;
@@ -28,8 +28,7 @@ pub fn run_to_replay(
             });
         }
     }
-    let runs =
-        plan.map(&targets, "each aim", |target| IncidentRun::of(incident, subject, target.clone(), seed));
-    let runs = runs.into_iter().collect::<Result<Vec<IncidentRun>, String>>().map_err(cannot_run)?;
+    let run = |target: &Target| IncidentRun::of(incident, subject, target.clone(), seed);
+    let runs = plan.variants(&targets, "each aim").try_map(run).map_err(cannot_run)?;
     Ok(Runs::of(runs).most_harmful().clone())
 }

@@ -5,9 +5,8 @@ use super::aims::{Roles, Target};
 use super::costs::Cost;
 use super::incidents::StandardIncident;
 use super::subject::Subject;
-use crate::search::jobs::{Jobs, in_parallel};
+use crate::search::variants::Variants;
 use std::ops::Range;
-use std::sync::atomic::AtomicBool;
 
 /// One run of an incident.
 #[derive(Clone, Debug)]
@@ -91,44 +90,18 @@ pub struct RunOptions {
 }
 
 impl RunOptions {
-    /// Calls `job` for each item in parallel, and passes the results to `take` in the order of the items, until it
-    /// returns false. The progress bar shows `what`.
-    pub fn each<I: Sync, T: Send>(
-        &self,
-        items: &[I],
-        what: &str,
-        job: impl Fn(&I) -> T + Sync,
-        mut take: impl FnMut(T) -> bool,
-    ) {
-        let stop = AtomicBool::new(false);
-        let jobs = Jobs { count: items.len(), threads: self.threads, at_most: None, stop: &stop };
-        in_parallel(
-            &jobs,
-            |index| job(&items[index]),
-            |result, bar| {
-                bar.set_message(what.to_owned());
-                take(result)
-            },
-        );
-    }
-
-    /// Calls `job` for each item in parallel, and returns all results.
-    pub fn map<I: Sync, T: Send>(&self, items: &[I], what: &str, job: impl Fn(&I) -> T + Sync) -> Vec<T> {
-        let mut results = Vec::new();
-        self.each(items, what, job, |result| {
-            results.push(result);
-            true
-        });
-        results
+    /// Prepares to run `all` on the threads of the report. The progress bar shows `what`.
+    pub fn variants<'a, V: Sync>(&self, all: &'a [V], what: &'a str) -> Variants<'a, &'a V> {
+        Variants::new(all, self.threads).labelled(what)
     }
 
     /// Runs each incident with each seed and each of its targets.
     pub fn rows(&self, subject: &Subject, incidents: &[StandardIncident], what: &str) -> Vec<Row> {
         let seeds = Vec::from_iter(self.seeds.clone());
         let needs_roles = incidents.iter().any(|incident| incident.is_aimed());
-        let roles = self.map(&seeds, what, |seed| {
-            if needs_roles { Roles::of(subject, *seed) } else { Ok(Roles::default()) }
-        });
+        let roles = self
+            .variants(&seeds, what)
+            .map(|seed| if needs_roles { Roles::of(subject, *seed) } else { Ok(Roles::default()) });
         let mut planned = Vec::new();
         for incident in incidents {
             for (seed, roles) in seeds.iter().zip(&roles) {
@@ -142,9 +115,9 @@ impl RunOptions {
                 }
             }
         }
-        let runs = self.map(&planned, what, |(incident, seed, target)| {
-            IncidentRun::of(*incident, subject, target.clone()?, *seed)
-        });
+        let runs = self
+            .variants(&planned, what)
+            .map(|(incident, seed, target)| IncidentRun::of(*incident, subject, target.clone()?, *seed));
         let row = |incident: &StandardIncident| {
             let own = planned.iter().zip(&runs).filter(|((it, ..), _)| it == incident);
             let all: Result<Vec<IncidentRun>, String> = own.map(|(_, run)| run.clone()).collect();

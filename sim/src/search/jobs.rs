@@ -1,13 +1,14 @@
-//! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
-//! terminal.
+//! Runs jobs in parallel until they are done, stopped or out of time, and returns their results in job order. Shows the
+//! progress of long work on a terminal.
 //!
-//! Each job, such as a trial, is single-threaded and has its own simulated cluster, so jobs can run in
-//! parallel. Only this module and `processors.rs` start threads.
+//! Each job, such as a trial, stays on one thread and has its own simulated cluster, so jobs can run in parallel.
 
+use super::processors::Threads;
 use super::shrink::order::Progress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rayon::iter::{ParallelBridge, ParallelIterator};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ use std::time::Duration;
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 /// The interval between updates of a spinner.
 const TICK: Duration = Duration::from_millis(100);
+/// How many results of each thread may wait for the caller, before the threads wait too.
+const BACKLOG: usize = 4;
 
 /// The options for running a set of jobs in parallel.
 #[derive(Copy, Clone, Debug)]
@@ -29,24 +32,6 @@ pub struct Jobs<'a> {
     pub stop: &'a AtomicBool,
 }
 
-/// Runs jobs `0..count` in parallel, and passes their results to `take` in that order. Stops early when `take` returns
-/// false.
-pub fn in_order<T: Send>(count: usize, job: impl Fn(usize) -> T + Sync, take: impl FnMut(T) -> bool) {
-    in_order_on(None, count, job, take);
-}
-
-/// Like [`in_order`], with this number of threads. `None` means one for each processor.
-pub fn in_order_on<T: Send>(
-    threads: Option<usize>,
-    count: usize,
-    job: impl Fn(usize) -> T + Sync,
-    mut take: impl FnMut(T) -> bool,
-) {
-    let stop = AtomicBool::new(false);
-    let jobs = Jobs { count, threads, at_most: None, stop: &stop };
-    in_parallel(&jobs, job, |result, bar| bar.suspend(|| take(result)));
-}
-
 /// Runs jobs in parallel, and returns the elapsed time. For each job, in job order, calls `take` with the job's result
 /// and the progress bar. Stops early when `take` returns false.
 pub fn in_parallel<T: Send>(
@@ -54,44 +39,42 @@ pub fn in_parallel<T: Send>(
     job: impl Fn(usize) -> T + Sync,
     mut take: impl FnMut(T, &ProgressBar) -> bool,
 ) -> Duration {
-    let count = jobs.count;
-    let processors = || std::thread::available_parallelism().map_or(1, |count| count.get());
-    let threads = jobs.threads.unwrap_or_else(processors).min(count.max(1));
-    let next = AtomicUsize::new(0);
     let enough = AtomicBool::new(false);
-    let bar = hidden_bar(count);
-    let (sender, receiver) = mpsc::sync_channel::<(usize, T)>(threads * 4);
+    let bar = hidden_bar(jobs.count);
     let is_late = || jobs.at_most.is_some_and(|time| bar.elapsed() >= time);
-    std::thread::scope(|scope| {
-        for _ in 0..threads {
-            let (sender, next, enough, job, is_late) = (sender.clone(), &next, &enough, &job, &is_late);
-            scope.spawn(move || {
-                while !enough.load(Ordering::Relaxed) && !jobs.stop.load(Ordering::Relaxed) && !is_late() {
-                    let index = next.fetch_add(1, Ordering::Relaxed);
-                    if index >= count || sender.send((index, job(index))).is_err() {
-                        return;
+    let may_start = || !enough.load(Ordering::Relaxed) && !jobs.stop.load(Ordering::Relaxed) && !is_late();
+    let mut indexes = (0..jobs.count).take_while(|_| may_start());
+    Threads(jobs.threads).with_pool(jobs.count, |pool| {
+        let (sender, receiver) = mpsc::sync_channel(BACKLOG * pool.current_num_threads());
+        pool.in_place_scope(|scope| {
+            let job = &job;
+            scope.spawn(move |_| {
+                start_in_order(&mut indexes, &|index| sender.send((index, job(index))).is_ok())
+            });
+            let mut waiting = BTreeMap::new();
+            let mut wanted = 0;
+            for (index, result) in receiver {
+                show_if_due(&bar);
+                bar.inc(1);
+                waiting.insert(index, result);
+                while let Some(result) = waiting.remove(&wanted) {
+                    wanted += 1;
+                    if !enough.load(Ordering::Relaxed) && !take(result, &bar) {
+                        enough.store(true, Ordering::Relaxed);
                     }
                 }
-            });
-        }
-        drop(sender);
-        let mut waiting = BTreeMap::new();
-        let mut wanted = 0;
-        for (index, result) in receiver {
-            show_if_due(&bar);
-            bar.inc(1);
-            waiting.insert(index, result);
-            while let Some(result) = waiting.remove(&wanted) {
-                wanted += 1;
-                if !enough.load(Ordering::Relaxed) && !take(result, &bar) {
-                    enough.store(true, Ordering::Relaxed);
-                }
             }
-        }
+        });
     });
     let elapsed = bar.elapsed();
     bar.finish_and_clear();
     elapsed
+}
+
+/// Gives each idle thread of the pool the next job, until one returns false. The arguments are `dyn`, so that the
+/// iterators of Rayon are compiled once, and not for each type of result.
+fn start_in_order(indexes: &mut (dyn Iterator<Item = usize> + Send), job: &(dyn Fn(usize) -> bool + Sync)) {
+    indexes.par_bridge().all(job);
 }
 
 /// Creates a progress bar for `count` jobs. It stays hidden until [`show_if_due`] shows it.
@@ -270,8 +253,6 @@ impl Meter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::processors::Processors;
-    use simulator::search::causes::executor::{Alone, Executor};
 
     #[test]
     fn the_budget_of_shrinking_starts_at_the_first_progress_report() {
@@ -285,36 +266,32 @@ mod tests {
     }
 
     #[test]
-    fn parallel_and_sequential_executors_find_the_same_first_result() {
-        for wanted in [0, 1, 7, 63, 64] {
-            let job = |index: usize| (index >= wanted && index % 3 != 1).then_some(index);
-            assert_eq!(Processors.first(64, &job), Alone.first(64, &job));
-        }
-        assert_eq!(Processors.all(100, &|index| index * index), Alone.all(100, &|index| index * index));
-        assert_eq!(Processors.first(0, &|_| Some(())), None);
+    fn results_arrive_in_job_order_until_the_caller_stops() {
+        let jobs = Jobs { count: usize::MAX, threads: Some(4), at_most: None, stop: &AtomicBool::new(false) };
+        let mut seen = Vec::new();
+        in_parallel(
+            &jobs,
+            |index| index * 2,
+            |result, _| {
+                seen.push(result);
+                seen.len() < 100
+            },
+        );
+        assert_eq!(seen, Vec::from_iter((0..200).step_by(2)));
     }
 
     #[test]
-    fn results_arrive_in_job_order_until_the_caller_stops() {
-        let mut seen = Vec::new();
-        in_order(
-            100,
-            |index| index * 2,
-            |result| {
-                seen.push(result);
+    fn as_many_jobs_run_at_once_as_there_are_threads() {
+        let jobs = Jobs { count: 8, threads: Some(8), at_most: None, stop: &AtomicBool::new(false) };
+        let (all_have_started, mut leaders) = (std::sync::Barrier::new(8), 0);
+        in_parallel(
+            &jobs,
+            |_| all_have_started.wait().is_leader(),
+            |is_leader, _| {
+                leaders += usize::from(is_leader);
                 true
             },
         );
-        assert_eq!(seen, (0..100).map(|index| index * 2).collect::<Vec<_>>());
-        let mut seen = 0;
-        in_order(
-            1_000_000,
-            |index| index,
-            |_| {
-                seen += 1;
-                seen < 10
-            },
-        );
-        assert_eq!(seen, 10);
+        assert_eq!(leaders, 1);
     }
 }

@@ -12,4 +12,6 @@ pub mod jobs;
 pub mod processors;
 pub mod shrink;
 pub mod subject;
+#[cfg(feature = "cli")]
+pub mod variants;
 pub mod why;

@@ -16,7 +16,7 @@ use simulator::search::causes::harm::Harm;
 use simulator::search::causes::longest_waits;
 use simulator::search::explore::profile::Profile;
 use simulator::search::explore::trial::Question;
-use trial::internal::in_order;
+use trial::internal::Variants;
 use trial::internal::report::summary;
 
 /// For each cause that has a setting: a story or a scenario with a wait, and a value that must shorten the part.
@@ -64,11 +64,7 @@ fn waited(name: String, case: &Case) -> Waited {
 }
 
 fn assert_explained(count: usize, of_run: impl Fn(usize) -> Waited + Sync) {
-    let mut all = Vec::new();
-    in_order(count, of_run, |waited| {
-        all.push(waited);
-        true
-    });
+    let all = Variants::numbered(count, None, |index| index).map(of_run);
     let total: u64 = all.iter().map(|waited| waited.total).sum();
     let unknown: u64 = all.iter().map(|waited| waited.unknown).sum();
     // The mean of the runs' shares does not depend on a few long runs.

@@ -5,7 +5,7 @@ use crate::folder::{Folder, Ran};
 use crate::size;
 use serde_json::{Value, json};
 use simulator::scenarios::builtin;
-use trial::internal::in_order;
+use trial::internal::Variants;
 
 const INCIDENTS: [&str; 9] = [
     "broker-killed",
@@ -91,15 +91,7 @@ fn replay_all(file: &str) -> usize {
 fn the_claims_about_stories_hold_in_trial_run() {
     let step = if size::is_full() { 7 } else { 61 };
     let stories = Vec::from_iter(builtin::scenarios().step_by(step));
-    let mut replayed = 0;
-    in_order(
-        stories.len(),
-        |index| replay_all(stories[index].1),
-        |claims| {
-            replayed += claims;
-            true
-        },
-    );
+    let replayed: usize = Variants::new(&stories, None).map(|(_, text)| replay_all(text)).into_iter().sum();
     println!("{replayed} claims about {} stories were replayed", stories.len());
     assert!(replayed >= stories.len() / 3);
     assert!(replay_all(FAILED_SEND) >= 3);

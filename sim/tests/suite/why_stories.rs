@@ -9,7 +9,7 @@ use serde_json::Value;
 use simulator::scenarios::builtin;
 use simulator::search::causes::failure::Failure;
 use std::collections::BTreeMap;
-use trial::internal::in_order;
+use trial::internal::Variants;
 
 const SNAPSHOT: &str = "sim/tests/snapshots/causes.txt";
 
@@ -142,15 +142,7 @@ fn each_failing_story_has_the_cause_in_the_snapshot() {
     } else {
         size::sample(stored.keys().copied(), SAMPLE_STEP).collect()
     };
-    let mut found = Vec::new();
-    in_order(
-        stories.len(),
-        |index| causes(stories[index]),
-        |paragraph| {
-            found.push(paragraph);
-            true
-        },
-    );
+    let found = Variants::new(&stories, None).map(|story| causes(story));
     if size::is_full() && pages::are_written() {
         let text = String::from_iter(found.iter().flatten().map(|paragraph| format!("{paragraph}\n\n")));
         std::fs::write(pages::root().join(SNAPSHOT), format!("{}\n", text.trim_end())).unwrap();

@@ -14,7 +14,7 @@ use super::changes::Upgrade;
 use crate::scenarios::output::find::{Story, what_is_read};
 use crate::scenarios::output::report;
 use crate::scenarios::text::parse;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::{Rules, is_minor};
@@ -202,15 +202,9 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     };
     let relevant: Vec<&Story> =
         stories.iter().filter(|story| changes.iter().any(|change| shows_change(story, change))).collect();
-    let mut differ = BTreeMap::new();
-    jobs::in_order(
-        relevant.len(),
-        |index| (relevant[index].name, differing_story(relevant[index].name, upgrade)),
-        |(name, came)| {
-            differ.extend(came.map(|came| (name, came)));
-            true
-        },
-    );
+    let differ =
+        Variants::new(&relevant, None).map(|story| Some((story.name, differing_story(story.name, upgrade)?)));
+    let differ = BTreeMap::from_iter(differ.into_iter().flatten());
     let shows = |change: &(&'static Fix, Vec<&'static str>)| {
         let (fix, rules) = change;
         // Prefer a scenario that cites the Kafka issue to a scenario that only names the changed rule.
@@ -237,14 +231,6 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
             })
         })
     };
-    let mut found = BTreeMap::new();
-    jobs::in_order(
-        changes.len(),
-        |index| (changes[index].0, shows(&changes[index])),
-        |(fix, seen)| {
-            found.extend(seen.map(|seen| (fix.number.as_str(), seen)));
-            true
-        },
-    );
-    found
+    let found = Variants::new(&changes, None).map(|change| Some((change.0.number.as_str(), shows(change)?)));
+    found.into_iter().flatten().collect()
 }

@@ -6,7 +6,7 @@
 use super::features::Features;
 use crate::scenarios::output::report::judged;
 use crate::scenarios::text::parse::parse;
-use crate::search::jobs::{Jobs, in_parallel};
+use crate::search::variants::Variants;
 use kafka::era::{Era, Release};
 use kafka::metadata::features;
 use simulator::observers::checkers::PROPERTIES;
@@ -21,7 +21,6 @@ use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Setting, Table};
 use std::cmp::Reverse;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 /// A built-in scenario that ends worse after an upgrade.
 #[derive(Clone, Debug)]
@@ -79,20 +78,13 @@ pub(crate) fn worse_stories_for(
     threads: Option<usize>,
 ) -> Vec<Worse> {
     let all: Vec<_> = builtin::scenarios().collect();
-    let (mut found, stop) = (Vec::new(), AtomicBool::new(false));
-    in_parallel(
-        &Jobs { count: all.len(), threads, at_most: None, stop: &stop },
-        |index| {
-            let worse = worse_story(all[index], from, to, None)?;
-            let Some(unchanged) = unchanged else { return Some(worse) };
-            let worse = worse_story(all[index], from, to, Some(unchanged))?;
-            Some(Worse { needs: needed_features(all[index], from, to, unchanged), ..worse })
-        },
-        |worse, _| {
-            found.extend(worse);
-            true
-        },
-    );
+    let found = Variants::new(&all, threads).map(|&story| {
+        let worse = worse_story(story, from, to, None)?;
+        let Some(unchanged) = unchanged else { return Some(worse) };
+        let worse = worse_story(story, from, to, Some(unchanged))?;
+        Some(Worse { needs: needed_features(story, from, to, unchanged), ..worse })
+    });
+    let mut found = Vec::from_iter(found.into_iter().flatten());
     found
         .sort_by_key(|worse| (Reverse((worse.loses_more, worse.violates_more)), worse.changes_control_plane));
     found

@@ -12,7 +12,7 @@ use crate::cli::outcome::CommandOutcome;
 use crate::harness::confirm::{ConfirmedCase, ControlCase, Experiment, prepare};
 use crate::harness::real::{Build, Installations, RealKafka};
 use crate::scenarios::text::parse;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use kafka::era::Era;
 use serde_json::json;
 use simulator::observers::trace::layout::harmless;
@@ -57,11 +57,8 @@ pub(super) fn confirm(arguments: &ConfirmArguments, out: &mut Out) -> Result<Com
         prepared?;
     }
     let mut has_differed = false;
-    let run = |index: usize| {
-        let experiment = &experiments[index];
-        (&experiment.case, run_experiment(experiment, &installations, arguments, &is_cancelled))
-    };
-    jobs::in_order_on(arguments.workers.jobs, experiments.len(), run, |(case, result)| {
+    let run = |experiment| run_experiment(experiment, &installations, arguments, &is_cancelled);
+    Variants::new(&experiments, arguments.workers.jobs).each_while(run, |Experiment { case, .. }, result| {
         match result {
             Err(_) if is_cancelled() => return false,
             Err(problem) => tally.add_problem(name_of(case), problem, out),

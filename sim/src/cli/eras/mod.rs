@@ -16,7 +16,8 @@ use super::run::verdicts::outcome;
 use crate::scenarios::output::matrix::{self, Cell};
 use crate::scenarios::output::report::era_table;
 use crate::search::jobs;
-use kafka::era::{RELEASES, Release};
+use crate::search::variants::Variants;
+use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::{Rules, plain_name};
 use simulator::observers::trace::layout::{PAGE, wrapped};
 use simulator::scenarios::builtin;
@@ -70,25 +71,8 @@ pub fn eras(arguments: &ErasArguments, out: &mut Out) -> Result<CommandOutcome, 
 
 /// Runs one scenario in each of its releases, and prints a line for each release.
 fn single(ready: &ValidScenario, out: &mut Out) -> Result<CommandOutcome, Problem> {
-    let mut results = Vec::new();
-    let mut failed = None;
-    jobs::in_order(
-        ready.eras.len(),
-        |index| run_trial(ready, &ready.eras[index], seed_of(ready, None), true),
-        |result| match result {
-            Ok(result) => {
-                results.push(result);
-                true
-            }
-            Err(aborted) => {
-                failed = Some(aborted);
-                false
-            }
-        },
-    );
-    if let Some(aborted) = failed {
-        return Err(aborted.into());
-    }
+    let seed = seed_of(ready, None);
+    let results = Variants::new(&ready.eras, None).try_map(|era| run_trial(ready, era, seed, true))?;
     out.notes(ready);
     out.warnings(&results[0].warnings());
     let table = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
@@ -141,58 +125,22 @@ fn matrix(
         [one] => builtin::locate(one).display().to_string(),
         _ => String::new(),
     };
-    let jobs: Vec<(usize, usize)> = all
-        .iter()
-        .enumerate()
-        .flat_map(|(scenario, ready)| (0..ready.eras.len()).map(move |era| (scenario, era)))
-        .collect();
+    let runs = all.iter().enumerate();
+    let runs = Vec::from_iter(runs.flat_map(|(row, ready)| ready.eras.iter().map(move |era| (row, era))));
     let mut came: Vec<Vec<(Release, Cell)>> = vec![Vec::new(); all.len()];
     let mut differing = Vec::new();
-    let mut failed = None;
-    let mut done = 0;
-    jobs::in_order(
-        jobs.len(),
-        |index| {
-            let (scenario, era) = jobs[index];
-            let ready = &all[scenario];
-            let record = !ready.scenario().expect_notes.is_empty();
-            let result = run_trial(ready, &ready.eras[era], seed_of(ready, None), record)?;
-            let cell = match result.unmet {
-                Some(_) => Cell::NotReached,
-                // The simulation did not reach a state that the scenario file expects. That normally ends the run, but
-                // this run continued because the user overrode a Kafka setting with `--set`.
-                None if !result.missed.is_empty() => Cell::NotReached,
-                None => Cell::Came(result.verdict.clone()),
-            };
-            let demanded = ready.verdict(&result.era);
-            // If the user overrode a Kafka setting with `--set`, the verdicts in the scenario file do not apply.
-            let is =
-                if ready.set.is_empty() { outcome(demanded, &result) } else { CommandOutcome::AsExpected };
-            Ok((cell, is))
-        },
-        |result: Result<(Cell, CommandOutcome), Problem>| match result {
-            Ok((cell, is)) => {
-                let (scenario, era) = jobs[done];
-                done += 1;
-                let era = &all[scenario].eras[era];
-                came[scenario].push((era.release, cell));
-                if is == CommandOutcome::Differs {
-                    let file = &all[scenario].parsed.source.name;
-                    differing.push(format!(
-                        "the result is not what the scenario file expects: see `trial run {file} --era {era}`"
-                    ));
-                }
-                true
-            }
-            Err(problem) => {
-                failed = Some(problem);
-                false
+    Variants::new(&runs, None).try_each(
+        |&(row, era)| cell(&all[row], era),
+        |&(row, era), (cell, is)| {
+            came[row].push((era.release, cell));
+            if is == CommandOutcome::Differs {
+                let file = &all[row].parsed.source.name;
+                differing.push(format!(
+                    "the result is not what the scenario file expects: see `trial run {file} --era {era}`"
+                ));
             }
         },
-    );
-    if let Some(problem) = failed {
-        return Err(problem);
-    }
+    )?;
     out.text(&matrix::matrix(&matrix::rows(all, &directory, came)));
     differing.iter().for_each(|line| out.line(line));
     Ok(if differing.is_empty() { CommandOutcome::AsExpected } else { CommandOutcome::Differs })
@@ -274,4 +222,15 @@ mod tests {
             );
         }
     }
+}
+
+/// Runs a scenario in one release. Returns its cell of the table, and whether the file expects that result.
+fn cell(ready: &ValidScenario, era: &Era) -> Result<(Cell, CommandOutcome), Problem> {
+    let record = !ready.scenario().expect_notes.is_empty();
+    let result = run_trial(ready, era, seed_of(ready, None), record)?;
+    // With `--set`, a run continues after a state that it has missed, and the verdicts of the file do not apply.
+    let is_reached = result.unmet.is_none() && result.missed.is_empty();
+    let cell = if is_reached { Cell::Came(result.verdict.clone()) } else { Cell::NotReached };
+    let demanded = ready.verdict(&result.era);
+    Ok((cell, if ready.set.is_empty() { outcome(demanded, &result) } else { CommandOutcome::AsExpected }))
 }

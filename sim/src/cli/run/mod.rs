@@ -22,7 +22,7 @@ use crate::scenarios::output::outline;
 use crate::scenarios::output::report;
 use crate::scenarios::output::simplifications::Notes;
 use crate::scenarios::text::control::controls_of;
-use crate::search::jobs;
+use crate::search::variants::Variants;
 use kafka::era::Era;
 use serde_json::Value;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
@@ -88,11 +88,8 @@ fn list(
     let mut listing = Listing::default();
     let mut failed = None;
     let mut aborted_runs = 0;
-    jobs::in_order_on(
-        arguments.workers.jobs,
-        jobs.len(),
-        |index| {
-            let (ready, era) = jobs[index];
+    Variants::new(&jobs, arguments.workers.jobs).each(
+        |&(ready, era)| {
             let level = arguments.zoom.filter(|_| arguments.format == Format::Json);
             let record = level.is_some() || !ready.scenario().expect_notes.is_empty();
             let result =
@@ -125,8 +122,7 @@ fn list(
                 },
             })
         },
-        |run_report: Result<RunReport, Box<(String, Problem)>>| {
-            let (ready, era) = jobs[listing.runs];
+        |&(ready, era), run_report: Result<RunReport, Box<(String, Problem)>>| {
             let is_last = jobs.get(listing.runs + 1).is_none_or(|(next, _)| !std::ptr::eq(*next, ready));
             let run_report = run_report.unwrap_or_else(|both| {
                 let (message, problem) = *both;
@@ -135,7 +131,6 @@ fn list(
                 RunReport::aborted(arguments, ready, era, &message)
             });
             listing.take(arguments, ready, era, run_report, is_last, out);
-            true
         },
     );
     if arguments.format == Format::Text {

@@ -13,10 +13,11 @@ use crate::cli::identity::identity;
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::range::Range;
+use crate::scenarios::output::range::{Cells, Range};
 use crate::scenarios::output::report;
 use crate::scenarios::output::simplifications::Notes;
-use crate::search::jobs;
+use crate::scenarios::output::tally::{Alike, Tally};
+use crate::search::variants::Variants;
 use kafka::era::Era;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
 use simulator::scenarios::problem::Problem;
@@ -43,7 +44,7 @@ struct Summary {
 /// The results of running one scenario with many seeds in one Kafka release.
 #[derive(Default)]
 struct Count {
-    verdicts: Vec<(String, u64, u64)>,
+    verdicts: Tally,
     hashes: BTreeSet<u64>,
     events: u64,
     differing: u64,
@@ -78,14 +79,14 @@ pub fn run(
                 total = CommandOutcome::Differs;
             }
             ranges.extend(count.ranges(era));
-            for (index, (verdict, runs, first)) in count.verdicts.iter().enumerate() {
+            for (index, Alike { verdict, runs, first_seed }) in count.verdicts.0.iter().enumerate() {
                 let (hashes, events) = (count.hashes.len().to_string(), count.events.to_string());
                 let only_first = |text: String| if index == 0 { text } else { String::new() };
                 rows.push(vec![
                     only_first(format!("  {era}")),
                     verdict.clone(),
                     runs.to_string(),
-                    first.to_string(),
+                    first_seed.to_string(),
                     only_first(hashes),
                     only_first(events),
                 ]);
@@ -123,14 +124,10 @@ fn one_era(
 ) -> Result<Count, Problem> {
     let wanted = demanded(arguments, ready, era);
     let mut count = Count::default();
-    let mut failed = None;
-    let mut seed = seeds.start;
-    jobs::in_order_on(
-        arguments.workers.jobs,
-        (seeds.end - seeds.start) as usize,
-        |index| {
-            let seed = seeds.start + index as u64;
-            let result = run_trial(ready, era, seed, false).map_err(Problem::from)?;
+    let seed_at = |index| seeds.start + index as u64;
+    Variants::numbered((seeds.end - seeds.start) as usize, arguments.workers.jobs, seed_at).try_each(
+        |seed| -> Result<Summary, Problem> {
+            let result = run_trial(ready, era, seed, false)?;
             disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
             let outcome = outcome(wanted, &result);
             let text = match arguments.format {
@@ -157,23 +154,14 @@ fn one_era(
             let notes = Notes::of(ready, &result);
             Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text, notes })
         },
-        |summary: Result<Summary, Problem>| match summary {
-            Ok(summary) => {
-                count.add(&summary, seed);
-                seed += 1;
-                if let Some(text) = &summary.text {
-                    out.line(text);
-                }
-                count.notes.add(summary.notes);
-                true
+        |seed, summary| {
+            if let Some(text) = &summary.text {
+                out.line(text);
             }
-            Err(problem) => {
-                failed = Some(problem);
-                false
-            }
+            count.add(summary, seed);
         },
-    );
-    failed.map_or(Ok(count), Err)
+    )?;
+    Ok(count)
 }
 
 impl Count {
@@ -184,32 +172,23 @@ impl Count {
         let names =
             self.figures.first().map_or(Vec::new(), |(_, run)| run.iter().map(|(name, _)| *name).collect());
         let range = |(place, name): (usize, &'static str)| {
-            let range = Range::of(self.figures.iter().map(|(seed, run)| (*seed, run[place].1)));
-            let Range { least, median, most, seed_of_least, seed_of_most } = range?;
-            let of = |end: u64, seed: u64, is_worst: bool| match is_worst && least != most {
-                true => format!("{end} ({seed})"),
-                false => end.to_string(),
-            };
-            let is_gain = GAINS.contains(&name);
-            let (least_of, most_of) = (of(least, seed_of_least, is_gain), of(most, seed_of_most, !is_gain));
-            let row = [name.to_owned(), least_of, median.to_string(), most_of];
-            (most > 0 || name == RECORDS_READ && self.has_readers)
-                .then(|| [vec![format!("  {era}")], row.to_vec()].concat())
+            let range = Range::of(self.figures.iter().map(|(seed, run)| (*seed, run[place].1)))?;
+            let Cells { least, median, most } = range.cells(GAINS.contains(&name), |value| value.to_string());
+            (range.most > 0 || name == RECORDS_READ && self.has_readers)
+                .then(|| vec![format!("  {era}"), name.to_owned(), least, median, most])
         };
         let mut rows: Vec<Vec<String>> = names.into_iter().enumerate().filter_map(range).collect();
         rows.iter_mut().skip(1).for_each(|row| row[0].clear());
         rows
     }
 
-    fn add(&mut self, summary: &Summary, seed: u64) {
+    fn add(&mut self, summary: Summary, seed: u64) {
         self.hashes.insert(summary.hash);
         self.events += summary.events;
-        self.figures.push((seed, summary.figures.clone()));
+        self.figures.push((seed, summary.figures));
         self.has_readers |= summary.has_readers;
         self.differing += u64::from(summary.outcome == CommandOutcome::Differs);
-        match self.verdicts.iter_mut().find(|(verdict, ..)| *verdict == summary.verdict) {
-            Some((_, runs, _)) => *runs += 1,
-            None => self.verdicts.push((summary.verdict.clone(), 1, seed)),
-        }
+        self.verdicts.add(seed, &summary.verdict);
+        self.notes.add(summary.notes);
     }
 }

@@ -20,4 +20,5 @@ pub mod simplifications;
 #[cfg(test)]
 mod summary_tests;
 pub mod sweep;
+pub mod tally;
 pub mod what_if;

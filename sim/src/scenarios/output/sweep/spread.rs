@@ -4,8 +4,9 @@
 use super::columns::{COLUMNS, Column};
 use super::measured::{Measured, left, names};
 use super::sheet::{self, Line};
-use crate::scenarios::output::range::Range;
+use crate::scenarios::output::range::{Cells, Range};
 use crate::scenarios::output::report::judged_alike;
+use crate::scenarios::output::tally::{Alike, Tally};
 use kafka::collections::SharedSort;
 use serde_json::{Value as Json, json};
 use simulator::scenarios::given::Given;
@@ -46,18 +47,6 @@ impl Sample {
     }
 }
 
-/// A group of runs, each with a different seed, that violated the same properties and lost records for the same
-/// reasons. The runs may differ in which records they lost.
-struct Kind<'a> {
-    verdict: &'a str,
-    runs: usize,
-    first: u64,
-}
-
-/// A value in a table cell, and optionally the seed of the run that gave this value. The seed is printed in brackets
-/// after the value.
-type ValueWithSeed = (u64, Option<u64>);
-
 /// The outcomes of running a scenario with one combination of setting values, once for each of many seeds.
 pub struct Spread {
     given: Vec<Given>,
@@ -84,15 +73,11 @@ impl Spread {
 
     /// Groups the runs by their violated properties and their reasons for losing records. Groups that have a violation
     /// or a loss come first, and larger groups come before smaller ones.
-    fn kinds(&self) -> Vec<Kind<'_>> {
-        let mut kinds: Vec<Kind<'_>> = Vec::new();
-        for Sample { seed, verdict, .. } in &self.samples {
-            match kinds.iter_mut().find(|kind| kind.verdict == verdict) {
-                Some(kind) => kind.runs += 1,
-                None => kinds.push(Kind { verdict, runs: 1, first: *seed }),
-            }
-        }
-        let is_harmless = |kind: &Kind<'_>| kind.verdict == simulator::scenarios::file::NOTHING_BROKEN;
+    fn kinds(&self) -> Vec<Alike> {
+        let mut tally = Tally::default();
+        self.samples.iter().for_each(|sample| tally.add(sample.seed, &sample.verdict));
+        let Tally(mut kinds) = tally;
+        let is_harmless = |kind: &Alike| kind.verdict == simulator::scenarios::file::NOTHING_BROKEN;
         kinds.shared_sort_by_key(|kind| (is_harmless(kind), usize::MAX - kind.runs));
         kinds
     }
@@ -112,26 +97,16 @@ impl Spread {
 
     fn lines(&self) -> Vec<Line> {
         let total_runs = self.samples.len();
-        let ranges: Vec<Option<Range>> = (0..COLUMNS.len()).map(|column| self.range(column)).collect();
-        let cells = |of: &dyn Fn(&Column, &Range) -> ValueWithSeed| {
-            let cell = |(column, range): (&Column, &Option<Range>)| match range {
-                None => "-".to_owned(),
-                // The table shows a seed next to a value, so that the user can repeat the run that gave the value. Omit
-                // the seed if the displayed value is the same for all seeds.
-                Some(range) => match of(column, range) {
-                    (value, Some(seed))
-                        if column.text(Some(range.least)) != column.text(Some(range.most)) =>
-                    {
-                        format!("{} ({seed})", column.text(Some(value)))
-                    }
-                    (value, _) => column.text(Some(value)),
-                },
-            };
-            COLUMNS.iter().zip(&ranges).map(cell).collect::<Vec<_>>()
-        };
-        let median = cells(&|_, range| (range.median, None));
-        let most = cells(&|column, range| (range.most, (!column.is_gain).then_some(range.seed_of_most)));
-        let least = cells(&|column, range| (range.least, column.is_gain.then_some(range.seed_of_least)));
+        let (mut least, mut median, mut most) = (Vec::new(), Vec::new(), Vec::new());
+        for (place, column) in COLUMNS.iter().enumerate() {
+            let cells =
+                self.range(place).map(|range| range.cells(column.is_gain, |value| column.text(Some(value))));
+            let cells =
+                cells.unwrap_or_else(|| Cells { least: "-".into(), median: "-".into(), most: "-".into() });
+            least.push(cells.least);
+            median.push(cells.median);
+            most.push(cells.most);
+        }
         let is_alike = most == median && least == median;
         let mut rows = vec![(if is_alike { "all" } else { "median" }, median.clone())];
         if !is_alike {
@@ -140,14 +115,10 @@ impl Spread {
         }
         let kinds = self.kinds();
         let verdicts: Vec<String> = match &kinds[..] {
-            [only] => vec![only.verdict.to_owned()],
-            many => {
-                let entries =
-                    many.iter().map(|Kind { verdict: outcome, runs: run_count, first: example_seed }| {
-                        format!("{outcome} ({run_count} of {total_runs}, seed {example_seed})")
-                    });
-                entries.collect()
-            }
+            [only] => vec![only.verdict.clone()],
+            many => Vec::from_iter(many.iter().map(|Alike { verdict, runs, first_seed }| {
+                format!("{verdict} ({runs} of {total_runs}, seed {first_seed})")
+            })),
         };
         let expected = match (self.missed().0, self.ended()) {
             (_, 0) => String::new(),
@@ -192,9 +163,10 @@ impl Spread {
             Some((column.key.to_owned(), figure))
         };
         let figures: serde_json::Map<String, Json> = COLUMNS.iter().enumerate().filter_map(figure).collect();
-        let verdicts = self.kinds().into_iter().map(
-            |Kind { verdict, runs, first }| json!({ "verdict": verdict, "runs": runs, "first_seed": first }),
-        );
+        let verdicts = self
+            .kinds()
+            .into_iter()
+            .map(|it| json!({ "verdict": it.verdict, "runs": it.runs, "first_seed": it.first_seed }));
         json!({
             "set": set,
             "runs": self.samples.len(),
@@ -218,7 +190,7 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
         let ranges = spreads.iter().filter_map(|spread| Some((spread, spread.range(place)?)));
         let differing = ranges.filter(|(_, range)| range.least != range.most);
         let (spread, range) = differing.max_by_key(|(_, range)| range.most - range.least)?;
-        Some((&spread.given[..], if column.is_gain { range.seed_of_least } else { range.seed_of_most }))
+        Some((&spread.given[..], range.seed_of_worst(column.is_gain)))
     };
     COLUMNS.iter().enumerate().find_map(furthest)
 }
