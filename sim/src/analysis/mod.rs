@@ -17,6 +17,7 @@ pub mod inspect;
 #[cfg(feature = "cli")]
 pub mod perf;
 pub mod playground;
+#[cfg(feature = "cli")]
 pub mod recording;
 #[cfg(feature = "cli")]
 pub mod upgrade;

@@ -34,22 +34,21 @@ pub struct SumArguments {
 
 /// Runs `trial sum`.
 pub fn sum(arguments: &SumArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
-    let (sum, figures) = parts::Sum::of(&arguments.found)?;
+    let sum = parts::Sum::of(&arguments.found)?;
     let parts::Sum { search, summary, millis, longest_millis, missing } = &sum;
     let (question, parts) = (search.to_question()?, search.parts);
     match arguments.format {
         Format::Json => {
             let mut all = report::summary_json(&question, summary, *millis);
-            figures.add_json(&mut all);
             all["parts"] = json!(parts);
             all["missing_parts"] = json!(missing);
             all["longest_part_millis"] = json!(longest_millis);
             out.line(&all.to_string());
         }
         Format::Text => {
-            out.text(&match figures.progress {
-                Some(_) => report::head_with(&question, "guided"),
-                None => report::head(&question, search.seed, ""),
+            out.text(&match summary.figures.progress {
+                Some(_) => report::head(&question, "guided"),
+                None => report::head(&question, &format!("seeds from {}", search.seed)),
             });
             let seconds = |millis: &u64| format!("{}.{} s", millis / 1000, millis % 1000 / 100);
             out.line(&format!(
@@ -60,9 +59,9 @@ pub fn sum(arguments: &SumArguments, out: &mut Out) -> Result<CommandOutcome, Pr
                 total_time = seconds(millis),
                 longest_time = seconds(longest_millis),
             ));
-            out.text(&report::summary_with(&figures, summary, *millis));
+            out.text(&report::summary(summary, *millis));
             if arguments.coverage {
-                out.text(&report::coverage_with_checks(&question.kinds(), &summary.coverage));
+                out.text(&report::coverage(&question.kinds(), &summary.coverage));
             }
             if summary.failing > 0 {
                 out.line(&format!(

@@ -2,8 +2,9 @@
 //! failures.
 //!
 //! [`why`] explains a failure, and [`shrink`] finds the smallest scenario that has it. [`explore`] has the input and
-//! the output of a search. [`catalogue`] lists Kafka's known bugs, and measures how soon trials find them.
+//! the output of a search. `catalogue` lists Kafka's known bugs, and measures how soon trials find them.
 
+#[cfg(feature = "cli")]
 pub mod catalogue;
 pub mod explore;
 #[cfg(feature = "cli")]

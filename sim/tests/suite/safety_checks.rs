@@ -131,7 +131,7 @@ fn episodes_make_more_checks_decide() {
             Question { is_simplified, ..Question::new(Era::parse(NEWEST).unwrap(), Profile::Transactions) };
         let mut coverage = Coverage::default();
         for seed in 1..=24 {
-            coverage.add(&question.searched_trial(seed).0.coverage);
+            coverage.add(&question.searched_trial(seed).coverage);
         }
         coverage.checks.len()
     };

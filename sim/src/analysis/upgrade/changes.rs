@@ -149,9 +149,6 @@ impl Upgrade {
     }
 
     /// Takes the names of rules, and returns those that differ between the two releases of this upgrade.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn changed(&self, rules: &[&'static str]) -> Vec<&'static str> {
         let (old, other) = (Rules::of(self.from).values(), Rules::of(self.to).values());
         let differs = |rule: &&str| {

@@ -102,17 +102,17 @@ impl<'a> Guided<'a> {
         }
         let millis = bar.elapsed().as_millis() as u64;
         bar.finish_and_clear();
-        let mut figures = SearchFigures::of_guided(self.search.progress());
+        summary.figures = SearchFigures::of_guided(self.search.progress());
         for outcome in self.search.unexplained_failures() {
             match write(&outcome, found) {
                 Ok(path) => {
                     out.line(&self.line(&path, &outcome, &summary));
-                    figures.add_not_analysed(&path, &outcome.fails_by);
+                    summary.figures.add_not_analysed(&path, &outcome.fails_by);
                 }
                 Err(problem) => refused = refused.or(Some(problem)),
             }
         }
-        Ran { summary, figures, millis, differing: None, refused: refused.or(self.save().err()) }
+        Ran { summary, millis, differing: None, refused: refused.or(self.save().err()) }
     }
 
     fn save(&self) -> Result<(), Problem> {

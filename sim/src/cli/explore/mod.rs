@@ -21,7 +21,6 @@ use simulator::scenarios::run::first_era;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::validate::validate;
 use simulator::search::explore::base_cluster::{BaseCluster, Own};
-use simulator::search::explore::figures::SearchFigures;
 use simulator::search::explore::part::Part;
 use simulator::search::explore::progress;
 use simulator::search::explore::search::{Summary, twice};
@@ -94,30 +93,28 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
             part.map(|part| format!(", {part}")),
         ];
         let remarks: String = remarks.into_iter().flatten().collect();
-        out.text(&match &guided {
-            Some(guided) => {
-                report::head_with(&question, &format!("guided trials from {}{remarks}", guided.first_trial()))
-            }
-            None => report::head(&question, seed, &remarks),
-        });
+        let which_trials = match &guided {
+            Some(guided) => format!("guided trials from {}{remarks}", guided.first_trial()),
+            None => format!("seeds from {seed}{remarks}"),
+        };
+        out.text(&report::head(&question, &which_trials));
     }
     let count = own.share_of(trials.unwrap_or(seeds_left));
     let threads = arguments.workers.jobs;
     let jobs = Jobs { count: usize::try_from(count).unwrap_or(usize::MAX), threads, at_most: during, stop };
-    let Ran { summary, figures, millis, differing, refused } = match (guided, &files) {
+    let Ran { summary, millis, differing, refused } = match (guided, &files) {
         (Some(guided), Some(files)) => guided.run(&jobs, &files.found, out),
         _ => run_trials(arguments, &question, &jobs, files, out),
     };
     let interrupted = stop.load(Ordering::Relaxed) && summary.trials < count;
     if text {
         out.line("");
-        out.text(&report::summary_with(&figures, &summary, millis));
+        out.text(&report::summary(&summary, millis));
         if arguments.coverage {
-            out.text(&report::coverage_with_checks(&question.kinds(), &summary.coverage));
+            out.text(&report::coverage(&question.kinds(), &summary.coverage));
         }
     } else {
         let mut all = report::summary_json(&question, &summary, millis);
-        figures.add_json(&mut all);
         all["interrupted"] = interrupted.into();
         out.line(&all.to_string());
     }
@@ -147,7 +144,7 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
         return Ok(CommandOutcome::Interrupted);
     }
     if part.is_some() {
-        Finished { search, number: own.number, millis, summary }.write(&figures, found)?;
+        Finished { search, number: own.number, millis, summary }.write(found)?;
         if text {
             out.line(&format!(
                 "\n{search_part} has finished; run `trial sum` on the directory {directory} to combine the results of all parts",
@@ -167,25 +164,23 @@ fn run_trials(
     mut files: Option<Files>,
     out: &mut Out,
 ) -> Ran {
-    let (mut summary, mut worst, mut differing) = (Summary::default(), SearchFigures::default(), None);
+    let (mut summary, mut differing) = (Summary::default(), None);
     let trial = |index| {
         let seed = arguments.seed + arguments.part.unwrap_or(Part::WHOLE).in_whole(index as u64);
         if arguments.twice {
-            return twice(question, seed).map(|outcome| (outcome, SearchFigures::default()));
+            return twice(question, seed);
         }
-        let (outcome, figures) = question.searched_trial(seed);
-        Ok((question.attributed(outcome), figures))
+        Ok(question.attributed(question.searched_trial(seed)))
     };
     let elapsed = in_parallel(jobs, trial, |result, bar| {
-        let (outcome, figures) = match result {
-            Ok(trial) => trial,
+        let outcome = match result {
+            Ok(outcome) => outcome,
             Err(mismatch) => {
                 differing = Some(mismatch);
                 return false;
             }
         };
         let alike = summary.take(&outcome);
-        worst.add(&figures);
         let (event_count, failed_runs) = (summary.events, summary.failing);
         bar.set_message(format!("{event_count} events simulated, {failed_runs} trials failed"));
         if let Some(files) = &mut files
@@ -207,7 +202,7 @@ fn run_trials(
         out.lost().is_none()
     });
     let refused = files.and_then(|files| files.close(&mut summary));
-    Ran { summary, figures: worst, millis: elapsed.as_millis() as u64, differing, refused }
+    Ran { summary, millis: elapsed.as_millis() as u64, differing, refused }
 }
 
 /// Returns the output line for a trial that failed, or `None` if the trial passed.

@@ -1,13 +1,11 @@
 //! What a blind or a guided search has done.
 
 use simulator::scenarios::problem::Problem;
-use simulator::search::explore::figures::SearchFigures;
 use simulator::search::explore::search::{Mismatch, Summary};
 
 /// The results of the trials of a search.
 pub(super) struct Ran {
     pub summary: Summary,
-    pub figures: SearchFigures,
     pub millis: u64,
     /// With `--twice`, the first trial whose two runs differed.
     pub differing: Option<Mismatch>,

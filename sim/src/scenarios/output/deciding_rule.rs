@@ -121,9 +121,6 @@ impl Deciding {
 
     /// Returns the sentence, printed below the table that compares releases, that explains why two releases have
     /// different results.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn explain_between(&self, ready: &ValidScenario, earlier: &Era, later: &Era) -> String {
         let file = &ready.parsed.source.name;
         let explanation = match self.known {

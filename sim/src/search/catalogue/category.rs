@@ -43,9 +43,6 @@ impl BugCategory {
     }
 
     /// Returns the profiles that the trials use for this category of bugs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn fault_profiles(self) -> &'static [Profile] {
         match self {
             BugCategory::Replication => {
@@ -149,9 +146,6 @@ impl BugCategory {
 
     /// Returns the Kafka releases in which trials are run for this category of bugs. If consecutive releases behave
     /// identically, only the newest of them is included.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn tested_releases(self) -> Vec<Release> {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
@@ -159,9 +153,6 @@ impl BugCategory {
     /// Returns the Kafka release whose trials also count for `release`. Consecutive releases that behave identically
     /// for this category of bugs are tested only once, in the newest of them. Returns `None` if the category does not
     /// cover `release`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn tested_release_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()

@@ -24,7 +24,7 @@ pub fn fingerprint(category: BugCategory, release: Release) -> String {
         let question = question(release, *profile);
         for seed in 1..=TRIALS {
             let (generated, _) = question.plan(seed);
-            let (outcome, _) = question.searched_trial(seed);
+            let outcome = question.searched_trial(seed);
             hash.update(&simulator::search::explore::plan::hash(&generated.scenario).to_le_bytes());
             hash.update(&outcome.hash.to_le_bytes());
             outcome.fails_by.iter().for_each(|name| hash.update(name.as_bytes()));

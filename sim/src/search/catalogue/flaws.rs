@@ -294,9 +294,6 @@ impl Flaw {
     }
 
     /// Returns the category whose trials look for this bug.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn category(&self) -> BugCategory {
         match self.mended_by {
             _ if ["quorum/", "consumer-protocol/", "share-groups/"]

@@ -97,7 +97,7 @@ impl PlantedTrial {
 /// occur only with the bug. Returns `None` if there are no such failures.
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
     let PlantedTrial { sound, mutated, seed } = PlantedTrial::of(release, mutation, trial)?;
-    let outcome = mutated.searched_trial(seed).0;
+    let outcome = mutated.searched_trial(seed);
     let failure = outcome.failure?;
     let before = sound.trial(seed).fails_by;
     let fresh: Vec<&'static str> =

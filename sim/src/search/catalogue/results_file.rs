@@ -179,9 +179,6 @@ impl ReleaseResults {
 
 impl ResultsFile {
     /// Returns the counts of trials for one Kafka release and one category of bugs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn results(&self, category: BugCategory, release: Release) -> Option<&ReleaseResults> {
         let name = release.to_string();
         self.rungs.iter().find(|results| results.wing == category && results.era == name)

@@ -13,9 +13,6 @@ const MOST_LISTED: usize = 3;
 
 impl Museum<'_> {
     /// Returns how many bugs the stored trials have found, for each category and for the planted bugs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn summary(&self) -> String {
         let titles = ["category", "bugs", "found", "releases", "trials", "failing", "unattributed"];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];

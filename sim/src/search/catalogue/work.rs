@@ -78,7 +78,7 @@ pub fn question(release: Release, profile: Profile) -> Question {
 pub fn trial(category: BugCategory, release: Release, trial: u64) -> Outcome {
     let place = Place::of(category, trial);
     let question = question(release, category.fault_profiles()[place.profile]);
-    question.attributed(question.searched_trial(place.seed()).0)
+    question.attributed(question.searched_trial(place.seed()))
 }
 
 /// Adds the outcome of one more trial to the counts of a Kafka release. `micros` is the processor time that the run

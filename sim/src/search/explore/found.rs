@@ -48,9 +48,6 @@ impl Found {
     ///
     /// # Errors
     /// If the file cannot be written.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn save_failure(&self, outcome: &Outcome, failure: &Failure) -> Result<PathBuf, Problem> {
         self.save(&name(failure), &titled(outcome, failure))
     }
@@ -60,9 +57,6 @@ impl Found {
     ///
     /// # Errors
     /// If the file cannot be written.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn save(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
         self.save_text(name, &write(scenario))
     }

@@ -12,20 +12,14 @@ use simulator::search::causes::fixing_changes::{Cause, NO_CAUSE};
 use simulator::search::causes::known::Known;
 use simulator::search::explore::coverage::{Coverage, Standing};
 use simulator::search::explore::faults::table::FaultKind;
-use simulator::search::explore::figures::SearchFigures;
 use simulator::search::explore::progress::{number, trials};
 use simulator::search::explore::search::Summary;
 use simulator::search::explore::trial::{Outcome, Question};
 use std::collections::BTreeSet;
 
-/// Formats the header that `trial explore` prints: the Kafka release, the profile, the first seed followed by `remark`,
-/// and any cluster file or settings that the user supplied.
-pub fn head(question: &Question, first_seed: u64, remark: &str) -> String {
-    head_with(question, &format!("seeds from {first_seed}{remark}"))
-}
-
-/// Formats the header of a search. `which_trials` ends its first line.
-pub fn head_with(question: &Question, which_trials: &str) -> String {
+/// Formats the header that `trial explore` prints: the Kafka release, the profile, `which_trials`, and any cluster file
+/// or settings that the user supplied.
+pub fn head(question: &Question, which_trials: &str) -> String {
     let (version, Question { era: kafka_release, base, .. }) = (env!("CARGO_PKG_VERSION"), question);
     let fault_profile = question.profile;
     let mut text =
@@ -99,14 +93,10 @@ fn records(count: u64) -> String {
 
 /// Formats the summary of a search that took `millis` milliseconds.
 pub fn summary(summary: &Summary, millis: u64) -> String {
-    summary_naming_by("seed", summary, millis)
-}
-
-/// Formats the summary of a search together with its figures.
-pub fn summary_with(figures: &SearchFigures, summary: &Summary, millis: u64) -> String {
+    let figures = &summary.figures;
     // The number of a guided trial is not a seed that `trial replay` could repeat.
     let noun = if figures.progress.is_some() { "trial" } else { "seed" };
-    let mut text = summary_naming_by(noun, summary, millis) + &figures.remarks();
+    let mut text = trials_and_failures(noun, summary, millis) + &figures.remarks();
     // The table is long, and would separate a failure from the advice on what to do with it.
     if summary.failing == 0 {
         text += &figures.client_table();
@@ -122,8 +112,8 @@ fn safety_checks(coverage: &Coverage) -> String {
     format!("\n{decided} of the {all} safety checks that Trial models decided in some trial{others}\n")
 }
 
-/// Formats the summary of a search. `noun` is the word in front of the number that identifies a trial.
-fn summary_naming_by(noun: &str, summary: &Summary, millis: u64) -> String {
+/// Formats the counts of trials and failures. `noun` is the word in front of the number that identifies a trial.
+fn trials_and_failures(noun: &str, summary: &Summary, millis: u64) -> String {
     let per_second = |count: u64| match count * 1000 / millis.max(1) {
         0 if count > 0 => "< 1".to_owned(),
         rate => number(rate),
@@ -270,9 +260,9 @@ fn paragraph(title: &str, parts: &[String]) -> String {
     format!("\n{}\n", lines.join("\n"))
 }
 
-/// Formats the coverage report: what occurred in the trials and what never did. The report helps to tune the weights of
-/// the `enabled` kinds of fault.
-pub fn coverage(enabled: &[FaultKind], coverage: &Coverage) -> String {
+/// Formats what occurred in the trials and what never did. That helps to tune the weights of the `enabled` kinds of
+/// fault.
+fn occurrences(enabled: &[FaultKind], coverage: &Coverage) -> String {
     let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect_btree_set();
     let all_rules = Rules::list().len();
     let silent = coverage.silent();
@@ -316,9 +306,9 @@ pub fn coverage(enabled: &[FaultKind], coverage: &Coverage) -> String {
     text
 }
 
-/// Formats the coverage report with the safety checks that decided in no trial, and with the exceptions to properties.
-pub fn coverage_with_checks(enabled: &[FaultKind], covered: &Coverage) -> String {
-    let mut text = coverage(enabled, covered);
+/// Formats the coverage report: what occurred, the safety checks that never decided, and the exceptions to properties.
+pub fn coverage(enabled: &[FaultKind], covered: &Coverage) -> String {
+    let mut text = occurrences(enabled, covered);
     let undecided = names_of(&covered.undecided());
     if !undecided.is_empty() {
         text += &paragraph("safety checks that never decided", &undecided);
@@ -352,7 +342,7 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
         .iter()
         .map(|(fails_by, kind)| json!({ "fails_by": fails_by, "trials": kind.trials, "first_seed": kind.first }))
         .collect();
-    json!({
+    let mut all = json!({
         "version": env!("CARGO_PKG_VERSION"),
         "era": question.era.to_string(),
         "profile": question.profile.name(),
@@ -400,5 +390,7 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
         "exceptions": summary.coverage.all_exceptions().iter().map(|(exception, trials)| {
             json!({ "exception": exception, "trials": trials })
         }).collect::<Vec<_>>(),
-    })
+    });
+    summary.figures.add_json(&mut all);
+    all
 }

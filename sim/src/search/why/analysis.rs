@@ -105,8 +105,8 @@ pub struct Overview {
 
 /// All results of the analysis of a failing run.
 pub struct Why {
-    /// `None` for an analysis that a program has put together from released functions.
-    pub overview: Option<Overview>,
+    /// What else the run has that can be explained.
+    pub overview: Overview,
     /// Whether the slow analyses were made, and the report has all details.
     pub is_full: bool,
     /// The failing test case.
@@ -144,9 +144,9 @@ pub struct Why {
 
 impl Why {
     /// Creates an analysis that has no results yet.
-    pub fn empty(case: Case, failure: Failure) -> Why {
+    fn empty(overview: Overview, case: Case, failure: Failure) -> Why {
         Why {
-            overview: None,
+            overview,
             is_full: true,
             life: None,
             wait: None,
@@ -223,7 +223,7 @@ pub fn analyse<C: Executor>(
     let overview = Overview { subject: subject.clone(), ..overview };
     let own_case = subject.case_for(&failure);
     let own_run = if own_case == case { None } else { Some(FailingRun::record(&own_case)?) };
-    let why = Why { overview: Some(overview), ..Why::empty(own_case.clone(), failure) };
+    let why = Why::empty(overview, own_case.clone(), failure);
     let why = of_failure(why, subject, own_run.as_ref().unwrap_or(&run), request, executor, on_section)?;
     Ok(Explanation::OfFailure(Box::new(why)))
 }

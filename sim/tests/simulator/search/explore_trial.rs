@@ -38,7 +38,7 @@ fn a_search_shortens_trials_that_pass_and_no_others() {
     let question = Question::read("2.8.0", &[], "everything", &[]).unwrap();
     let (mut failing, mut whole_events, mut searched_events) = (0, 0, 0);
     for seed in 1..=32 {
-        let (whole, (searched, _)) = (question.trial(seed), question.searched_trial(seed));
+        let (whole, searched) = (question.trial(seed), question.searched_trial(seed));
         assert_eq!(searched.fails_by, whole.fails_by, "seed {seed}");
         if whole.fails() || seed.is_multiple_of(WHOLE_TRIALS) {
             assert_eq!(searched.hash, whole.hash, "seed {seed}");

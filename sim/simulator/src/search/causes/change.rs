@@ -36,9 +36,6 @@ impl Change {
     }
 
     /// Returns a sentence that describes which behaviour of Kafka changes in the later release.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn question(&self) -> &'static str {
         info(self.rule).about.trim()
     }

@@ -104,9 +104,6 @@ impl FixingChanges {
 
     /// Returns the test case with this fix applied. Returns `None` if the fix prevents a known Kafka bug that cannot
     /// occur in this test case.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn applied_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
@@ -119,9 +116,6 @@ impl FixingChanges {
     }
 
     /// Returns the release that the fix upgrades to, if none of its rules explains why that helps.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn unidentified_release(&self) -> Option<Release> {
         self.release.filter(|_| self.rules.is_empty())
     }
@@ -172,9 +166,6 @@ pub enum Reason {
 
 impl Reason {
     /// Returns the changes that prevent the test case's failure, or `None` if no such changes were found.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn fix(&self) -> Option<&FixingChanges> {
         match self {
             Reason::MendedBy(fix) => Some(fix),

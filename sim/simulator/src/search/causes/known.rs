@@ -37,9 +37,6 @@ pub struct Known {
     /// The component of Kafka that has the bug.
     pub(super) subject: Subject,
     /// The properties that the flaw usually violates. A failure of one of them is tested for this flaw first.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub violates: &'static [&'static str],
     /// The evidence that a failing run must contain before this Kafka bug is reported as the cause.
     pub(super) evidence: Evidence,
@@ -107,9 +104,6 @@ impl Known {
     /// - `Some(Some(shown))` if the evidence was found;
     /// - `None` if no evidence was found, so the bug must not be reported as the cause;
     /// - `Some(None)` if no evidence is needed, because the simulator has a switch that turns the bug off.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn evidence_in(&self, run: &Run<'_>) -> Option<Option<Shown>> {
         let shown = self.evidence.find(self.name, self.violates, run);
         // An edit of the scenario can hide any failure, so it always needs evidence.
@@ -123,9 +117,6 @@ impl Known {
     /// The switch of a flaw can hide an unrelated violation with every seed, for example by delaying a record. A flaw
     /// without evidence must therefore concern the same part of Kafka as the failure, or one of its usual properties
     /// must be among those that the run has `violated`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn can_cause(&self, failure: &str, violated: &[&str]) -> bool {
         let is_safety =
             |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind != PropertyKind::Liveness);
@@ -145,18 +136,12 @@ impl Known {
     }
 
     /// Returns the link to the section of Trial's manual that describes this known Kafka bug.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn link(&self) -> String {
         format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
     }
 
     /// Returns sentences that describe the known Kafka bug, say which clusters do not have it, and link to its
     /// evidence.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn sentences(&self) -> Vec<String> {
         let affected_releases = match self.end {
             End::Never => "The newest release that Trial simulates has this flaw.".to_owned(),

@@ -16,7 +16,6 @@
 //! Further violations of the same property are only counted, not listed. All other events are left out. If the slice is
 //! still too long, its least informative lines are dropped.
 
-use super::case::Case;
 use super::deciding_event::deciding_event;
 use super::failing_run::{FailingRun, is_removal, is_routine};
 use super::failure::Failure;
@@ -29,7 +28,6 @@ use crate::observers::checkers::accounts::audit::{AuditedRecord, RecordFate};
 use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
-use crate::scenarios::problem::Problem;
 use crate::scenarios::run::RunResult;
 use crate::scenarios::step::{Kind, Step};
 use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
@@ -103,17 +101,9 @@ pub struct Slice {
     pub report: Vec<String>,
 }
 
-/// Finds the events that led to the failure of a test case. `needed` holds the indexes of the steps without which the
-/// test case does not fail.
-///
-/// # Errors
-/// If the case is invalid.
-pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result<Slice, Problem> {
-    Ok(FailingRun::record(case)?.slice(failure, needed))
-}
-
 impl FailingRun<'_> {
-    /// Finds the events that led to a failure of this run, as [`fn@slice`] does.
+    /// Finds the events that led to a failure of this run. `needed` holds the indexes of the steps without which the
+    /// test case does not fail.
     pub fn slice(&self, failure: &Failure, needed: &BTreeSet<usize>) -> Slice {
         let result = self.result();
         let report = match failure.first_violation(result) {

@@ -75,8 +75,7 @@ impl Draws {
         self.words(DOMAIN | (purpose as u64) << 32 | u64::from(ordinal))
     }
 
-    /// Returns the stream with this name. Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
+    /// Returns the stream with this name.
     pub fn stream(&self, name: &str) -> Random {
         Random::starting_from(self.words(xxh3_64(name.as_bytes())))
     }

@@ -1,5 +1,5 @@
-//! The figures that a search reports beside its summary. A blind search has the worst client figures, each with the
-//! seed of its trial. A guided search has its progress and its unanalysed failures instead.
+//! The figures in the summary of a search. A blind search has the worst client figures, each with the seed of its
+//! trial. A guided search has its progress and its unanalysed failures instead.
 
 use super::progress::{Progress, trials};
 use crate::observers::trace::layout::{PAGE, table, wrapped};
@@ -108,7 +108,7 @@ impl SearchFigures {
             summary["not_analysed"] = self.not_analysed.iter().map(failure).collect();
         }
         let figure = |(label, value, seed): &(String, _, _)| {
-            // Scripts select a figure by this name, so it stays as it was released.
+            // Scripts select this figure by its name in the JSON, which differs from its label in tables.
             let name = if label == RECORDS_PROCESSED_AGAIN { "records processed twice" } else { label };
             json!({ "figure": name, "value": value, "seed": seed })
         };

@@ -2,6 +2,7 @@
 //! threads.
 
 use super::coverage::Coverage;
+use super::figures::SearchFigures;
 use super::question::Question;
 use super::trial::Outcome;
 use crate::observers::checkers::accounts::transactions::Count;
@@ -86,6 +87,8 @@ pub struct Summary {
     /// Counts of what occurred in the trials: protocol events, uses of rules, injected faults, and changes of partition
     /// leaders and ISRs.
     pub coverage: Coverage,
+    /// The worst client figures of a blind search, or the progress of a guided one.
+    pub figures: SearchFigures,
 }
 
 impl Summary {
@@ -110,6 +113,7 @@ impl Summary {
             quorum,
             transactions,
             coverage: outcome.coverage.clone(),
+            figures: outcome.figures.clone().unwrap_or_default(),
             ..Summary::default()
         };
         let kind = Kind { trials: 1, first: seed };
@@ -155,6 +159,7 @@ impl Summary {
         self.unattributed += other.unattributed;
         self.alone += other.alone;
         self.coverage.add(&other.coverage);
+        self.figures.add(&other.figures);
         both(&mut self.records, &other.records);
         both(&mut self.quorum, &other.quorum);
         merge(&mut self.declared, &other.declared, both);

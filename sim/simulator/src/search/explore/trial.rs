@@ -68,6 +68,8 @@ pub struct Outcome {
     /// The coverage of the trial: which protocol events, rules, kinds of fault, and changes of leader or ISR occurred
     /// in it.
     pub coverage: Coverage,
+    /// The client figures. Only [`Question::searched_trial`] measures them.
+    pub figures: Option<SearchFigures>,
     /// The details of the failure, if the trial failed.
     pub failure: Option<Box<Failure>>,
 }
@@ -233,13 +235,13 @@ impl Question {
         self.run_trial(seed, false, other).0
     }
 
-    /// Generates and runs the trial for a seed as a search does, and also returns its client figures. Most trials that
-    /// pass end as soon as their cluster has recovered.
-    pub fn searched_trial(&self, seed: u64) -> (Outcome, SearchFigures) {
+    /// Generates and runs the trial for a seed as a search does, and measures its client figures. Most trials that pass
+    /// end as soon as their cluster has recovered.
+    pub fn searched_trial(&self, seed: u64) -> Outcome {
         // A user's applications may have work left in a cluster that is idle.
         let may_end_early = self.base.is_generated() && !seed.is_multiple_of(WHOLE_TRIALS);
         let (outcome, result) = self.run_trial(seed, may_end_early, None);
-        (outcome, SearchFigures::of(&result))
+        Outcome { figures: Some(SearchFigures::of(&result)), ..outcome }
     }
 
     fn run_trial(&self, seed: u64, may_end_early: bool, other: Option<Onlooker<'_>>) -> (Outcome, RunResult) {
@@ -306,6 +308,7 @@ impl Question {
             quorum: checks.quorum_figures(),
             transactions: checks.ledger.transactions.count(),
             coverage: Coverage::of(&result.world, moves, faults),
+            figures: None,
             failure: None,
         }
     }

@@ -60,14 +60,15 @@ pub(super) fn path_of(folder: &Path, Part { number, of }: Part) -> PathBuf {
 }
 
 impl Finished {
-    /// Writes the result and the figures of its trials to a file in `folder`.
+    /// Writes the result to a file in `folder`.
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn write(&self, worst: &SearchFigures, folder: &Path) -> Result<(), Problem> {
+    pub fn write(&self, folder: &Path) -> Result<(), Problem> {
         let Finished { search, number, millis, summary } = self;
         let content = json!({
-            "search": search, "number": number, "millis": millis, "summary": summary.store(), "worst": worst,
+            "search": search, "number": number, "millis": millis, "summary": summary.store(),
+            "worst": summary.figures,
         });
         let file =
             json!({ "format": FORMAT, "trial": BUILD, "checksum": checksum(&content), "content": content });
@@ -77,12 +78,11 @@ impl Finished {
         )
     }
 
-    /// Reads a result file. Also returns the figures that the summary of the search is printed with, such as the
-    /// longest wait of a producer.
+    /// Reads a result file.
     ///
     /// # Errors
     /// If the file cannot be read, is corrupt, or was written by a different build of Trial.
-    pub fn read(path: &Path) -> Result<(Finished, SearchFigures), Problem> {
+    pub fn read(path: &Path) -> Result<Finished, Problem> {
         let result_file = path.display();
         let damaged = || {
             Problem::new(format!("{result_file} is damaged"))
@@ -107,17 +107,17 @@ impl Finished {
             ));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
-        let worst = SearchFigures::deserialize(&file["content"]["worst"]).ok();
-        content.and_then(Finished::load).zip(worst).ok_or_else(damaged)
+        content.and_then(Finished::load).ok_or_else(damaged)
     }
 
     fn load(content: &Value) -> Option<Finished> {
         let search =
             SplitSearch::deserialize(&content["search"]).ok().filter(|search| search.parts <= MOST_PARTS)?;
+        let figures = SearchFigures::deserialize(&content["worst"]).ok()?;
         Some(Finished {
             number: content["number"].as_u64().filter(|number| (1..=search.parts).contains(number))?,
             millis: content["millis"].as_u64()?,
-            summary: Summary::load(&content["summary"])?,
+            summary: Summary { figures, ..Summary::load(&content["summary"])? },
             search,
         })
     }
@@ -153,16 +153,16 @@ macro_rules! plain {
 }
 
 /// Implements the JSON conversion trait `Stored` for a struct, by converting each listed field. Omitting a field from
-/// the list is a compile error.
+/// the list is a compile error. A field after a semicolon has another place in the file.
 macro_rules! fields {
-    ($($type:ident { $($field:ident),* })*) => {$(
+    ($($type:ident { $($field:ident),* $(; $apart:ident)? })*) => {$(
         impl Stored for $type {
             fn store(&self) -> Value {
                 Value::from_iter([$((stringify!($field), self.$field.store())),*])
             }
 
             fn load(value: &Value) -> Option<Self> {
-                Some($type { $($field: Stored::load(value.get(stringify!($field))?)?),* })
+                Some($type { $($field: Stored::load(value.get(stringify!($field))?)?,)* $($apart: Default::default())? })
             }
         }
     )*};
@@ -173,7 +173,7 @@ plain!(u64, usize, Option<String>, Move);
 fields! {
     Summary {
         trials, failing, events, hash, properties, kinds, shortest, declared, records, silent, excused, quorum, transactions,
-        causes, attributed, unattributed, alone, coverage
+        causes, attributed, unattributed, alone, coverage; figures
     }
     Kind { trials, first }
     Shortest { trials, steps, seed, file }

@@ -5,7 +5,6 @@ use super::file::{Finished, NAMED, path_of};
 use super::search::SplitSearch;
 use kafka::collections::{Collect, SharedSort};
 use simulator::scenarios::problem::Problem;
-use simulator::search::explore::figures::SearchFigures;
 use simulator::search::explore::part::Part;
 use simulator::search::explore::search::Summary;
 use std::collections::BTreeSet;
@@ -28,11 +27,11 @@ pub struct Sum {
 
 impl Sum {
     /// Combines the result files that the processes of `trial explore --part` wrote into one folder. A copy of a file
-    /// is not counted again. Also returns the combined figures of the parts.
+    /// is not counted again.
     ///
     /// # Errors
     /// If the folder has no result file, a file cannot be read, or the files belong to different `trial explore` runs.
-    pub fn of(folder: &Path) -> Result<(Sum, SearchFigures), Problem> {
+    pub fn of(folder: &Path) -> Result<Sum, Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
             Problem::new(format!(
@@ -41,20 +40,18 @@ impl Sum {
             ))
             .help("`trial explore --part K/N --found DIRECTORY` writes the result of one part of a search")
         })?;
-        let search = Finished::read(first)?.0.search;
+        let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect_btree_set();
         let mut sum = Sum { search, summary: Summary::default(), millis: 0, longest_millis: 0, missing };
-        let mut worst = SearchFigures::default();
         for path in &files {
-            let (part, figures) = part_of(&sum.search, &first.display().to_string(), path)?;
+            let part = part_of(&sum.search, &first.display().to_string(), path)?;
             if sum.missing.remove(&part.number) {
                 sum.summary.add(&part.summary);
-                worst.add(&figures);
                 sum.millis += part.millis;
                 sum.longest_millis = sum.longest_millis.max(part.millis);
             }
         }
-        Ok((sum, worst))
+        Ok(sum)
     }
 }
 
@@ -86,13 +83,9 @@ pub fn finished_before(folder: &Path, search: &SplitSearch, part: Part) -> Resul
 
 /// Reads the result file at `path`, and checks that it was written by a `trial explore` run with the parameters
 /// `search`. `search_name` describes the expected run in the error message.
-fn part_of(
-    search: &SplitSearch,
-    search_name: &str,
-    path: &Path,
-) -> Result<(Finished, SearchFigures), Problem> {
+fn part_of(search: &SplitSearch, search_name: &str, path: &Path) -> Result<Finished, Problem> {
     let part = Finished::read(path)?;
-    let Some((own_option, other_option)) = search.difference(&part.0.search) else { return Ok(part) };
+    let Some((own_option, other_option)) = search.difference(&part.search) else { return Ok(part) };
     let file = path.display();
     Err(Problem::new(format!(
         "{file} is the result of a different `trial explore` search: it has {other_option}, but \

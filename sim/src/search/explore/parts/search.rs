@@ -38,9 +38,6 @@ pub struct SplitSearch {
 impl SplitSearch {
     /// Creates the parameters of a `trial explore` run that starts at `seed`. `trials` limits the total number of
     /// trials, and `during` limits the running time of each part.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(
         question: &Question,
         seed: u64,
@@ -68,9 +65,6 @@ impl SplitSearch {
     }
 
     /// Returns the same parameters for a guided search, if `is_guided` is true.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[cfg(feature = "cli")]
     pub fn guided(self, is_guided: bool) -> SplitSearch {
         SplitSearch { is_guided, ..self }
@@ -81,9 +75,6 @@ impl SplitSearch {
     ///
     /// # Errors
     /// If the options name a Kafka release, rule, profile or property that this build does not know.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn to_question(&self) -> Result<Question, Problem> {
         let cluster = self.own().map_err(|error| {
             Problem::new(format!(

@@ -3,7 +3,6 @@
 use crate::search::why::analysis::Why;
 use crate::search::why::chances::{Chance, jump};
 use simulator::observers::trace::layout::{PAGE, page, wrapped};
-use simulator::scenarios::syntax::step_words::in_words;
 
 /// The maximum number of columns in the probability plot.
 const COLUMNS: usize = 72;
@@ -51,11 +50,9 @@ pub(super) fn plot(why: &Why) -> Vec<String> {
     lines.push(format!("         {first}{}{last}", " ".repeat(gap)));
     lines.push(match jump(chances) {
         Some((place, from, to)) => {
-            let name = |step: usize| match &why.overview {
-                _ if step >= why.case.plan.steps.len() => None,
-                Some(overview) => Some(overview.subject.name(overview.subject.index_in_file(step))),
-                None => Some(format!("step {} {}", step + 1, in_words(&why.case.plan.steps[step]))),
-            };
+            let subject = &why.overview.subject;
+            let name =
+                |step| (step < why.case.plan.steps.len()).then(|| subject.name(subject.index_in_file(step)));
             let when = interval(&chances[place - 1], &chances[place], &name);
             format!(
                 "  The failure became much more likely {when}. Its probability rose from {from} % to {to} %."

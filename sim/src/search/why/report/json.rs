@@ -37,16 +37,14 @@ pub fn data(why: &Why) -> Value {
         "remaining_with_all_changes": why.with_all_changes.as_deref().map(names),
         "cut_short": Value::from_iter(why.cut_short.iter().map(section)),
     });
-    if let Some(overview) = &why.overview {
-        let subject = &overview.subject;
-        add_overview(&mut data, overview, why.wait.as_ref());
-        data["what_if"] = why.what_if.iter().map(|it| what_if::data(it, subject)).collect();
-        let life = why.life.as_ref();
-        let events = |life: &RecordLife| Value::from_iter(life.events.iter().map(event_data));
-        data["life"] = json!(life.map(|life| json!({ "record": life.name, "events": events(life) })));
-        for (index, spared) in why.steps.iter().enumerate() {
-            data["steps"][index]["line"] = json!(subject.line(subject.index_in_file(spared.index)));
-        }
+    let subject = &why.overview.subject;
+    add_overview(&mut data, &why.overview, why.wait.as_ref());
+    data["what_if"] = why.what_if.iter().map(|it| what_if::data(it, subject)).collect();
+    let life = why.life.as_ref();
+    let events = |life: &RecordLife| Value::from_iter(life.events.iter().map(event_data));
+    data["life"] = json!(life.map(|life| json!({ "record": life.name, "events": events(life) })));
+    for (index, spared) in why.steps.iter().enumerate() {
+        data["steps"][index]["line"] = json!(subject.line(subject.index_in_file(spared.index)));
     }
     data
 }

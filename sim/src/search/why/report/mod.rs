@@ -17,7 +17,6 @@ pub use waits::wait_json;
 
 use super::analysis::{Overview, Section, Why};
 use super::waits::ExplainedWait;
-use crate::search::subject::Subject;
 use simulator::observers::trace::layout::{PAGE, enumerated, page, wrapped};
 use simulator::observers::waits::Wait;
 use simulator::search::causes::explain::sentences;
@@ -34,11 +33,6 @@ const MOST_DETAILS: usize = 3;
 
 fn joined(lines: &[String]) -> String {
     lines.iter().map(|line| format!("{line}\n")).collect()
-}
-
-/// Formats the whole report as text.
-pub fn text(why: &Why) -> String {
-    Section::ALL.iter().map(|section| section_text(why, *section)).collect()
 }
 
 /// Formats the report on a wait as text.
@@ -76,8 +70,8 @@ pub fn section_text(why: &Why, section: Section) -> String {
                 lines.extend(cause(why, finding));
             }
             let mut changes = Vec::new();
-            if let Some((wait, overview)) = why.wait.as_ref().zip(why.overview.as_ref()) {
-                changes.extend(waits::with_changes(wait, overview));
+            if let Some(wait) = &why.wait {
+                changes.extend(waits::with_changes(wait, &why.overview));
             }
             changes.extend(indented(&what_if::with_changes(why)));
             if !changes.is_empty() || why.is_full {
@@ -92,12 +86,10 @@ pub fn section_text(why: &Why, section: Section) -> String {
                 lines.push(String::new());
                 lines.extend(chart::plot(why));
             }
-            if let Some(overview) = &why.overview {
-                let findings = why.findings.iter();
-                let explained =
-                    Vec::from_iter(findings.flat_map(|it| it.consequences.iter().chain([&it.failure])));
-                lines.extend(others(overview, &explained, why.wait.as_ref().map(|it| &it.wait)));
-            }
+            let findings = why.findings.iter();
+            let explained =
+                Vec::from_iter(findings.flat_map(|it| it.consequences.iter().chain([&it.failure])));
+            lines.extend(others(&why.overview, &explained, why.wait.as_ref().map(|it| &it.wait)));
             lines.extend(cut_short(why));
         }
     }
@@ -106,22 +98,21 @@ pub fn section_text(why: &Why, section: Section) -> String {
 
 /// Names the failure, and quotes what the run's summary says about it.
 fn heading(why: &Why) -> Vec<String> {
-    let subject = why.overview.as_ref().map(|overview| &overview.subject);
-    let failure = subject.map_or_else(|| why.failure.to_string(), |subject| subject.describe(&why.failure));
+    let Overview { subject, damage, .. } = &why.overview;
+    let failure = subject.describe(&why.failure);
     let mut lines = wrapped(
         &format!("Failure in Kafka {} with seed {}: {failure}", why.case.release, why.case.seed),
         PAGE,
     );
-    let details = match (&why.failure, &why.overview) {
-        (Failure::Damage(_), Some(overview)) => overview.damage.clone(),
-        (failure, Some(overview)) => {
-            let actual = overview.subject.unmet_step(failure).into_iter().flat_map(|unmet| &unmet.actual);
+    let details = match &why.failure {
+        Failure::Damage(_) => damage.clone(),
+        failure => {
+            let actual = subject.unmet_step(failure).into_iter().flat_map(|unmet| &unmet.actual);
             actual.map(|line| format!("actual: {line}")).collect()
         }
-        (_, None) => Vec::new(),
     };
     lines.extend(indented(&details[..details.len().min(MOST_DETAILS)]));
-    if let Some(impossible) = subject.and_then(Subject::impossible_step) {
+    if let Some(impossible) = subject.impossible_step() {
         lines.extend(wrapped(
             &format!("This analysis skips a step at which `trial run` stops: {impossible}."),
             PAGE,

@@ -11,7 +11,6 @@ use simulator::observers::trace::duration::brief;
 use simulator::observers::trace::layout::enumerated;
 use simulator::observers::unmet_steps::StepProblem;
 use simulator::observers::waits::WaitKind;
-use simulator::scenarios::syntax::step_words::in_words;
 use simulator::search::causes::failure::Failure;
 
 /// A change costs availability if a write waits at least this much longer with it.
@@ -70,7 +69,7 @@ fn absence(failure: &Failure) -> String {
 
 /// Describes the runs with each change that prevents a failure. Changes with the same result share a sentence.
 pub(super) fn with_changes(why: &Why) -> Vec<String> {
-    let Some(overview) = &why.overview else { return needed_steps(why).into_iter().collect() };
+    let overview = &why.overview;
     let mut groups: Vec<((String, String), Vec<&str>)> = Vec::new();
     let mut stopping: Vec<usize> = Vec::new();
     for WhatIf { change, prevented, ending } in &why.what_if {
@@ -131,21 +130,11 @@ fn many_needed_steps(why: &Why) -> Option<String> {
     })
 }
 
-/// Lists the steps that the failure needs, for an analysis without runs of a file.
-fn needed_steps(why: &Why) -> Option<String> {
-    let needed =
-        Vec::from_iter(why.steps.iter().filter(|it| it.breaks == Some(false)).map(|it| in_words(&it.step)));
-    let listed = || format!("{} without the step {}", absence(&why.failure), needed.join(", or without "));
-    many_needed_steps(why).or_else(|| (!needed.is_empty()).then(listed))
-}
-
 /// Describes what the slow analyses add: other changes of later releases, and the steps that do not matter.
 pub(super) fn with_variations(why: &Why) -> Vec<String> {
     let mut sentences = Vec::from_iter(with_other_rules(why));
-    let name = |spared: &Spared| match &why.overview {
-        Some(overview) => overview.subject.name(overview.subject.index_in_file(spared.index)),
-        None => in_words(&spared.step),
-    };
+    let subject = &why.overview.subject;
+    let name = |spared: &Spared| subject.name(subject.index_in_file(spared.index));
     let needless = Vec::from_iter(why.steps.iter().filter(|it| it.breaks == Some(true)).map(name));
     if needless.len() > LONGEST_LIST {
         sentences.push(format!(

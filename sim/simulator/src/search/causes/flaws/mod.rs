@@ -206,25 +206,16 @@ impl Known {
     }
 
     /// Returns the area of Kafka under which the manual lists the flaw, as the name of its folder.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn area(&self) -> &'static str {
         DETAILS[self.index()].0
     }
 
     /// Returns what is known about the flaw beyond its summary.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn details(&self) -> &'static Details {
         &DETAILS[self.index()].1
     }
 
     /// Says whether the recorded runs of real Kafka have confirmed the flaw.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_real_brokers(&self) -> String {
         let mut confirmed = include_str!("confirmed.tsv").lines().filter_map(|line| line.split_once('\t'));
         let status = match confirmed.find(|(name, _)| *name == self.name) {
@@ -238,9 +229,6 @@ impl Known {
     }
 
     /// Returns sentences that say where the flaw is in Kafka's source, how to prevent it, and how to see it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn detailed_sentences(&self) -> Vec<String> {
         let details = self.details();
         vec![
