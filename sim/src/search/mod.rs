@@ -12,7 +12,9 @@ pub mod jobs;
 #[cfg(not(target_family = "wasm"))]
 pub mod processors;
 pub mod shrink;
+#[cfg(feature = "cli")]
 pub mod subject;
 #[cfg(feature = "cli")]
 pub mod variants;
+#[cfg(feature = "cli")]
 pub mod why;

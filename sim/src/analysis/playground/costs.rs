@@ -4,8 +4,7 @@
 
 use super::record_costs::{self, RecordCost};
 use super::session::Prepared;
-use crate::search::why::report::wait_json;
-use crate::search::why::waits::in_words;
+use crate::scenarios::output::waits::{in_words, wait_json};
 use serde_json::{Value, json};
 use simulator::observers::waits::{DividedWait, Wait, Waiter};
 use simulator::scenarios::problem::Problem;

@@ -21,10 +21,8 @@ mod cluster;
 pub mod compare;
 pub mod facts;
 pub mod file;
-#[cfg(feature = "cli")]
 pub(crate) mod group_cases;
 mod groups;
-#[cfg(feature = "cli")]
 pub(crate) mod log_cases;
 mod metadata_log;
 mod missing;

@@ -6,12 +6,17 @@
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
 //! 4. [`beside`] selects a second run for comparison. [`bars`] renders the runs of a sweep, and [`tour`] the lessons.
 
+#[cfg(feature = "cli")]
 pub mod bars;
 pub mod beside;
 mod details;
+#[cfg(feature = "cli")]
 pub mod mermaid;
 pub mod model;
+#[cfg(feature = "cli")]
+mod of_recording;
 pub mod page;
+#[cfg(feature = "cli")]
 pub mod perfetto;
 mod story;
 pub mod tour;

@@ -1,12 +1,9 @@
 //! What all renderings of a run are made from.
 
 use super::story::{self, StoryLine};
-use crate::analysis::recording::compare::Played;
-use crate::analysis::recording::file::Recording;
 use crate::scenarios::output::report::{in_full, is_broken, judged, of_clients};
 use kafka::rules::Rules;
 use simulator::base::facts::EventId;
-use simulator::observers::checkers::Violation;
 use simulator::observers::timeline::Timeline;
 use simulator::observers::trace::audit_lines;
 use simulator::observers::trace::recorder::Recorder;
@@ -149,27 +146,6 @@ impl<'a> ViewModel<'a> {
         let moments = kept(&result.world);
         ViewModel { head, world: &result.world, moments, story: Vec::new(), end: None, causes: Vec::new() }
     }
-
-    /// Builds the view model of a simulated run that repeats the operations recorded on a real cluster.
-    ///
-    /// # Panics
-    /// If the simulated run did not keep its timeline with `World::keep_moments`.
-    pub fn of_recording(recording: &Recording, played: &'a Played) -> ViewModel<'a> {
-        let moments = kept(&played.world);
-        let violations: &[Violation] = &[];
-        let (story, _) = story::lines(&played.world.recorder, &played.world.nodes, moments, violations);
-        let head = Head {
-            file: recording.source.name.clone(),
-            title: format!("{recording_name}, replayed in Trial", recording_name = recording.source.name),
-            about: vec![
-                "A simulated cluster repeats the operations that were recorded on a real cluster.".to_owned(),
-            ],
-            era: recording.era.to_string(),
-            rules: decided(&played.world.recorder, &[]),
-            ..Head::default()
-        };
-        ViewModel { head, world: &played.world, moments, story, end: None, causes: Vec::new() }
-    }
 }
 
 /// Runs a scenario for its page. A first run without the story finds the wait whose parts the page shows: that of the
@@ -185,13 +161,13 @@ pub(crate) fn run_for_page(ready: &ValidScenario, seed: u64) -> Result<RunResult
     run_kept_following(ready, era, seed, None, wait.as_ref())
 }
 
-fn kept(world: &World) -> &Timeline {
+pub(super) fn kept(world: &World) -> &Timeline {
     world.moments.as_deref().expect("the run recorded its timeline")
 }
 
 /// Returns the name and value of each rule that the run depended on. Skips the rules that are already listed in
 /// `named`.
-fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
+pub(super) fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()
 }

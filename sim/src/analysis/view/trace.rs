@@ -5,8 +5,7 @@
 use super::details::{changes, merged};
 use super::model::{Causes, Head, ViewModel};
 use super::story::StoryLine;
-use crate::search::why::report::wait_json;
-use crate::search::why::waits;
+use crate::scenarios::output::waits::{self, wait_json};
 use kafka::ids::NodeId;
 use serde_json::{Map, Value, json};
 use simulator::base::facts::EventId;

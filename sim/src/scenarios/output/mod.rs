@@ -2,23 +2,31 @@
 //! and generated documentation pages.
 
 mod chapters;
+#[cfg(feature = "cli")]
 pub mod contrast;
 pub mod course;
 pub mod deciding_rule;
-#[cfg(test)]
+#[cfg(all(test, feature = "cli"))]
 mod experience_tests;
 pub mod find;
 pub mod matrix;
 pub mod matrix_data;
+#[cfg(feature = "cli")]
 pub mod outline;
 mod questions;
+#[cfg(feature = "cli")]
 pub mod range;
+#[cfg(feature = "cli")]
 pub mod reference;
 pub mod report;
 mod setup;
 pub mod simplifications;
-#[cfg(test)]
+#[cfg(all(test, feature = "cli"))]
 mod summary_tests;
+#[cfg(feature = "cli")]
 pub mod sweep;
+#[cfg(feature = "cli")]
 pub mod tally;
+pub mod waits;
+#[cfg(feature = "cli")]
 pub mod what_if;

@@ -12,8 +12,9 @@ use std::fmt;
 use std::sync::LazyLock;
 
 /// A category of bugs in the catalogue.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
-#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
+#[derive(
+    Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize, clap::ValueEnum,
+)]
 #[serde(rename_all = "lowercase")]
 pub enum BugCategory {
     /// Bugs in replication: brokers, controllers, disks, and the consumers that read from them.

@@ -19,7 +19,6 @@ pub mod fingerprint;
 pub mod flaws;
 pub mod planted;
 pub mod results_file;
-#[cfg(feature = "cli")]
 mod summary;
 pub mod table;
 pub mod work;

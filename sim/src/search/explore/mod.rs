@@ -8,5 +8,6 @@ pub mod cluster_file;
 pub mod corpus_store;
 pub mod found;
 pub mod line_reading;
+#[cfg(feature = "cli")]
 pub mod parts;
 pub mod report;

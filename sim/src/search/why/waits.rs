@@ -2,8 +2,8 @@
 
 use super::wait_remedies::{self, Proposal};
 use super::what_if::{Replays, WhatIf};
+use crate::scenarios::output::waits::in_words;
 use kafka::time::{Micros, Time};
-use simulator::base::nodes::Nodes;
 use simulator::observers::waits::{Intervention, Wait, WaitPart};
 use simulator::scenarios::step::Step;
 use simulator::search::causes::case::Case;
@@ -53,18 +53,6 @@ pub struct Attempt {
     pub helps: bool,
     /// Otherwise, a part of that wait whose cause the unchanged wait has hidden.
     pub hidden_part: Option<WaitPart>,
-}
-
-/// Formats a part of a wait of the length `whole`. All parts of a wait get the same unit.
-pub fn length(part: Micros, whole: Micros) -> String {
-    let (in_units, unit) = if whole.millis() < 1_000 { (part.0, "ms") } else { (part.millis(), "s") };
-    let tenths = (in_units + 50) / 100;
-    format!("{}.{} {unit}", tenths / 10, tenths % 10)
-}
-
-/// Returns a clause that describes a wait of a run.
-pub fn in_words(wait: &Wait, nodes: &Nodes) -> String {
-    wait.in_words(&length(wait.lasted, wait.lasted), nodes)
 }
 
 fn is_large(part: &WaitPart, wait: &Wait) -> bool {

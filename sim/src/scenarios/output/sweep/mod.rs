@@ -22,9 +22,7 @@ mod sheet;
 mod spread;
 
 pub use sheet::Sheet;
-pub use spread::{Sample, Spread, example, text as text_of_seeds};
-#[cfg(feature = "cli")]
-pub use spread::{each_run, sheet_of_seeds};
+pub use spread::{Sample, Spread, each_run, example, sheet_of_seeds, text as text_of_seeds};
 
 use super::sweep::measured::{Measured, left, names};
 use crate::scenarios::output::report::judged;

@@ -65,7 +65,6 @@ impl SplitSearch {
     }
 
     /// Returns the same parameters for a guided search, if `is_guided` is true.
-    #[cfg(feature = "cli")]
     pub fn guided(self, is_guided: bool) -> SplitSearch {
         SplitSearch { is_guided, ..self }
     }

@@ -7,16 +7,12 @@ mod json;
 mod waits;
 mod what_if;
 
-#[cfg(feature = "cli")]
-pub use events::event_data;
-pub use events::event_lines;
-pub use json::data;
-#[cfg(feature = "cli")]
-pub use json::wait_data;
-pub use waits::wait_json;
+pub use events::{event_data, event_lines};
+pub use json::{data, wait_data};
 
 use super::analysis::{Overview, Section, Why};
 use super::waits::ExplainedWait;
+use crate::scenarios::output::waits::length;
 use simulator::observers::trace::layout::{PAGE, enumerated, page, wrapped};
 use simulator::observers::waits::Wait;
 use simulator::search::causes::explain::sentences;
@@ -126,7 +122,7 @@ fn others(overview: &Overview, explained: &[&Failure], wait: Option<&Wait>) -> V
     let failures = overview.failures.iter().filter(|failure| !explained.contains(failure));
     let mut names = Vec::from_iter(failures.map(|failure| failure.name().to_owned()));
     for other in overview.waits.iter().filter(|other| wait.is_none_or(|wait| wait.kind() != other.kind())) {
-        names.push(format!("{} ({})", other.kind().name(), super::waits::length(other.lasted, other.lasted)));
+        names.push(format!("{} ({})", other.kind().name(), length(other.lasted, other.lasted)));
     }
     if names.is_empty() {
         return Vec::new();

@@ -2,8 +2,9 @@
 
 use super::events::hanging;
 use super::what_if::{self, remaining_in_words};
+use crate::scenarios::output::waits::{length, wait_json};
 use crate::search::why::analysis::Overview;
-use crate::search::why::waits::{Attempt, ExplainedWait, Fault, length};
+use crate::search::why::waits::{Attempt, ExplainedWait, Fault};
 use crate::search::why::what_if::WhatIf;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
@@ -114,30 +115,6 @@ pub(super) fn with_changes(explained: &ExplainedWait, overview: &Overview) -> Ve
         lines.extend(row(lasted, wait, &clauses.join("; ")));
     }
     lines
-}
-
-/// Formats a wait and its parts as JSON.
-pub fn wait_json(wait: &Wait, words: &str, parts: &[WaitPart]) -> Value {
-    json!({
-        "kind": wait.kind().name(),
-        "text": words,
-        "partition": wait.partition.to_string(),
-        "began_us": wait.began.0,
-        "lasted_us": wait.lasted.0,
-        "is_open": wait.is_open,
-        "parts": Value::from_iter(parts.iter().map(part_json)),
-    })
-}
-
-fn part_json(part: &WaitPart) -> Value {
-    json!({
-        "cause": part.kind.name(),
-        "text": part.sentence,
-        "began_us": part.began.0,
-        "lasted_us": part.lasted.0,
-        "periods": part.periods,
-        "setting": part.setting.as_ref().map(|it| json!({ "owner": it.owner, "name": it.name, "value": it.value })),
-    })
 }
 
 pub(super) fn data(explained: &ExplainedWait, overview: &Overview) -> Value {
