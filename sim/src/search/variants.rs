@@ -16,7 +16,7 @@ pub struct Variants<'a, V> {
 impl<'a, I: Sync> Variants<'a, &'a I> {
     /// Has each of `all` as a variant. `threads` is `None` for one thread per processor.
     pub fn new(all: &'a [I], threads: Option<usize>) -> Self {
-        Variants::numbered(all.len(), threads, |index| &all[index])
+        Variants::numbered(all.len(), threads, move |index| &all[index])
     }
 }
 
