@@ -184,14 +184,8 @@ impl Answer<'_> {
     }
 }
 
-/// Returns the built-in scenarios that match a user's question, best match first. If the question has KIP or KAFKA
-/// numbers, only scenarios that mention one of those numbers match.
-pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
-    let story = |answer| if let Answer::Story(story) = answer { Some(story) } else { None };
-    answers(all, question).into_iter().filter_map(story).collect()
-}
-
-/// Returns the stories and commands that answer a user's question, the best first.
+/// Returns the stories and commands that answer a user's question, the best first. If the question has KIP or KAFKA
+/// numbers, only stories that mention one of those numbers match.
 pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
     // The stories name a rule by its original name.
     let question = &question.split_whitespace().map(original_name).collect::<Vec<_>>().join(" ");

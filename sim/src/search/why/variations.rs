@@ -120,14 +120,8 @@ pub(super) fn named(step: &Step) -> Vec<&str> {
     names
 }
 
-/// Returns the indexes of the scenario steps that are needed to reproduce a failure. A step is needed if, without it,
-/// the test case does not fail or cannot be run.
-pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
-    spared.iter().filter(|spared| spared.breaks != Some(true)).map(|spared| spared.index).collect_btree_set()
-}
-
 /// Returns the indexes of all steps except those that the failure is known not to need, even when its redundant faults
-/// are gone. If either of two faults is enough for the failure, neither is [`needed`], but the result has the earlier
+/// are gone. If either of two faults is enough for the failure, neither is needed, but the result has the earlier
 /// one.
 pub fn sufficient(case: &Case, failure: &Failure, reruns: Reruns<'_>, spared: &[Spared]) -> BTreeSet<usize> {
     let mut indexes: BTreeSet<usize> = (0..case.plan.steps.len()).collect_btree_set();

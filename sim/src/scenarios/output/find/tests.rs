@@ -4,6 +4,12 @@ use super::*;
 
 static STORIES: LazyLock<Vec<Story>> = LazyLock::new(Story::all);
 
+/// Returns the stories among the answers to a question.
+fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
+    let story = |answer| if let Answer::Story(story) = answer { Some(story) } else { None };
+    answers(all, question).into_iter().filter_map(story).collect()
+}
+
 #[test]
 fn questions_in_plain_words_find_their_story() {
     for (question, wanted) in [
