@@ -6,7 +6,7 @@ use crate::common::rebalance_event::RebalanceEvent;
 use crate::common::topic_pattern::TopicPattern;
 use crate::common::znode::ReplicaAssignment;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::describe_producers::ProducerState;
@@ -19,11 +19,9 @@ use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
-#[doc(hidden)]
 pub use crate::common::node_command::NodeCommand;
 pub use crate::common::operator_error::OperatorError;
 pub(crate) use crate::common::operator_error::refuse;
-pub use crate::compat::commands::Command;
 
 /// Identifies one `Produce` command, in which the application passes one or more records to a producer. Unique within a
 /// simulated run.
@@ -161,7 +159,7 @@ impl Placement {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ClientError {
     /// A broker returned this error.
-    Kafka(KafkaError),
+    Kafka(ErrorCode),
     /// `TimeoutException`: `delivery.timeout.ms` (before 2.1, `request.timeout.ms`) expired.
     TimedOut,
     /// `NetworkException`/`DisconnectException`: the connection was lost and no retry was left.
@@ -170,7 +168,7 @@ pub enum ClientError {
     NoSuchPartition,
     /// `KafkaException`: the producer is in an error state, because an earlier operation failed with this error. After
     /// a fatal error it rejects all calls. After an abortable error it accepts only `abortTransaction()`.
-    Because(KafkaError),
+    Because(ErrorCode),
     /// `IllegalStateException`: the call is not allowed in the current state of the producer's transaction.
     IllegalState,
     /// `TransactionAbortedException`: the transaction was aborted before the batch was sent.
@@ -181,7 +179,7 @@ impl ClientError {
     /// Returns Kafka's name for the error in a release: a protocol error code or a client exception.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
-            ClientError::Kafka(error) => error.of_client().name(era),
+            ClientError::Kafka(error) => error.name(era),
             ClientError::TimedOut => "TimeoutException",
             ClientError::Disconnected => "disconnected",
             ClientError::NoSuchPartition | ClientError::Because(_) => "KafkaException",
@@ -195,7 +193,7 @@ impl ClientError {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum CommitError {
     /// The group coordinator returned this error.
-    Kafka(KafkaError),
+    Kafka(ErrorCode),
     /// `DisconnectException`: the connection was lost, and the commit may or may not have succeeded.
     Disconnected,
     /// `CommitFailedException`: the consumer is not a member of its group, and other members may own its partitions.
@@ -210,7 +208,7 @@ impl CommitError {
     /// Returns Kafka's name for the error in a release.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
-            CommitError::Kafka(error) => error.of_client().name(era),
+            CommitError::Kafka(error) => error.name(era),
             CommitError::Disconnected => "disconnected",
             CommitError::Failed => "CommitFailedException",
             CommitError::RebalanceInProgress => "RebalanceInProgressException",

@@ -124,17 +124,11 @@ pub trait Disk {
 
     /// Like [`Disk::flush_directory`], for the files of `kafka-storage.sh format`. That tool runs before the process
     /// starts, so this takes none of the process's time.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     fn flush_formatted_directory(&mut self, path: &str) -> Result<(), DiskError> {
         self.flush_directory(path)
     }
 
     /// Returns the size of the volume that has a log directory.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     fn space(&self, directory: &str) -> Space {
         let _ = directory;
         Space { total: u64::MAX, usable: u64::MAX }
@@ -142,9 +136,6 @@ pub trait Disk {
 }
 
 /// The size of a volume in bytes. `u64::MAX` stands for no limit.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Space {
     /// The capacity of the volume.

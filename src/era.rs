@@ -18,7 +18,6 @@ use std::fmt;
 
 /// A release of Apache Kafka. `0.10.2.1` has four numbers, `2.8.1` three; they compare in order of version.
 #[derive(Copy, Clone, PartialEq, Eq, Hash)]
-#[doc(hidden)]
 pub struct Release {
     major: u8,
     minor: u8,
@@ -43,7 +42,6 @@ impl PartialOrd for Release {
 }
 
 /// A half-open range of releases: from the first, up to but not including the second.
-#[doc(hidden)]
 pub type ReleaseRange = (Release, Release);
 
 impl Release {
@@ -184,7 +182,6 @@ impl fmt::Debug for Release {
 }
 
 /// Every Kafka release since 0.10.2, in version order (3.3.0 was published but never announced).
-#[doc(hidden)]
 pub const RELEASES: &[Release] = &[
     Release::new_0(10, 2, 0),
     Release::new_0(10, 2, 1),
@@ -275,17 +272,14 @@ const ZOOKEEPER: &[ReleaseRange] = &[(Release::FIRST, Release::new(4, 0, 0))];
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Era {
     /// The Kafka release.
-    #[doc(hidden)]
     pub release: Release,
     /// The switches (rules) for the behaviours that differ between Kafka releases, as they are set for this broker or
     /// client.
-    #[doc(hidden)]
     pub rules: Rules,
 }
 
 /// The error for a string that is not the name of a supported release.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct UnknownRelease {
     /// The string that could not be parsed.
     pub given: String,
@@ -295,7 +289,6 @@ pub struct UnknownRelease {
 
 /// The reason why a string is not the name of a supported release.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum WhyUnknown {
     /// The version is older than the oldest supported release.
     BeforeTheFirst,
@@ -327,7 +320,6 @@ impl WhyUnknown {
 
 impl Era {
     /// Returns the given Kafka release with all its default behaviours, none of them overridden.
-    #[doc(hidden)]
     pub fn of(release: Release) -> Era {
         Era { release, rules: Rules::of(release) }
     }
@@ -343,13 +335,11 @@ impl Era {
     }
 
     /// Whether this release can run with a quorum of controllers (KRaft).
-    #[doc(hidden)]
     pub fn has_quorum(&self) -> bool {
         self.release >= Release::new(3, 3, 1)
     }
 
     /// Whether this release can run with ZooKeeper.
-    #[doc(hidden)]
     pub fn has_zookeeper(&self) -> bool {
         self.release.has_zookeeper()
     }

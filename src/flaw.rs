@@ -3,8 +3,6 @@
 //! The simulator names a flaw as the cause of a violation only if such a mark concerns the same things as the
 //! violation. As with the safety checks, the marks belong to the thread. No node reads them, so they have no effect on
 //! a run.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::subject::Subject;
 use std::cell::RefCell;

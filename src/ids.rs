@@ -1,19 +1,20 @@
 //! Names, ids and epochs. Each has its own type, so that a leader epoch cannot be passed as a controller epoch.
 
 use crate::collections::SortedMap;
+use base64::Engine;
+use base64::alphabet::URL_SAFE;
+use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use std::cmp::Ordering;
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 use std::sync::{Mutex, MutexGuard};
 
 /// The producer id and epoch that identify the writer of a batch (`ProducerIdAndEpoch`).
-#[doc(hidden)]
 pub type ProducerIdAndEpoch = (i64, i16);
 
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
         $(#[$doc])*
-        #[doc(hidden)]
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
         pub struct $name(pub $inner);
         impl fmt::Debug for $name {
@@ -73,35 +74,21 @@ number!(
     CallId(u64)
 );
 
-/// Kafka writes a `Uuid` in the URL alphabet of base64, without padding.
-const UUID_ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+/// Kafka writes a `Uuid` in the URL alphabet of base64, without padding. Java's decoder ignores the last four bits.
+const UUID_BASE64: GeneralPurpose =
+    GeneralPurpose::new(&URL_SAFE, NO_PAD.with_decode_allow_trailing_bits(true));
 
 fn uuid_text(id: u128) -> String {
-    // Base64 encodes six bits per character, so the first 21 characters hold 126 of the UUID's 128 bits. The last two
-    // bits become the high bits of the 22nd character.
-    let letter = |index: u32| {
-        let bits = if index < 21 { id >> (122 - 6 * index) } else { id << 4 };
-        char::from(UUID_ALPHABET[(bits & 63) as usize])
-    };
-    (0..22).map(letter).collect()
+    UUID_BASE64.encode(id.to_be_bytes())
 }
 
 fn parse_uuid(text: &str) -> Option<u128> {
-    let mut id = 0u128;
-    if text.len() != 22 {
-        return None;
-    }
-    for (index, letter) in text.bytes().enumerate() {
-        let bits = UUID_ALPHABET.iter().position(|known| *known == letter)? as u128;
-        id = if index < 21 { id << 6 | bits } else { id << 2 | bits >> 4 };
-    }
-    Some(id)
+    Some(u128::from_be_bytes(UUID_BASE64.decode(text).ok()?.try_into().ok()?))
 }
 
 macro_rules! uuid {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
-        #[doc(hidden)]
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
         pub struct $name(pub u128);
         impl $name {
@@ -226,7 +213,6 @@ impl Sub for Offset {
 /// The type is one pointer, half the size of a `&str`. The size matters because nearly every request, response and
 /// piece of broker state contains a topic name.
 #[derive(Copy, Clone)]
-#[doc(hidden)]
 pub struct Topic(&'static &'static str);
 
 /// Locks the table of all interned topic names.
@@ -313,14 +299,11 @@ impl fmt::Debug for Topic {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
     /// The topic that the partition belongs to.
-    #[doc(hidden)]
     pub topic: Topic,
     /// The partition's number, from 0.
-    #[doc(hidden)]
     pub partition: i32,
 }
 
-#[doc(hidden)]
 impl TopicPartition {
     /// The partition number of a record that has no partition (`RecordMetadata.UNKNOWN_PARTITION`). The producer has
     /// not chosen one yet, or the send failed before it did.

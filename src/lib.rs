@@ -4,8 +4,8 @@
 //! time, disk and randomness through its environment, one step at a time. Any driver that follows the contract in
 //! `src/node.rs` can run a cluster. The driver in `sim/simulator/` runs it in one thread, from one seed.
 //!
-//! These pages show what a test of the simulator `trial` reads. Other items of earlier releases keep working, but are
-//! hidden.
+//! A test of the simulator `trial` reads the modules [`era`], [`ids`], [`time`] and [`broker`]. The others are public
+//! for the simulator, and change with it.
 //!
 //! A release is modelled as a set of rules, each of which decides one behaviour:
 //!
@@ -39,82 +39,47 @@
 //    `admin` has the admin tools.
 // 6. `wire`, behind the feature of that name, translates the frames of real clients into `messages` and back.
 
-#[doc(hidden)]
 pub mod admin;
 pub mod broker;
-#[doc(hidden)]
 pub mod client;
-#[doc(hidden)]
 pub mod collections;
-#[doc(hidden)]
 pub mod command;
 mod common;
-mod compat;
-#[doc(hidden)]
 pub mod config;
-#[doc(hidden)]
 pub mod consumer;
-#[doc(hidden)]
 pub mod controller;
-#[doc(hidden)]
 pub mod coordinator;
-#[doc(hidden)]
 pub mod disk;
 pub mod era;
-#[doc(hidden)]
 pub mod error;
-#[doc(hidden)]
 pub mod fixes;
-#[doc(hidden)]
 pub mod flaw;
-#[doc(hidden)]
 pub mod group;
-#[doc(hidden)]
 pub mod hash_order;
 pub mod ids;
 mod invariant;
-#[doc(hidden)]
 pub mod java_map;
-#[doc(hidden)]
 pub mod log;
-#[doc(hidden)]
 pub mod messages;
-#[doc(hidden)]
 pub mod metadata;
-#[doc(hidden)]
 pub mod node;
-#[doc(hidden)]
 pub mod note;
-#[doc(hidden)]
 pub mod partition_map;
-#[doc(hidden)]
 pub mod phases;
-#[doc(hidden)]
 pub mod producer;
-#[doc(hidden)]
 pub mod quorum;
 mod quota;
-#[doc(hidden)]
 pub mod raft;
-#[doc(hidden)]
 pub mod rules;
-#[doc(hidden)]
 pub mod safety;
-#[doc(hidden)]
 pub mod security;
-#[doc(hidden)]
 pub mod share;
-#[doc(hidden)]
 pub mod simplification;
-#[doc(hidden)]
 pub mod subject;
 #[cfg(test)]
 pub(crate) mod testing;
 pub mod time;
-#[doc(hidden)]
 pub mod transaction;
 #[cfg(feature = "wire")]
-#[doc(hidden)]
 pub mod wire;
-#[doc(hidden)]
 pub mod zookeeper;

@@ -40,25 +40,22 @@ use crate::note::{Decided, Note};
 use crate::rules::{Rule, RuleValue};
 use crate::time::{Time, Timestamp};
 
-pub use crate::command::{Command, Delivery};
+pub use crate::command::Delivery;
 
 /// A simulated process, such as a broker, a ZooKeeper server or a client.
 pub trait Node {
     /// Handles one event, such as an incoming request or an expired timer, to completion. This method never blocks.
     fn step(&mut self, input: Input, env: &mut Env<'_>);
 
-    /// Handles one command to completion, as a step of its own. A driver delivers commands through this method. By
-    /// default it passes the command to `step` as [`Input::Command`], and panics if [`Command`] has no such variant.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        self.step(Input::Command(command.into_released()), env);
-    }
-
     /// Returns the time at which this node's next timer expires, if it has a timer. The simulator then sends the node
     /// [`Input::Wake`]. Any event that the node handles before then may change this time.
     fn deadline(&self) -> Option<Time>;
+}
+
+impl From<NodeCommand> for Input {
+    fn from(command: NodeCommand) -> Input {
+        Input::Command(Box::new(command))
+    }
 }
 
 /// The purpose of a connection. A node can have several connections to one peer, for example one for data and one for
@@ -180,7 +177,7 @@ pub enum Input {
     /// event when no timer is due, nothing happens.
     Wake,
     /// A command from the simulated application or operator, for example to produce records or to shut down.
-    Command(Command),
+    Command(Box<NodeCommand>),
 }
 
 /// An action, such as sending a request, that a node asks the simulator to perform. Actions are performed in the order

@@ -4,8 +4,6 @@
 //! belong to the thread until the driver takes them. No node reads them, so they have no effect on a run.
 //!
 //! `docs/internals/simplifications.md` has each of these notes, and the simplifications that print none.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use std::cell::Cell;
 

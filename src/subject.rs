@@ -1,6 +1,4 @@
 //! What a violation of a property, or an occurrence of a known flaw, concerns.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use std::ops::RangeInclusive;

@@ -20,19 +20,15 @@ pub struct Micros(pub u64);
 
 /// A wall-clock time in milliseconds since 1970, as in Kafka's record timestamps. The wall clock may jump back.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
-#[doc(hidden)]
 pub struct Timestamp(pub i64);
 
 impl Time {
     /// The time at which a simulated run starts.
-    #[doc(hidden)]
     pub const ZERO: Time = Time(0);
     /// A time later than every other: the deadline of a timer that never fires.
-    #[doc(hidden)]
     pub const NEVER: Time = Time(u64::MAX);
 
     /// Returns the time elapsed since `earlier`, or zero if `earlier` is in fact later.
-    #[doc(hidden)]
     pub fn since(self, earlier: Time) -> Micros {
         Micros(self.0.saturating_sub(earlier.0))
     }
@@ -41,7 +37,6 @@ impl Time {
     ///
     /// The task runs once every `period`. `with` is the time of any one run. For example, a `period` of 10 and a `with`
     /// of 3 give runs at 3, 13, 23 and so on.
-    #[doc(hidden)]
     pub fn next_in_step(self, with: Time, period: Micros) -> Time {
         let offset = with.0 % period.0;
         match self.0.checked_sub(offset) {
@@ -58,11 +53,9 @@ impl Time {
 
 impl Micros {
     /// A duration of zero.
-    #[doc(hidden)]
     pub const ZERO: Micros = Micros(0);
 
     /// Creates a duration from milliseconds, the unit of Kafka's settings. A negative value becomes zero.
-    #[doc(hidden)]
     pub const fn from_millis(millis: i64) -> Micros {
         Micros(if millis < 0 { 0 } else { (millis as u64).saturating_mul(1000) })
     }
@@ -119,7 +112,6 @@ impl fmt::Debug for Micros {
 
 /// Returns the earliest of the deadlines, or `None` if none is set.
 #[inline]
-#[doc(hidden)]
 pub fn earliest(deadlines: impl IntoIterator<Item = Option<Time>>) -> Option<Time> {
     let or_never = deadlines.into_iter().map(|deadline| deadline.unwrap_or(Time::NEVER));
     let earliest = or_never.fold(Time::NEVER, Time::min);
@@ -132,7 +124,6 @@ pub fn earliest(deadlines: impl IntoIterator<Item = Option<Time>>) -> Option<Tim
 /// A flat list is the smallest and fastest structure here, because few timers are set at once. A broker has about ten,
 /// plus one per delayed request.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Timers<K> {
     armed: Vec<(K, Time)>,
     earliest: Time,

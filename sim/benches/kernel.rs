@@ -18,7 +18,7 @@ use bytes::Bytes;
 mod timing;
 
 use criterion::{BatchSize, Criterion, Throughput};
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::disk::{Extent, FileId};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
@@ -116,6 +116,7 @@ fn fetch(calls: u64) -> Request {
         last_fetched_epoch: Some(LeaderEpoch(3)),
     };
     FetchRequest {
+        cluster_id: None,
         replica_epoch: None,
         replica: BrokerId(2),
         max_wait: Micros(500_000),
@@ -256,7 +257,7 @@ fn fork(criterion: &mut Criterion) {
     let mut world = world(3, 0, |_| Process::Custom(Box::new(FileHolder::default())));
     while world.step(Time(1_000_000)).is_some() {}
     for node in 0..3 {
-        world.command(NodeId(node), Command::ShutDown);
+        world.submit(NodeId(node), NodeCommand::ShutDown);
     }
     let mut group = criterion.benchmark_group("fork");
     group.bench_function("world", |bencher| bencher.iter(|| black_box(world.clone())));

@@ -21,7 +21,7 @@ use super::tool::{
 use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, refuse};
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::api_error::ApiError;
 use crate::messages::zookeeper::{Op, OpResult};
@@ -85,7 +85,7 @@ impl AddPartitions {
     }
 
     pub fn proceed(&mut self, outcome: Outcome, era: &Era) -> Step {
-        self.advance(outcome, era).map_err(OperatorError::of)
+        self.advance(outcome, era).map_err(OperatorError::from)
     }
 
     fn advance(&mut self, outcome: Outcome, era: &Era) -> Result<Next, ApiError> {
@@ -139,7 +139,10 @@ impl AddPartitions {
 
     fn check_topic(&self, is_being_deleted: bool) -> Result<(), ApiError> {
         if is_being_deleted {
-            return Err(ApiError::new(KafkaError::InvalidTopic, "The topic is queued for deletion."));
+            return Err(ApiError::new(
+                ErrorCode::INVALID_TOPIC_EXCEPTION,
+                "The topic is queued for deletion.",
+            ));
         }
         if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
             let message = format!("A partition reassignment is in progress for the topic '{}'.", self.topic);
@@ -152,7 +155,7 @@ impl AddPartitions {
         let (topic, known, wanted) = (self.topic, self.existing.len() as i32, self.count);
         if known == 0 {
             return refuse(
-                KafkaError::UnknownTopicOrPartition,
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
                 format!("The topic '{topic}' does not exist."),
             );
         }
@@ -165,7 +168,7 @@ impl AddPartitions {
                 )
             }
         };
-        refuse(KafkaError::InvalidPartitions, message)
+        refuse(ErrorCode::INVALID_PARTITIONS, message)
     }
 
     fn validate_count(&self, era: &Era) -> Result<(), OperatorError> {
@@ -179,7 +182,7 @@ impl AddPartitions {
         Err(match era.rules.add_partitions_errors.has_own_errors() {
             false => failed("The number of partitions for a topic can only be increased"),
             true => OperatorError::new(
-                KafkaError::InvalidPartitions,
+                ErrorCode::INVALID_PARTITIONS,
                 format!(
                     "The number of partitions for a topic can only be increased. Topic {topic} currently has {known} \
                      partitions, {wanted} would not be an increase."
@@ -240,7 +243,7 @@ fn check_request(
     } else {
         return Ok(());
     };
-    refuse(KafkaError::InvalidReplicaAssignment, message)
+    refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message)
 }
 
 /// Rejects an invalid assignment of new partitions (`validateReplicaAssignment`; up to 0.11
@@ -253,7 +256,7 @@ fn validate_new_replicas(
 ) -> Result<(), OperatorError> {
     let own = era.rules.add_partitions_errors.has_own_errors();
     let bad = |new: String, old: String| match own {
-        true => refuse(KafkaError::InvalidReplicaAssignment, new),
+        true => refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, new),
         false => Err(failed(old)),
     };
     for (number, replicas) in lists {
@@ -273,7 +276,7 @@ fn validate_new_replicas(
             let available = listed(alive, ", ");
             return Err(match own {
                 true => OperatorError::new(
-                    KafkaError::BrokerNotAvailable,
+                    ErrorCode::BROKER_NOT_AVAILABLE,
                     format!(
                         "Some brokers specified for partition id {number} are not available. Specified brokers: {ids}, \
                          available brokers: {available}."

@@ -9,7 +9,7 @@ use crate::client::{NetworkClient, Readiness};
 use crate::collections::SharedSort;
 use crate::command::{Delivery, OperatorError, refuse};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId};
 use crate::messages::describe_transactions::DescribeTransactionsRequest;
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest};
@@ -57,7 +57,7 @@ impl AtCoordinators {
         let gives_up_at = *self.gives_up_at.get_or_insert(env.now + timeouts(era).0);
         if gives_up_at <= env.now {
             return Progress::Done(refuse(
-                KafkaError::RequestTimedOut,
+                ErrorCode::REQUEST_TIMED_OUT,
                 "Timed out waiting for a transaction coordinator.",
             ));
         }
@@ -84,7 +84,7 @@ impl AtCoordinators {
         let request = self.request();
         let Some(version) = client.version(node, request.api()) else {
             return Progress::Done(refuse(
-                KafkaError::UnsupportedVersion,
+                ErrorCode::UNSUPPORTED_VERSION,
                 "kafka-transactions.sh needs brokers of 3.0 or later (KIP-664).",
             ));
         };
@@ -95,7 +95,7 @@ impl AtCoordinators {
     fn request(&self) -> Request {
         match (self.id.clone(), self.left.is_empty()) {
             (None, true) => MetadataRequest::of(Some(Vec::new())).into(),
-            (None, false) => ListTransactionsRequest.into(),
+            (None, false) => ListTransactionsRequest::default().into(),
             (Some(key), true) => {
                 FindCoordinatorRequest { key, key_type: CoordinatorType::Transaction }.into()
             }
@@ -116,7 +116,7 @@ impl AtCoordinators {
         }
     }
 
-    fn apply_response(&mut self, response: Response) -> Result<(), KafkaError> {
+    fn apply_response(&mut self, response: Response) -> Result<(), ErrorCode> {
         match response {
             Response::Metadata(answer) if answer.brokers.is_empty() => self.has_failed = true,
             Response::Metadata(answer) => self.left = answer.brokers.iter().map(|(_, node)| *node).collect(),
@@ -125,7 +125,8 @@ impl AtCoordinators {
                 self.printed = Some(Delivery::TransactionDescribed(answer.transaction?));
             }
             Response::ListTransactions(answer) => {
-                self.listed.extend(answer.transactions?);
+                answer.error.map_or(Ok(()), Err)?;
+                self.listed.extend(answer.transactions);
                 self.left.pop();
                 if self.left.is_empty() {
                     self.listed
@@ -133,7 +134,7 @@ impl AtCoordinators {
                     self.printed = Some(Delivery::TransactionsListed(std::mem::take(&mut self.listed)));
                 }
             }
-            _ => return Err(KafkaError::UnknownServerError),
+            _ => return Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
         Ok(())
     }

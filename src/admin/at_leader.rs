@@ -19,7 +19,7 @@
 use crate::client::{NetworkClient, Readiness};
 use crate::command::{Delivery, OperatorError, refuse};
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, Offset, TopicPartition};
 use crate::messages::delete_records::DeleteRecordsRequest;
 use crate::messages::describe_producers::{DescribeProducersRequest, ProducerState};
@@ -140,12 +140,12 @@ impl AtLeader {
     ) -> Progress {
         let (since, message) = self.work.since();
         if !era.release.is_in(&[(since, Release::NEXT)]) {
-            return Progress::Done(refuse(KafkaError::UnsupportedVersion, message));
+            return Progress::Done(refuse(ErrorCode::UNSUPPORTED_VERSION, message));
         }
         let (in_all, each) = timeouts(era);
         let gives_up_at = *self.gives_up_at.get_or_insert(env.now + in_all);
         if gives_up_at <= env.now {
-            return self.fail(KafkaError::RequestTimedOut);
+            return self.fail(ErrorCode::REQUEST_TIMED_OUT);
         }
         let retry_at = match self.stage {
             Stage::FindBroker => match least_loaded(client, brokers, env) {
@@ -164,7 +164,7 @@ impl AtLeader {
                     let timeout = gives_up_at.since(env.now).min(each);
                     let request = self.work.request(self.partition, timeout);
                     let Some(version) = client.version(leader, request.api()) else {
-                        return self.fail(KafkaError::UnsupportedVersion);
+                        return self.fail(ErrorCode::UNSUPPORTED_VERSION);
                     };
                     let call = client.send(leader, version, request, true, env);
                     self.stage = Stage::Asked(call, leader);
@@ -212,16 +212,17 @@ impl AtLeader {
     }
 
     /// Handles the leader's response. Returns true if the tool has finished, or false if another request follows.
-    fn apply_response(&mut self, response: Response) -> Result<bool, KafkaError> {
+    fn apply_response(&mut self, response: Response) -> Result<bool, ErrorCode> {
         let partition = self.partition;
         match response {
             Response::DeleteRecords(answer) => {
                 let entry = answer.partitions.iter().find(|(of, _)| *of == partition);
-                entry.map_or(Err(KafkaError::UnknownServerError), |(_, result)| result.map(|_| true))
+                entry.map_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR), |(_, result)| result.map(|_| true))
             }
             Response::DescribeProducers(answer) => {
                 let entry = answer.partitions.into_iter().find(|(of, _)| *of == partition);
-                let producers = entry.map_or(Err(KafkaError::UnknownServerError), |(_, result)| result)?;
+                let producers = entry.map_or(Err(ErrorCode::UNKNOWN_SERVER_ERROR), |(_, result)| result)?;
+                let producers = Vec::from_iter(producers.into_iter().map(|(state, _)| state));
                 if matches!(self.work, Work::Describe) {
                     self.printed = Some(Delivery::ProducersDescribed(partition, producers));
                     return Ok(true);
@@ -229,7 +230,7 @@ impl AtLeader {
                 let open = producers.into_iter().filter(|producer| producer.transaction.is_some());
                 let oldest = open.min_by_key(|producer| producer.transaction);
                 let ProducerState { producer, coordinator_epoch, .. } =
-                    oldest.ok_or(KafkaError::TransactionalIdNotFound)?;
+                    oldest.ok_or(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND)?;
                 self.work = Work::Abort(TxnMarker {
                     producer,
                     committed: false,
@@ -243,28 +244,28 @@ impl AtLeader {
                 let errors = answer.markers.into_iter().flat_map(|(_, partitions)| partitions);
                 errors.filter_map(|(_, error)| error).next().map_or(Ok(true), Err)
             }
-            _ => Err(KafkaError::UnknownServerError),
+            _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
     }
 
-    fn leader(&self, answer: &MetadataResponse) -> Result<NodeId, KafkaError> {
+    fn leader(&self, answer: &MetadataResponse) -> Result<NodeId, ErrorCode> {
         let topic = answer.topics.iter().find(|entry| entry.topic == self.partition.topic);
         let partitions = match topic.map(|entry| &entry.partitions) {
-            None => return Err(KafkaError::UnknownTopicOrPartition),
+            None => return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             Some(Err(error)) => return Err(*error),
             Some(Ok(partitions)) => partitions,
         };
         let entry = partitions.iter().find(|entry| entry.partition == self.partition.partition);
-        let leader = entry.and_then(|entry| entry.leader).ok_or(KafkaError::LeaderNotAvailable)?;
+        let leader = entry.and_then(|entry| entry.leader).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
         let node = answer.brokers.iter().find(|(broker, _)| *broker == leader);
-        node.map(|(_, node)| *node).ok_or(KafkaError::LeaderNotAvailable)
+        node.map(|(_, node)| *node).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)
     }
 
-    fn fail(&self, error: KafkaError) -> Progress {
+    fn fail(&self, error: ErrorCode) -> Progress {
         Progress::Done(Err(self.refusal(error)))
     }
 
-    fn refusal(&self, error: KafkaError) -> OperatorError {
+    fn refusal(&self, error: ErrorCode) -> OperatorError {
         let (partition, error_message) = (self.partition, default_message(error));
         OperatorError::new(error, format!("partition: {partition} error: {error_message}"))
     }
@@ -289,20 +290,20 @@ pub(super) fn least_loaded(
 }
 
 /// Returns Kafka's default message for an error code (`Errors`), for responses that carry no message from the broker.
-fn default_message(error: KafkaError) -> &'static str {
+fn default_message(error: ErrorCode) -> &'static str {
     match error {
-        KafkaError::OffsetOutOfRange => {
+        ErrorCode::OFFSET_OUT_OF_RANGE => {
             "The requested offset is not within the range of offsets maintained by the server."
         }
-        KafkaError::UnknownTopicOrPartition => "This server does not host this topic-partition.",
-        KafkaError::LeaderNotAvailable => {
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "This server does not host this topic-partition.",
+        ErrorCode::LEADER_NOT_AVAILABLE => {
             "There is no leader for this topic-partition as we are in the middle of a leadership election."
         }
-        KafkaError::NotLeaderOrFollower => "This server is not the leader for that topic-partition.",
-        KafkaError::RequestTimedOut => "The request timed out.",
-        KafkaError::UnsupportedVersion => "The version of API is not supported.",
-        KafkaError::TransactionalIdNotFound => "The partition has no open transaction.",
-        KafkaError::PolicyViolation => "Request parameters do not satisfy the configured policy.",
+        ErrorCode::NOT_LEADER_OR_FOLLOWER => "This server is not the leader for that topic-partition.",
+        ErrorCode::REQUEST_TIMED_OUT => "The request timed out.",
+        ErrorCode::UNSUPPORTED_VERSION => "The version of API is not supported.",
+        ErrorCode::TRANSACTIONAL_ID_NOT_FOUND => "The partition has no open transaction.",
+        ErrorCode::POLICY_VIOLATION => "Request parameters do not satisfy the configured policy.",
         other => other.newest_name(),
     }
 }

@@ -8,12 +8,11 @@ use crate::config::{
     default_of, objection_to_broker_value, reconfiguration, validate_throttle_rates,
 };
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::alter_configs::AlterConfigsResponse;
-use crate::messages::complete_incremental_alter_configs::{
-    CompleteIncrementalAlterConfigsResponse, ConfigOperation,
+use crate::messages::incremental_alter_configs::{
+    ConfigOperation, ConfigResource, IncrementalAlterConfigsResponse,
 };
-use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::{Request, Response};
 use std::collections::BTreeMap;
 
@@ -52,7 +51,7 @@ impl ConfigAlteration {
                     request.settings.into_iter().map(|(name, value)| (name, ConfigOperation::Set(value)));
                 (Form::AlterConfigs, request.resource, request.validate_only, set.collect_btree_map())
             }
-            Request::CompleteIncrementalAlterConfigs(request) => {
+            Request::IncrementalAlterConfigs(request) => {
                 (Form::Incremental, request.resource, request.validate_only, request.operations)
             }
             other => unreachable!("{:?} does not alter configs", other.api()),
@@ -65,7 +64,7 @@ impl ConfigAlteration {
         match self.form {
             Form::AlterConfigs => AlterConfigsResponse { outcome }.into(),
 
-            Form::Incremental => CompleteIncrementalAlterConfigsResponse { outcome }.into(),
+            Form::Incremental => IncrementalAlterConfigsResponse { outcome }.into(),
         }
     }
 
@@ -116,7 +115,7 @@ impl ConfigAlteration {
             };
             if value.as_ref().is_some_and(|value| value.len() > MAX_VALUE_LENGTH) {
                 let message = format!("The value of {name} is longer than {MAX_VALUE_LENGTH} bytes.");
-                return Err(OperatorError::new(KafkaError::InvalidConfig, message));
+                return Err(OperatorError::new(ErrorCode::INVALID_CONFIG, message));
             }
             changes.insert(name.clone(), value);
         }
@@ -148,7 +147,7 @@ pub(crate) fn check_operation(
         None => format!("Unknown config name: {name}"),
     };
     let is_invalid_request = definition.is_some() && era.rules.list_operations.is_invalid_request();
-    refuse(if is_invalid_request { KafkaError::InvalidRequest } else { KafkaError::InvalidConfig }, message)
+    refuse(if is_invalid_request { ErrorCode::INVALID_REQUEST } else { ErrorCode::INVALID_CONFIG }, message)
 }
 
 /// Returns the elements of a stored list. As in Kafka, spaces are part of an element here.
@@ -176,12 +175,12 @@ pub(crate) fn validate_broker_changes(
         let set =
             if era.release.is_in(PRINTS_JAVA_SETS) { format!("[{names}]") } else { format!("Set({names})") };
         let message = format!("Cannot update these configs dynamically: {set}");
-        return refuse(KafkaError::InvalidRequest, message);
+        return refuse(ErrorCode::INVALID_REQUEST, message);
     }
     let objection =
         |(name, value): (&String, &Option<String>)| objection_to_broker_value(era, name, value.as_ref()?);
     if let Some(message) = changes.iter().find_map(objection) {
-        return refuse(KafkaError::InvalidRequest, message);
+        return refuse(ErrorCode::INVALID_REQUEST, message);
     }
     let of_topics = changes.iter().filter_map(|(name, value)| match reconfiguration(name) {
         Reconfiguration::OfTopics(name) => Some((name.to_owned(), value.clone()?)),
@@ -189,20 +188,20 @@ pub(crate) fn validate_broker_changes(
     });
     let defaults = match config.topic_defaults.with(era, &of_topics.collect::<Vec<_>>()) {
         Ok(defaults) => defaults,
-        Err(error) => return refuse(KafkaError::InvalidRequest, error.to_string()),
+        Err(error) => return refuse(ErrorCode::INVALID_REQUEST, error.to_string()),
     };
     if let Err(valid) = defaults.check_default_retention() {
-        return refuse(KafkaError::InvalidRequest, format!("`log.retention.ms` must be {valid}"));
+        return refuse(ErrorCode::INVALID_REQUEST, format!("`log.retention.ms` must be {valid}"));
     }
     let of_producers =
         changes.iter().filter(|(name, _)| reconfiguration(name) == Reconfiguration::OfProducers);
     let of_producers: Vec<_> =
         of_producers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
     if let Err(error) = config.transactions.reconfigured(era, &of_producers) {
-        return refuse(KafkaError::InvalidRequest, error.to_string());
+        return refuse(ErrorCode::INVALID_REQUEST, error.to_string());
     }
     if let Err(error) = validate_throttle_rates(era, changes) {
-        return refuse(KafkaError::InvalidRequest, error.to_string());
+        return refuse(ErrorCode::INVALID_REQUEST, error.to_string());
     }
     Ok(())
 }
@@ -232,7 +231,7 @@ mod tests {
             let changes = [(name.to_owned(), Some(value.to_owned()))].into();
             assert_eq!(
                 validate_broker_changes(&changes, &config, &era),
-                refuse(KafkaError::InvalidRequest, message)
+                refuse(ErrorCode::INVALID_REQUEST, message)
             );
         }
     }

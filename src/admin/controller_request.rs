@@ -11,26 +11,28 @@ use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
 use crate::collections::Collect;
 use crate::command::{NodeCommand, OperatorError, refuse};
+use crate::common::entity::{CLIENT_ID, QuotaEntity};
 use crate::config::is_dynamic_with_zookeeper;
 use crate::era::Era;
-use crate::error::KafkaError;
-use crate::ids::{CallId, NodeId};
+use crate::error::ErrorCode;
+use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
+use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, QuotaAlteration};
 use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
-use crate::messages::complete_alter_client_quotas::CompleteAlterClientQuotasRequest;
-use crate::messages::complete_incremental_alter_configs::ConfigOperation;
 use crate::messages::create_acls::CreateAclsRequest;
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::{CreatePartitionsRequest, NewPartitions};
 use crate::messages::create_topics::CreateTopicsRequest;
 use crate::messages::delete_acls::DeleteAclsRequest;
 use crate::messages::delete_topics::DeleteTopicsRequest;
 use crate::messages::elect_leaders::ElectLeadersRequest;
 use crate::messages::group_configs::AlterGroupConfigsRequest;
-use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
+use crate::messages::incremental_alter_configs::{
+    ConfigOperation, ConfigResource, IncrementalAlterConfigsRequest,
+};
 use crate::messages::list_partition_reassignments::{ListPartitionReassignmentsRequest, OngoingReassignment};
 use crate::messages::metadata::MetadataRequest;
 use crate::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use crate::messages::update_features::UpdateFeaturesRequest;
+use crate::messages::update_features::{FeatureUpdate, UpdateFeaturesRequest};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::Env;
 use crate::time::{Micros, Time};
@@ -79,20 +81,17 @@ impl ControllerRequest {
         let mut destination = if has_zookeeper { Destination::Controller } else { Destination::Any };
         let request: Request = match command {
             NodeCommand::CreateTopic { topic, placement, settings } => {
-                CreateTopicsRequest { topic, placement, settings }.into()
+                CreateTopicsRequest::of_one(topic, placement, settings).into()
             }
             NodeCommand::AddPartitions { topic, partitions: count, assignment } => {
-                CreatePartitionsRequest { topic, count, assignment }.into()
+                CreatePartitionsRequest::of_one(NewPartitions { topic, count, assignment }).into()
             }
-            NodeCommand::DeleteTopic(topic) => DeleteTopicsRequest { topic }.into(),
+            NodeCommand::DeleteTopic(topic) => DeleteTopicsRequest::of_one(topic).into(),
             NodeCommand::AlterTopicConfig { topic, settings } => {
-                IncrementalAlterConfigsRequest { resource: ConfigResource::Topic(topic), settings }.into()
+                IncrementalAlterConfigsRequest::of_settings(ConfigResource::Topic(topic), settings).into()
             }
             NodeCommand::AlterGroupConfig { group, settings } => {
-                let operation = |(name, value): (String, Option<String>)| {
-                    (name, value.map_or(ConfigOperation::Delete, ConfigOperation::Set))
-                };
-                let operations = settings.into_iter().map(operation).collect_btree_map();
+                let operations = ConfigOperation::of_settings(settings);
                 AlterGroupConfigsRequest { group, operations, deletes_others: false, validate_only: false }
                     .into()
             }
@@ -101,41 +100,44 @@ impl ControllerRequest {
                     destination = Destination::Node(node);
                 }
                 let resource = ConfigResource::Broker(broker.map(|(id, _)| id));
-                IncrementalAlterConfigsRequest { resource, settings }.into()
+                IncrementalAlterConfigsRequest::of_settings(resource, settings).into()
             }
-            NodeCommand::ElectPreferredLeaders(partitions) => {
-                ElectLeadersRequest { partitions, unclean: false }.into()
-            }
-            NodeCommand::ElectUncleanLeaders(partitions) => {
-                ElectLeadersRequest { partitions, unclean: true }.into()
-            }
+            NodeCommand::ElectPreferredLeaders(partitions) => election(partitions, false).into(),
+            NodeCommand::ElectUncleanLeaders(partitions) => election(partitions, true).into(),
             NodeCommand::ReassignPartitions(targets) => {
                 let partitions = targets.into_iter().map(|(partition, target)| (partition, Some(target)));
-                AlterPartitionReassignmentsRequest { partitions: partitions.collect_btree_map() }.into()
+                AlterPartitionReassignmentsRequest::new(partitions.collect_btree_map(), true).into()
             }
             NodeCommand::CancelReassignments(partitions) => {
                 let partitions =
                     partitions.into_iter().map(|partition| (partition, None)).collect_btree_map();
-                AlterPartitionReassignmentsRequest { partitions }.into()
+                AlterPartitionReassignmentsRequest::new(partitions, true).into()
             }
             NodeCommand::ListReassignments => ListPartitionReassignmentsRequest {}.into(),
-            NodeCommand::UpdateFeature { feature, level, upgrade_type } => {
-                UpdateFeaturesRequest { feature, level, upgrade_type }.into()
+            NodeCommand::UpdateFeature { feature, level, upgrade_type } => UpdateFeaturesRequest {
+                updates: vec![FeatureUpdate { feature, level, upgrade_type }],
+                validate_only: false,
             }
+            .into(),
             NodeCommand::CreateAcls(acls) => {
                 CreateAclsRequest { creations: acls.into_iter().map(Into::into).collect() }.into()
             }
             NodeCommand::DeleteAcls(acls) => {
                 DeleteAclsRequest { filters: acls.into_iter().map(Into::into).collect() }.into()
             }
+            NodeCommand::AlterClientQuotas { client_id, settings } => {
+                let entity = QuotaEntity::of([(CLIENT_ID, client_id.as_deref())]);
+                let entry = QuotaAlteration { entity, settings: settings.into_iter().collect() };
+                AlterClientQuotasRequest { entries: vec![entry], validate_only: false }.into()
+            }
             NodeCommand::AlterUserQuotas(entry) => {
-                CompleteAlterClientQuotasRequest { entries: vec![entry], validate_only: false }.into()
+                AlterClientQuotasRequest { entries: vec![entry], validate_only: false }.into()
             }
             NodeCommand::AddVoter(voter) => AddRaftVoterRequest { voter, ack_when_committed: None }.into(),
             NodeCommand::RemoveVoter(voter, directory) => RemoveRaftVoterRequest { voter, directory }.into(),
             NodeCommand::DeleteZnode(_) => {
                 let message = "cannot delete a znode: this cluster has no ZooKeeper";
-                return refuse(KafkaError::InvalidRequest, message);
+                return refuse(ErrorCode::INVALID_REQUEST, message);
             }
             other => unreachable!("the operator received a command that it does not support: {other:?}"),
         };
@@ -143,7 +145,7 @@ impl ControllerRequest {
             let api_name = request.api().name();
             let release = era;
             let message = format!("Kafka {release} has no {api_name} version that supports this command");
-            return refuse(KafkaError::UnsupportedVersion, message);
+            return refuse(ErrorCode::UNSUPPORTED_VERSION, message);
         }
         Ok(ControllerRequest { destination, ..ControllerRequest::to_any_broker(request) })
     }
@@ -173,7 +175,7 @@ impl ControllerRequest {
         let gives_up_at = *self.gives_up_at.get_or_insert(env.now + timeouts(era).0);
         if gives_up_at <= env.now {
             let message = "Timed out waiting for a node assignment.";
-            return Progress::Done(refuse(KafkaError::RequestTimedOut, message));
+            return Progress::Done(refuse(ErrorCode::REQUEST_TIMED_OUT, message));
         }
         if std::mem::take(&mut self.waits) {
             self.not_before = env.now + RETRY_BACKOFF;
@@ -214,7 +216,7 @@ impl ControllerRequest {
                     if request.api() == ApiKey::AlterPartitionReassignments {
                         message += "; with a controller before 2.4, set the rule reassignment-tool=znode";
                     }
-                    return Progress::Done(refuse(KafkaError::UnsupportedVersion, message));
+                    return Progress::Done(refuse(ErrorCode::UNSUPPORTED_VERSION, message));
                 };
                 self.call = Some(client.send(node, version, request, true, env));
                 Progress::Waits(gives_up_at)
@@ -226,7 +228,7 @@ impl ControllerRequest {
     /// Handles a response, and ignores a stale one. Returns the admin tool's result if the tool has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         self.call.take_if(|asked| *asked == call)?;
-        let outcome = response.refusal().cloned().map_or(Ok(()), Err);
+        let outcome = response.refusal().map_or(Ok(()), Err);
         match response {
             Response::Metadata(answer) => {
                 let is_controller = |(id, _): &&(_, _)| Some(*id) == answer.controller;
@@ -237,7 +239,7 @@ impl ControllerRequest {
             Response::ListPartitionReassignments(answer) => self.moving = answer.outcome.ok(),
             _ => {}
         }
-        let moved = |refusal: &OperatorError| refusal.error == KafkaError::NotController;
+        let moved = |refusal: &OperatorError| refusal.error == ErrorCode::NOT_CONTROLLER;
         if matches!(self.destination, Destination::Controller) && outcome.as_ref().is_err_and(moved) {
             (self.controller, self.waits) = (None, true);
             return None;
@@ -251,6 +253,11 @@ impl ControllerRequest {
             self.controller = None;
         }
     }
+}
+
+/// Returns the request for elections in these partitions, or in all partitions if the list is empty.
+fn election(partitions: Vec<TopicPartition>, unclean: bool) -> ElectLeadersRequest {
+    ElectLeadersRequest::new((!partitions.is_empty()).then_some(partitions), unclean)
 }
 
 /// Whether `request` can be sent with this API version. Only an unclean election cannot always be: ElectLeaders version

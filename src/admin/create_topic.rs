@@ -25,7 +25,7 @@ use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::TieredStorage;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::node::Entropy;
@@ -94,7 +94,7 @@ impl CreateTopic {
                             // Reproduce the error of `kafka-topics.sh` for an empty replica list: the tool tries to
                             // parse the empty string as a broker id.
                             let message = "For input string: \"\"";
-                            return refuse(KafkaError::InvalidReplicaAssignment, message);
+                            return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
                         }
                         let lists = given.iter().map(|(number, held)| (*number, held.replicas.clone()));
                         self.assignment = lists.collect_btree_map();
@@ -128,7 +128,7 @@ impl CreateTopic {
                 let (is_present, is_marked) = (results.next() == Some(true), results.next() == Some(true));
                 if is_marked {
                     let message = format!("Topic '{}' is marked for deletion.", self.topic);
-                    return refuse(KafkaError::TopicAlreadyExists, message);
+                    return refuse(ErrorCode::TOPIC_ALREADY_EXISTS, message);
                 }
                 if is_present {
                     return Err(self.already_exists());
@@ -150,7 +150,7 @@ impl CreateTopic {
                 if !colliding.is_empty() {
                     let colliding = colliding.join(", ");
                     let message = format!("Topic '{topic}' collides with existing topics: {colliding}");
-                    return refuse(KafkaError::InvalidTopic, message);
+                    return refuse(ErrorCode::INVALID_TOPIC_EXCEPTION, message);
                 }
                 self.write_config(era)
             }
@@ -215,13 +215,13 @@ impl CreateTopic {
 
     fn already_exists(&self) -> OperatorError {
         let topic = self.topic;
-        OperatorError::new(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."))
+        OperatorError::new(ErrorCode::TOPIC_ALREADY_EXISTS, format!("Topic '{topic}' already exists."))
     }
 }
 
 /// Rejects an invalid replica assignment for a new topic.
 fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> Result<(), OperatorError> {
-    let refused = |message: &str| refuse(KafkaError::InvalidReplicaAssignment, message);
+    let refused = |message: &str| refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
 
     let factors: SortedSet<usize> = assignment.values().map(Vec::len).collect_set();
     if factors.len() != 1 {

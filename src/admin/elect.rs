@@ -14,7 +14,7 @@ use super::tool::{
 use crate::collections::Collect;
 use crate::command::refuse;
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
@@ -87,7 +87,7 @@ impl ElectPreferredLeaders {
                              doesn't exist."
                         )
                     });
-                    refuse(KafkaError::UnknownTopicOrPartition, listed(lines, " "))
+                    refuse(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, listed(lines, " "))
                 }
                 Err(ZkError::NodeExists) => {
                     self.stage = Stage::InProgress;

@@ -43,7 +43,7 @@ use crate::common::entity::EntityChanges;
 use crate::era::Era;
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::Response;
-use crate::messages::complete_alter_client_quotas::QuotaAlteration;
+use crate::messages::alter_client_quotas::QuotaAlteration;
 use crate::messages::unregister_broker::UnregisterBrokerRequest;
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Channel, Effect, Entropy, Env, Input, Node};
@@ -80,8 +80,6 @@ pub struct Operator {
     client: NetworkClient,
     brokers: Vec<NodeId>,
     waiting: VecDeque<NodeCommand>,
-    /// The commands that the released `prepare_*` methods have stored.
-    pub(crate) prepared: Vec<NodeCommand>,
     running: Running,
     /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
@@ -190,8 +188,8 @@ impl Tool {
             NodeCommand::AlterBrokerConfig { broker, settings } => {
                 Tool::AlterTopicConfig(AlterTopicConfig::of_broker(broker.map(|(id, _)| id), settings))
             }
-            NodeCommand::AlterClientQuotas(request) => {
-                Tool::AlterTopicConfig(AlterTopicConfig::of_client(request))
+            NodeCommand::AlterClientQuotas { client_id, settings } => {
+                Tool::AlterTopicConfig(AlterTopicConfig::of_client(client_id.as_deref(), settings))
             }
             NodeCommand::ElectPreferredLeaders(partitions) => {
                 Tool::ElectPreferredLeaders(ElectPreferredLeaders::new(partitions))
@@ -272,7 +270,6 @@ impl Operator {
             era,
             brokers,
             waiting: VecDeque::new(),
-            prepared: Vec::new(),
             running: Running::Nothing,
             unclean: BTreeSet::new(),
             wake_at: Time::NEVER,
@@ -292,17 +289,11 @@ impl Operator {
     }
 
     /// Returns the response to the latest [`NodeCommand::SendRequest`] that has succeeded.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn response(&self) -> Option<&Response> {
         self.response.as_deref()
     }
 
     /// Returns what the running tool needs, or `None` if no tool is running.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn obstacle(&self) -> Option<Obstacle> {
         let target = match &self.running {
             Running::Nothing => return None,
@@ -317,6 +308,14 @@ impl Operator {
         };
         let peer = self.client.unanswered().map(|(node, _)| node).chain(self.client.silent()).next();
         Some(Obstacle::Tool { target, peer })
+    }
+
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        if let NodeCommand::ElectUncleanLeaders(partitions) = &command {
+            self.unclean.extend(partitions);
+        }
+        self.waiting.push_back(command);
+        self.begin_next(env);
     }
 
     fn on_session(&mut self, events: Vec<SessionEvent>, env: &mut Env<'_>) {
@@ -340,15 +339,12 @@ impl Operator {
         while matches!(self.running, Running::Nothing)
             && let Some(command) = self.waiting.pop_front()
         {
-            let command = self.resolve_prepared(command);
             self.start(command, env);
         }
     }
 
     /// Starts the admin tool for a command.
     fn start(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let forwarded =
-            |request| BrokerTool::OfController(Box::new(ControllerRequest::to_any_broker(request)));
         let tool = match command {
             NodeCommand::AbortTransaction(partition) => {
                 BrokerTool::AtLeader(AtLeader::abort_transaction(partition))
@@ -367,8 +363,10 @@ impl Operator {
                 BrokerTool::OneRequest(OneRequest::new(broker, Box::new(request.into())))
             }
             NodeCommand::SendRequest(node, request) => BrokerTool::OneRequest(OneRequest::new(node, request)),
-            NodeCommand::AlterClientQuotas(request) if !self.has_zookeeper => forwarded(request.into()),
-            NodeCommand::UnregisterBroker(broker) => forwarded(UnregisterBrokerRequest { broker }.into()),
+            NodeCommand::UnregisterBroker(broker) => {
+                let request = ControllerRequest::to_any_broker(UnregisterBrokerRequest { broker }.into());
+                BrokerTool::OfController(Box::new(request))
+            }
             command if !self.has_zookeeper || is_for_brokers(&command, &self.era) => {
                 return self.ask_controller(command, env);
             }
@@ -466,19 +464,10 @@ impl Node for Operator {
                 self.on_network(Input::Wake, env);
                 self.session.on_wake(env)
             }
-            Input::Command(command) => return self.step_command(command.into(), env),
+            Input::Command(command) => return self.on_command(*command, env),
             other => unreachable!("the operator received an input that it does not support: {other:?}"),
         };
         self.on_session(events, env);
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let _off = self.era.rules.switch_off_checks();
-        if let NodeCommand::ElectUncleanLeaders(partitions) = &command {
-            self.unclean.extend(partitions);
-        }
-        self.waiting.push_back(command);
-        self.begin_next(env);
     }
 
     fn deadline(&self) -> Option<Time> {

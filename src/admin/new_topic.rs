@@ -4,9 +4,9 @@ use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::messages::complete_create_topics::{CreatedTopic, NewTopic};
+use crate::messages::create_topics::{CreatedTopic, NewTopic};
 use crate::zookeeper::znode::ReplicaAssignment;
 
 /// The number of partitions up to which clients may enlarge a cluster. Kafka has no such limit. It bounds the
@@ -33,7 +33,7 @@ fn check_single_placement(topic: &NewTopic) -> Result<(), OperatorError> {
     }
     let message = "Both numPartitions or replicationFactor and replicasAssignments were set. Both cannot be used at \
                    the same time.";
-    refuse(KafkaError::InvalidRequest, message)
+    refuse(ErrorCode::INVALID_REQUEST, message)
 }
 
 /// Makes the checks that come before that of the topic's name with ZooKeeper, in a cluster of this many brokers. The
@@ -74,11 +74,11 @@ pub(crate) fn placement(
     check_single_placement(topic)?;
     if assignment.keys().copied().ne(0..assignment.len() as i32) {
         let message = "partitions should be a consecutive 0-based integer sequence";
-        return refuse(KafkaError::InvalidReplicaAssignment, message);
+        return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
     }
     if assignment.values().any(|replicas| replicas.len() > MAX_REPLICAS) {
         let message = format!("Trial allows at most {MAX_REPLICAS} replicas of a partition.");
-        return refuse(KafkaError::PolicyViolation, message);
+        return refuse(ErrorCode::POLICY_VIOLATION, message);
     }
     let assigned = |(number, replicas): (&i32, &Vec<BrokerId>)| {
         (*number, ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() })
@@ -112,5 +112,5 @@ pub(crate) fn check_partition_limit(existing: usize, added: usize) -> Result<(),
         "Trial allows at most {MAX_PARTITIONS} partitions in a cluster. The cluster has {existing}, and the request \
          adds {added}."
     );
-    refuse(KafkaError::PolicyViolation, message)
+    refuse(ErrorCode::POLICY_VIOLATION, message)
 }

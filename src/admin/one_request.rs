@@ -9,7 +9,7 @@ use super::at_leader::{Progress, timeouts};
 use crate::client::{NetworkClient, Readiness};
 use crate::command::OperatorError;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId};
 use crate::messages::{Request, Response};
 use crate::node::Env;
@@ -35,13 +35,13 @@ impl OneRequest {
     pub fn proceed(&mut self, client: &mut NetworkClient, era: &Era, env: &mut Env<'_>) -> Progress {
         let gives_up_at = *self.gives_up_at.get_or_insert(env.now + timeouts(era).0);
         if gives_up_at <= env.now {
-            return Progress::Done(Err(self.refusal(KafkaError::RequestTimedOut)));
+            return Progress::Done(Err(self.refusal(ErrorCode::REQUEST_TIMED_OUT)));
         }
         if self.in_flight.is_none() {
             match client.ready(self.node, env) {
                 Readiness::Ready => {
                     let Some(version) = client.version(self.node, self.request.api()) else {
-                        return Progress::Done(Err(self.refusal(KafkaError::UnsupportedVersion)));
+                        return Progress::Done(Err(self.refusal(ErrorCode::UNSUPPORTED_VERSION)));
                     };
                     self.in_flight =
                         Some(client.send(self.node, version, (*self.request).clone(), true, env));
@@ -70,7 +70,7 @@ impl OneRequest {
         self.in_flight.take_if(|in_flight| *in_flight == call);
     }
 
-    fn refusal(&self, error: KafkaError) -> OperatorError {
+    fn refusal(&self, error: ErrorCode) -> OperatorError {
         let message = match &*self.request {
             Request::AlterReplicaLogDirs(request) => format!("Failed to alter dir for {}", request.partition),
             request => format!("The {} request has failed", request.api().name()),

@@ -8,7 +8,7 @@
 use crate::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::node::{Entropy, Purpose};
 use std::collections::BTreeMap;
@@ -46,7 +46,7 @@ const SENTENCES: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1
 
 /// Builds a replica placement error in the style of the Kafka release. Pass `text` with a capital ASCII first letter
 /// and no full stop. From 1.0 on, a full stop is appended. Before 1.0, the first letter is changed to lower case.
-fn refusal(era: &Era, error: KafkaError, text: &str) -> OperatorError {
+fn refusal(era: &Era, error: ErrorCode, text: &str) -> OperatorError {
     let mut message = text.to_owned();
     if era.release.look_up(SENTENCES) == Some(&true) {
         message.push('.');
@@ -65,16 +65,16 @@ pub(crate) fn check_counts(
 ) -> Result<usize, OperatorError> {
     if partitions <= 0 {
         let text = "Number of partitions must be larger than 0";
-        return Err(refusal(era, KafkaError::InvalidPartitions, text));
+        return Err(refusal(era, ErrorCode::INVALID_PARTITIONS, text));
     }
     if replication_factor <= 0 {
         let text = "Replication factor must be larger than 0";
-        return Err(refusal(era, KafkaError::InvalidReplicationFactor, text));
+        return Err(refusal(era, ErrorCode::INVALID_REPLICATION_FACTOR, text));
     }
     let replicas = replication_factor as usize;
     if replicas > available {
         let text = format!("Replication factor: {replicas} larger than available brokers: {available}");
-        return Err(refusal(era, KafkaError::InvalidReplicationFactor, &text));
+        return Err(refusal(era, ErrorCode::INVALID_REPLICATION_FACTOR, &text));
     }
     Ok(replicas)
 }
@@ -97,7 +97,7 @@ pub fn assign_replicas(
     let with_rack = brokers.iter().filter(|broker| broker.rack.is_some()).count();
     if with_rack > 0 && with_rack < brokers.len() {
         let text = "Not all brokers have rack information for replica rack aware assignment";
-        return Err(refusal(era, KafkaError::UnknownServerError, text));
+        return Err(refusal(era, ErrorCode::UNKNOWN_SERVER_ERROR, text));
     }
 
     let ring = if with_rack == 0 { brokers.to_vec() } else { alternating_racks(brokers) };

@@ -1,8 +1,8 @@
 //! Tests of the operator's tools against ZooKeeper.
 
 use super::*;
-use crate::command::{Command, OperatorError, Placement};
-use crate::error::KafkaError;
+use crate::command::{NodeCommand, OperatorError, Placement};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use crate::time::Timestamp;
@@ -35,7 +35,7 @@ impl Tools {
     }
 
     /// Runs a command and returns its result, which must be delivered exactly once.
-    fn run(&mut self, command: Command) -> Result<(), OperatorError> {
+    fn run(&mut self, command: NodeCommand) -> Result<(), OperatorError> {
         self.0.command(0, command);
         self.0.advance(Micros::ZERO);
         let reported = std::mem::take(&mut self.0.deliveries);
@@ -45,7 +45,7 @@ impl Tools {
         }
     }
 
-    fn refused(&mut self, command: Command) -> (KafkaError, String) {
+    fn refused(&mut self, command: NodeCommand) -> (ErrorCode, String) {
         let refusal = self.run(command).expect_err("this must be refused");
         (refusal.error, refusal.message)
     }
@@ -55,31 +55,31 @@ impl Tools {
     }
 }
 
-fn counted(topic: &str, partitions: i32, replication_factor: i16) -> Command {
+fn counted(topic: &str, partitions: i32, replication_factor: i16) -> NodeCommand {
     let placement = Placement::Counted { partitions, replication_factor };
-    Command::CreateTopic { topic: Topic::new(topic), placement, settings: BTreeMap::new() }
+    NodeCommand::CreateTopic { topic: Topic::new(topic), placement, settings: BTreeMap::new() }
 }
 
-fn assigned(topic: &str, lists: &[(i32, &[i32])]) -> Command {
+fn assigned(topic: &str, lists: &[(i32, &[i32])]) -> NodeCommand {
     let lists = lists.iter().map(|(number, ids)| {
         let replicas = ids.iter().map(|id| BrokerId(*id)).collect();
         (*number, ReplicaAssignment { replicas, ..ReplicaAssignment::default() })
     });
     let placement = Placement::Assigned(lists.collect());
-    Command::CreateTopic { topic: Topic::new(topic), placement, settings: BTreeMap::new() }
+    NodeCommand::CreateTopic { topic: Topic::new(topic), placement, settings: BTreeMap::new() }
 }
 
-fn reassign(targets: &[(&str, &[i32])]) -> Command {
+fn reassign(targets: &[(&str, &[i32])]) -> NodeCommand {
     let targets = targets.iter().map(|(partition, ids)| {
         let partition = TopicPartition::parse(partition).expect("a partition");
         (partition, ids.iter().map(|id| BrokerId(*id)).collect())
     });
-    Command::ReassignPartitions(targets.collect())
+    NodeCommand::ReassignPartitions(targets.collect())
 }
 
-fn elect(partitions: &[&str]) -> Command {
+fn elect(partitions: &[&str]) -> NodeCommand {
     let partitions = partitions.iter().map(|name| TopicPartition::parse(name).expect("a partition"));
-    Command::ElectPreferredLeaders(partitions.collect())
+    NodeCommand::ElectPreferredLeaders(partitions.collect())
 }
 
 const THREE: &[(i32, Option<&str>)] = &[(0, None), (1, None), (10, None)];
@@ -107,40 +107,47 @@ fn a_topic_is_created_after_its_settings_were_written() {
 
 #[test]
 fn invalid_topics_are_rejected_with_kafkas_errors() {
-    use KafkaError::*;
     let mut tools = Tools::new("2.8", THREE);
     assert_eq!(tools.run(counted("a.b", 1, 1)), Ok(()));
-    let cases: &[(Command, KafkaError, &str)] = &[
-        (counted("a.b", 1, 1), TopicAlreadyExists, "Topic 'a.b' already exists."),
-        (counted("a_b", 1, 1), InvalidTopic, "Topic 'a_b' collides with existing topics: a.b"),
-        (counted("..", 1, 1), InvalidTopic, "Topic name cannot be \".\" or \"..\""),
-        (counted("", 1, 1), InvalidTopic, "Topic name is illegal, it can't be empty"),
-        (counted("t", 0, 1), InvalidPartitions, "Number of partitions must be larger than 0."),
-        (counted("t", 1, 0), InvalidReplicationFactor, "Replication factor must be larger than 0."),
+    let cases: &[(NodeCommand, ErrorCode, &str)] = &[
+        (counted("a.b", 1, 1), ErrorCode::TOPIC_ALREADY_EXISTS, "Topic 'a.b' already exists."),
+        (
+            counted("a_b", 1, 1),
+            ErrorCode::INVALID_TOPIC_EXCEPTION,
+            "Topic 'a_b' collides with existing topics: a.b",
+        ),
+        (counted("..", 1, 1), ErrorCode::INVALID_TOPIC_EXCEPTION, "Topic name cannot be \".\" or \"..\""),
+        (counted("", 1, 1), ErrorCode::INVALID_TOPIC_EXCEPTION, "Topic name is illegal, it can't be empty"),
+        (counted("t", 0, 1), ErrorCode::INVALID_PARTITIONS, "Number of partitions must be larger than 0."),
+        (
+            counted("t", 1, 0),
+            ErrorCode::INVALID_REPLICATION_FACTOR,
+            "Replication factor must be larger than 0.",
+        ),
         (
             counted("..", 1, 4),
-            InvalidReplicationFactor,
+            ErrorCode::INVALID_REPLICATION_FACTOR,
             "Replication factor: 4 larger than available brokers: 3.",
         ),
         (
             assigned("t", &[(0, &[1, 2]), (1, &[1])]),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "All partitions should have the same number of replicas",
         ),
         (
             assigned("t", &[]),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "All partitions should have the same number of replicas",
         ),
-        (assigned("t", &[(0, &[])]), InvalidReplicaAssignment, "For input string: \"\""),
+        (assigned("t", &[(0, &[])]), ErrorCode::INVALID_REPLICA_ASSIGNMENT, "For input string: \"\""),
         (
             assigned("t", &[(0, &[1, 2]), (1, &[2, 2])]),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "Duplicate replica assignment found: Map(0 -> List(1, 2), 1 -> List(2, 2))",
         ),
         (
             assigned("t", &[(0, &[1]), (2, &[1])]),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "partitions should be a consecutive 0-based integer sequence",
         ),
     ];
@@ -151,10 +158,10 @@ fn invalid_topics_are_rejected_with_kafkas_errors() {
     assert_eq!(tools.0.zookeeper.children("/config/topics"), ["a.b"], "nothing was written");
 
     let mut settings = counted("t", 1, 1);
-    if let Command::CreateTopic { settings, .. } = &mut settings {
+    if let NodeCommand::CreateTopic { settings, .. } = &mut settings {
         settings.insert("retention".to_owned(), "1".to_owned());
     }
-    let unknown = (InvalidConfig, "Unknown topic config name: retention".to_owned());
+    let unknown = (ErrorCode::INVALID_CONFIG, "Unknown topic config name: retention".to_owned());
     assert_eq!(tools.refused(settings), unknown);
     assert_eq!(tools.0.zookeeper.children("/brokers/topics"), ["a.b"]);
 
@@ -164,15 +171,14 @@ fn invalid_topics_are_rejected_with_kafkas_errors() {
     assert_eq!(empty.refused(counted("t", 1, 1)).1, "replication factor: 1 larger than available brokers: 0");
 }
 
-fn add(topic: &str, partitions: i32, lists: Option<&[&[i32]]>) -> Command {
+fn add(topic: &str, partitions: i32, lists: Option<&[&[i32]]>) -> NodeCommand {
     let ids = |list: &&[i32]| list.iter().map(|id| BrokerId(*id)).collect();
     let assignment = lists.map(|lists| lists.iter().map(ids).collect());
-    Command::AddPartitions { topic: Topic::new(topic), partitions, assignment }
+    NodeCommand::AddPartitions { topic: Topic::new(topic), partitions, assignment }
 }
 
 #[test]
 fn partitions_are_added_and_never_taken_away() {
-    use KafkaError::*;
     let mut tools = Tools::new("2.8", THREE);
     assert_eq!(tools.run(assigned("t", &[(0, &[1, 10])])), Ok(()));
     // New partitions continue the round-robin placement of the existing ones, as if all had been created together. The
@@ -186,34 +192,34 @@ fn partitions_are_added_and_never_taken_away() {
     for (command, error, message) in [
         (
             add("t", 3, None),
-            InvalidPartitions,
+            ErrorCode::INVALID_PARTITIONS,
             "The number of partitions for a topic can only be increased. Topic t currently has 4 partitions, 3 would \
              not be an increase.",
         ),
         (
             add("t", 4, None),
-            InvalidPartitions,
+            ErrorCode::INVALID_PARTITIONS,
             "The number of partitions for a topic can only be increased. Topic t currently has 4 partitions, 4 would \
              not be an increase.",
         ),
         (
             add("t", 5, Some(&[&[1, 1]])),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "Duplicate brokers not allowed in replica assignment: 1, 1 for partition id 4.",
         ),
         (
             add("t", 5, Some(&[&[1, 7]])),
-            BrokerNotAvailable,
+            ErrorCode::BROKER_NOT_AVAILABLE,
             "Some brokers specified for partition id 4 are not available. Specified brokers: 1, 7, available brokers: \
              0, 1, 10.",
         ),
         (
             add("t", 5, Some(&[&[1]])),
-            InvalidReplicaAssignment,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
             "Inconsistent replication factor between partitions, partition 0 has 2 while partitions [4] have \
              replication factors [1], respectively.",
         ),
-        (add("u", 5, None), UnknownServerError, "Topic 'u' does not exist as expected"),
+        (add("u", 5, None), ErrorCode::UNKNOWN_SERVER_ERROR, "Topic 'u' does not exist as expected"),
     ] {
         assert_eq!(tools.refused(command), (error, message.to_owned()));
     }
@@ -224,7 +230,7 @@ fn partitions_are_added_and_never_taken_away() {
     let (error, message) = older.refused(add("t", 1, None));
     assert_eq!(
         (error, message.as_str()),
-        (UnknownServerError, "The number of partitions for a topic can only be increased")
+        (ErrorCode::UNKNOWN_SERVER_ERROR, "The number of partitions for a topic can only be increased")
     );
 }
 
@@ -238,7 +244,7 @@ fn racks_count_only_if_every_broker_has_one() {
     );
     let mut some = Tools::new("2.8", &[(1, Some("a")), (2, None)]);
     let (error, message) = some.refused(counted("t", 1, 1));
-    assert_eq!(error, KafkaError::UnknownServerError);
+    assert_eq!(error, ErrorCode::UNKNOWN_SERVER_ERROR);
     assert!(
         message.starts_with("Not all brokers have rack information. Add --disable-rack-aware"),
         "{message}"
@@ -248,7 +254,7 @@ fn racks_count_only_if_every_broker_has_one() {
 #[test]
 fn topic_settings_are_validated_before_they_are_changed() {
     let mut tools = Tools::new("0.10.2", THREE);
-    let alter = |topic: &str, settings: &[(&str, Option<&str>)]| Command::AlterTopicConfig {
+    let alter = |topic: &str, settings: &[(&str, Option<&str>)]| NodeCommand::AlterTopicConfig {
         topic: Topic::new(topic),
         settings: settings
             .iter()
@@ -257,23 +263,23 @@ fn topic_settings_are_validated_before_they_are_changed() {
     };
     assert_eq!(
         tools.refused(alter("none", &[("retention.ms", Some("1"))])),
-        (KafkaError::UnknownServerError, "Topic \"none\" does not exist.".to_owned())
+        (ErrorCode::UNKNOWN_SERVER_ERROR, "Topic \"none\" does not exist.".to_owned())
     );
     assert_eq!(tools.run(counted("t", 1, 1)), Ok(()));
     assert_eq!(
         tools.refused(alter("t", &[("a", None), ("b", None)])),
-        (KafkaError::InvalidConfig, "Invalid config(s): a,b".to_owned())
+        (ErrorCode::INVALID_CONFIG, "Invalid config(s): a,b".to_owned())
     );
-    assert_eq!(tools.refused(alter("t", &[])).0, KafkaError::InvalidRequest);
+    assert_eq!(tools.refused(alter("t", &[])).0, ErrorCode::INVALID_REQUEST);
     assert!(tools.0.zookeeper.children("/config/changes").is_empty());
 
     // An unknown setting or an invalid value is rejected, and the brokers are not notified.
     assert_eq!(
         tools.refused(alter("t", &[("min.insync.replica", Some("2"))])),
-        (KafkaError::InvalidConfig, "Unknown Log configuration min.insync.replica.".to_owned())
+        (ErrorCode::INVALID_CONFIG, "Unknown Log configuration min.insync.replica.".to_owned())
     );
     let (error, message) = tools.refused(alter("t", &[("min.insync.replicas", Some("two"))]));
-    assert_eq!(error, KafkaError::InvalidConfig);
+    assert_eq!(error, ErrorCode::INVALID_CONFIG);
     assert!(message.starts_with("Invalid value two for configuration min.insync.replicas: "), "{message}");
     assert!(tools.0.zookeeper.children("/config/changes").is_empty());
     let two = &[("min.insync.replicas", Some("2")), ("segment.bytes", Some("1000"))];
@@ -293,7 +299,7 @@ fn topic_settings_are_validated_before_they_are_changed() {
     let mut newer = Tools::new("2.7", THREE);
     assert_eq!(
         newer.refused(alter("none", &[("retention.ms", Some("1"))])),
-        (KafkaError::UnknownTopicOrPartition, "Topic 'none' does not exist.".to_owned())
+        (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "Topic 'none' does not exist.".to_owned())
     );
 }
 
@@ -303,7 +309,7 @@ fn one_preferred_election_at_a_time_and_of_partitions_that_exist() {
     let mut tools = Tools::new("1.1", THREE);
     assert_eq!(tools.run(assigned("t", &[(0, &[1]), (1, &[1])])), Ok(()));
     let (error, message) = tools.refused(elect(&["t-1", "t-7", "u-0"]));
-    assert_eq!(error, KafkaError::UnknownTopicOrPartition);
+    assert_eq!(error, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
     assert!(message.contains("partition t-7 since") && message.contains("partition u-0 since"), "{message}");
     let one = r#"{"version":1,"partitions":[{"topic":"t","partition":1}]}"#;
     assert_eq!(tools.show(path).as_deref(), Some(one), "the others are started all the same");
@@ -312,7 +318,7 @@ fn one_preferred_election_at_a_time_and_of_partitions_that_exist() {
         "Preferred replica leader election currently in progress for t-1. Aborting operation"
     );
     assert_eq!(tools.show(path).as_deref(), Some(one));
-    assert_eq!(tools.run(Command::DeleteZnode(path.to_owned())), Ok(()));
+    assert_eq!(tools.run(NodeCommand::DeleteZnode(path.to_owned())), Ok(()));
 
     // If no partitions are given, the preferred leader election covers every partition for which the controller has
     // created a znode.
@@ -348,7 +354,7 @@ fn reassignments_name_partitions_and_brokers_that_exist() {
             "The proposed assignment contains non-existent brokerIDs: 11,12",
         ),
     ] {
-        assert_eq!(tools.refused(command), (KafkaError::UnknownServerError, message.to_owned()));
+        assert_eq!(tools.refused(command), (ErrorCode::UNKNOWN_SERVER_ERROR, message.to_owned()));
     }
     assert_eq!(tools.show(REASSIGN_PARTITIONS), None);
     assert_eq!(tools.run(reassign(&[("t-0", &[10, 1])])), Ok(()));
@@ -367,7 +373,7 @@ fn reassignments_name_partitions_and_brokers_that_exist() {
 fn znodes_are_deleted_by_hand() {
     let mut tools = Tools::new("2.8", THREE);
     tools.write("/controller", ZnodeData::Empty);
-    let delete = |path: &str| Command::DeleteZnode(path.to_owned());
+    let delete = |path: &str| NodeCommand::DeleteZnode(path.to_owned());
     assert_eq!(tools.run(delete("/controller")), Ok(()));
     assert_eq!(tools.refused(delete("/controller")).1, "Node does not exist: /controller");
     assert_eq!(tools.refused(delete("/brokers")).1, "Node not empty: /brokers");
@@ -419,8 +425,8 @@ fn a_topic_is_marked_for_deletion_and_an_unknown_one_is_not() {
         ("2.8", "Topic 'no' does not exist as expected"),
     ] {
         let mut tools = Tools::new(release, THREE);
-        let delete = |topic: &str| Command::DeleteTopic(Topic::new(topic));
-        let unknown = (KafkaError::UnknownServerError, words.to_owned());
+        let delete = |topic: &str| NodeCommand::DeleteTopic(Topic::new(topic));
+        let unknown = (ErrorCode::UNKNOWN_SERVER_ERROR, words.to_owned());
         assert_eq!(tools.refused(delete("no")), unknown, "{release}");
         assert_eq!(tools.show("/admin/delete_topics/no"), None, "{release}");
         assert_eq!(tools.run(assigned("t", &[(0, &[1])])), Ok(()), "{release}");
@@ -438,17 +444,17 @@ fn a_tool_that_cannot_reach_a_broker_gives_up() {
     for (release, seconds) in [("0.11.0.2", 5), ("2.4.1", 120), ("2.8.2", 60)] {
         let mut tools = Tools::new(release, THREE);
         let partition = TopicPartition::new("t", 0);
-        tools.0.command(0, Command::DeleteRecords { partition, before: Offset(1) });
+        tools.0.command(0, NodeCommand::DeleteRecords { partition, before: Offset(1) });
         tools.0.advance(Micros::from_millis(seconds * 1000 - 1));
         assert!(tools.0.deliveries.is_empty(), "{release}");
         tools.0.advance(Micros::from_millis(1));
         let reported = std::mem::take(&mut tools.0.deliveries);
         let [(0, Delivery::Done(Err(refusal)))] = &reported[..] else { panic!("{release}: {reported:?}") };
-        assert_eq!(refusal.error, KafkaError::RequestTimedOut, "{release}");
+        assert_eq!(refusal.error, ErrorCode::REQUEST_TIMED_OUT, "{release}");
         assert_eq!(tools.run(counted("orders", 1, 1)), Ok(()), "{release}: the next tool works");
     }
     let mut tools = Tools::new("0.10.2.2", THREE);
     let partition = TopicPartition::new("t", 0);
-    let (error, _) = tools.refused(Command::DeleteRecords { partition, before: Offset(1) });
-    assert_eq!(error, KafkaError::UnsupportedVersion);
+    let (error, _) = tools.refused(NodeCommand::DeleteRecords { partition, before: Offset(1) });
+    assert_eq!(error, ErrorCode::UNSUPPORTED_VERSION);
 }

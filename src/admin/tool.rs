@@ -4,7 +4,7 @@ use crate::collections::SharedSort;
 use crate::command::OperatorError;
 use crate::config::{BrokerConfig, InvalidTopicConfig};
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
@@ -47,7 +47,7 @@ pub(super) fn create(path: Path, data: ZnodeData) -> Op {
 /// Returns an admin tool error with this message and the code UNKNOWN_SERVER_ERROR, for a failure that has no specific
 /// error code in Kafka.
 pub(super) fn failed(message: impl Into<String>) -> OperatorError {
-    OperatorError { error: KafkaError::UnknownServerError, message: message.into() }
+    OperatorError { error: ErrorCode::UNKNOWN_SERVER_ERROR, message: message.into() }
 }
 
 /// Converts a ZooKeeper error that the tool does not handle to an operator error with ZooKeeper's message.

@@ -17,9 +17,8 @@ use crate::common::client_quota::ClientQuota;
 use crate::common::znode::broker_entity;
 use crate::config::{InvalidTopicConfig, TieredStorage, validate_throttle_rates};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
-use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
@@ -67,10 +66,9 @@ impl AlterTopicConfig {
         }
     }
 
-    pub fn of_client(request: AlterClientQuotasRequest) -> AlterTopicConfig {
-        let (entity, changes) = (ClientQuota::entity(request.client_id.as_deref()), request.settings);
+    pub fn of_client(client_id: Option<&str>, changes: BTreeMap<String, Option<String>>) -> AlterTopicConfig {
         AlterTopicConfig {
-            entity,
+            entity: ClientQuota::entity(client_id),
             topic: None,
             changes,
             settings: BTreeMap::new(),
@@ -125,7 +123,7 @@ impl AlterTopicConfig {
                 if self.changes.is_empty() && self.request.is_none() {
                     let message =
                         "At least one of --add-config or --delete-config must be specified with --alter";
-                    return refuse(KafkaError::InvalidRequest, message);
+                    return refuse(ErrorCode::INVALID_REQUEST, message);
                 }
                 self.stage = Stage::Fetch;
                 Ok(Next::Ask(vec![data_of(self.path())]))
@@ -141,13 +139,13 @@ impl AlterTopicConfig {
                 self.change()?;
                 if self.entity.starts_with("brokers/") {
                     validate_throttle_rates(era, &self.changes)
-                        .or_else(|error| refuse(KafkaError::InvalidConfig, error.to_string()))?;
+                        .or_else(|error| refuse(ErrorCode::INVALID_CONFIG, error.to_string()))?;
                     return Ok(self.write());
                 }
                 let Some(topic) = self.topic else {
                     for (name, value) in &self.settings {
                         ClientQuota::validate(name, Some(value))
-                            .or_else(|message| refuse(KafkaError::InvalidConfig, message))?;
+                            .or_else(|message| refuse(ErrorCode::INVALID_CONFIG, message))?;
                     }
                     return Ok(self.write());
                 };
@@ -198,7 +196,7 @@ impl AlterTopicConfig {
         let gone: Vec<&str> = gone.map(|(name, _)| name.as_str()).collect();
         if !gone.is_empty() {
             let message = format!("Invalid config(s): {config_names}", config_names = gone.join(","));
-            return refuse(KafkaError::InvalidConfig, message);
+            return refuse(ErrorCode::INVALID_CONFIG, message);
         }
         for (name, value) in &self.changes {
             match value {
@@ -222,7 +220,7 @@ fn no_such_topic(topic: Topic, is_request: bool, era: &Era) -> OperatorError {
     if era.rules.altered_topic.is_looked_up_first() {
         let subject = if is_request { "The topic" } else { "Topic" };
         OperatorError::new(
-            KafkaError::UnknownTopicOrPartition,
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
             format!("{subject} '{topic}' does not exist."),
         )
     } else {

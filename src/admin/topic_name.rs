@@ -2,7 +2,7 @@
 
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::Topic;
 use crate::log::log_manager::METADATA_TOPIC;
 use crate::messages::api_error::ApiError;
@@ -24,7 +24,7 @@ pub(crate) fn check_not_reserved(name: &str, era: &Era) -> Result<(), ApiError> 
     Err(match era.rules.metadata_topic_name.is_unauthorized() {
         true => ApiError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, "Authorization failed."),
         false => ApiError::new(
-            KafkaError::InvalidRequest,
+            ErrorCode::INVALID_REQUEST,
             format!("Creation of internal topic {name} is prohibited."),
         ),
     })
@@ -32,7 +32,7 @@ pub(crate) fn check_not_reserved(name: &str, era: &Era) -> Result<(), ApiError> 
 
 /// Validates the name of a new topic. Rejects a name that is invalid or reserved.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
-    check_not_reserved(name, era).map_err(OperatorError::of)?;
+    check_not_reserved(name, era).map_err(OperatorError::from)?;
     validate(name, era)
 }
 
@@ -42,7 +42,8 @@ pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
 /// INVALID_TOPIC_EXCEPTION, with the message of the release.
 pub fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     if era.release.is_in(HAS_COMMON_PREFIX) {
-        let refused = |defect| refuse(KafkaError::InvalidTopic, format!("Topic name is invalid: {defect}"));
+        let refused =
+            |defect| refuse(ErrorCode::INVALID_TOPIC_EXCEPTION, format!("Topic name is invalid: {defect}"));
         return defect(name).map_or(Ok(()), refused);
     }
     let in_clients = era.release.look_up(IN_CLIENTS) == Some(&true);
@@ -84,7 +85,7 @@ pub fn validate(name: &str, era: &Era) -> Result<(), OperatorError> {
     } else {
         return Ok(());
     };
-    refuse(KafkaError::InvalidTopic, message)
+    refuse(ErrorCode::INVALID_TOPIC_EXCEPTION, message)
 }
 
 /// Returns what is wrong with a topic name (`Topic.detectInvalidTopic`).

@@ -14,14 +14,14 @@ use super::cluster_metadata::describe_topic_partitions;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
 use crate::collections::Collect;
 use crate::coordinator::Requester;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::NodeId;
+use crate::messages::Request;
 use crate::messages::api_versions::ApiVersionsResponse;
-use crate::messages::complete_update_features::CompleteUpdateFeaturesResponse;
 use crate::messages::sasl_authenticate::SaslAuthenticateResponse;
 use crate::messages::sasl_handshake::SaslHandshakeResponse;
 use crate::messages::share_group_describe::ShareGroupDescribeResponse;
-use crate::messages::{Form, Request, Response};
+use crate::messages::update_features::UpdateFeaturesResponse;
 use crate::metadata::features;
 use crate::node::{Effect, Env, ReplyTo};
 use crate::security::Access;
@@ -81,6 +81,7 @@ impl Broker {
         };
         let supported = features::supported_by(self.data.era.release).into_iter();
         ApiVersionsResponse {
+            error: None,
             supported_features: supported
                 .map(|it| (it.name, it.min_supported_version..=it.max_supported_version))
                 .collect_btree_map(),
@@ -106,17 +107,15 @@ impl Broker {
             },
         };
         match self.data.security {
-            None => self.dispatch(context, Form::Complete, request, None, env),
+            None => self.dispatch(context, request, None, env),
             Some(_) => self.authorize(context, request, env),
         }
     }
 
-    /// Calls the handler of a request. `form` is the form in which the client sent it. `access` is what its user may
-    /// do, unless that is everything.
+    /// Calls the handler of a request. `access` is what its user may do, unless that is everything.
     pub(super) fn dispatch(
         &mut self,
         context: RequestContext,
-        form: Form,
         request: Request,
         access: Option<&Access>,
         env: &mut Env<'_>,
@@ -124,20 +123,10 @@ impl Broker {
         let RequestContext { reply_to, from, version } = context;
         let data = &mut self.data;
         match (request, &mut self.control) {
-            // The short forms of requests that this broker answers itself.
-            (request @ (Request::DescribeProducers(_) | Request::ListTransactions(_)), _)
-            | (request @ Request::IncrementalAlterConfigs(_), ZooKeeper(_)) => {
-                let (request, form) = request.into_complete();
-                self.dispatch(context, form, request, access, env);
-            }
-
             // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, access, env),
             (Request::Fetch(request), _) => {
                 data.replicas.on_fetch_with_access(reply_to, from, version, request, access, env)
-            }
-            (Request::CompleteFetch(request), _) => {
-                data.replicas.on_fetch_with_access(reply_to, from, version, request.fetch, access, env)
             }
             (Request::ListOffsets(request), _) => {
                 data.replicas.on_list_offsets(reply_to, from, version, request, env);
@@ -152,11 +141,10 @@ impl Broker {
             (Request::AlterReplicaLogDirs(request), _) => {
                 data.replicas.on_alter_replica_log_dirs(reply_to, &request, env);
             }
-            (Request::Metadata(request), _) => self.on_metadata(context, &request, env),
+            (Request::Metadata(request), _) => self.on_metadata(context, request, env),
             (Request::ApiVersions(_), _) => env.reply(reply_to, self.api_versions().into()),
 
-            // Requests of real clients about the cluster and its topics.
-            (Request::CompleteMetadata(request), _) => self.on_complete_metadata(context, request, env),
+            // Requests about the cluster and its topics.
             (Request::DescribeCluster(request), _) => {
                 let response = self.describe_cluster(&request, env);
                 env.reply(reply_to, response.into());
@@ -169,19 +157,18 @@ impl Broker {
                 );
             }
             (Request::DescribeTopicPartitions(_), ZooKeeper(_)) => context.close_connection(env),
-            (Request::CompleteCreateTopics(request), ZooKeeper(control)) => {
+            (Request::CreateTopics(request), ZooKeeper(control)) => {
                 control.create_topics(reply_to, request, data, env);
             }
-            (Request::CompleteDeleteTopics(request), ZooKeeper(control)) => {
+            (Request::DeleteTopics(request), ZooKeeper(control)) => {
                 control.delete_topics(reply_to, &request, data, env);
             }
-            (Request::CompleteCreatePartitions(request), ZooKeeper(control)) => {
+            (Request::CreatePartitions(request), ZooKeeper(control)) => {
                 control.create_partitions(reply_to, request, data, env);
             }
             (
-                request @ (Request::CompleteCreateTopics(_)
-                | Request::CompleteDeleteTopics(_)
-                | Request::CompleteCreatePartitions(_)),
+                request
+                @ (Request::CreateTopics(_) | Request::DeleteTopics(_) | Request::CreatePartitions(_)),
                 KRaft(control),
             ) => control.forward(context, data.envelope(context, request), env),
 
@@ -273,9 +260,9 @@ impl Broker {
             (Request::TxnOffsetCommit(request), _) => data.on_txn_offset_commit(context, request, env),
             (Request::EndTxn(request), _) => data.on_end_txn(context, &request, env),
             (Request::WriteTxnMarkers(request), _) => data.on_write_txn_markers(reply_to, request, env),
-            (Request::CompleteListTransactions(request), _) => {
+            (Request::ListTransactions(request), _) => {
                 let response = data.with_transactions().coordinator.list(&request, env.wall);
-                env.reply(reply_to, Response::from(response).in_form(form));
+                env.reply(reply_to, response.into());
             }
             (Request::DescribeTransactions(request), _) => {
                 let coordinator = &data.with_transactions().coordinator;
@@ -310,8 +297,8 @@ impl Broker {
             ) => context.close_connection(env),
 
             // Admin requests that the receiving broker answers or validates.
-            (Request::CompleteDescribeProducers(complete), _) => {
-                env.reply(reply_to, Response::from(data.describe_producers(&complete.request)).in_form(form));
+            (Request::DescribeProducers(request), _) => {
+                env.reply(reply_to, data.describe_producers(&request).into());
             }
             (Request::DescribeLogDirs(request), _) => {
                 let response = data.replicas.describe_log_dirs(&request, env);
@@ -329,7 +316,7 @@ impl Broker {
             }
             (Request::AlterGroupConfigs(_), ZooKeeper(_)) => {
                 let outcome = crate::command::refuse(
-                    KafkaError::InvalidRequest,
+                    ErrorCode::INVALID_REQUEST,
                     "With ZooKeeper, a group has no settings.",
                 );
                 env.reply(
@@ -337,11 +324,11 @@ impl Broker {
                     crate::messages::group_configs::AlterGroupConfigsResponse { outcome }.into(),
                 );
             }
-            (request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)), _) => {
-                self.on_alter_configs(context, form, request, env)
-            }
-            (Request::IncrementalAlterConfigs(request), KRaft(_)) => {
+            (Request::IncrementalAlterConfigs(request), KRaft(_)) if request.is_left_to_controller => {
                 self.forward_config_change(context, request, env)
+            }
+            (request @ (Request::AlterConfigs(_) | Request::IncrementalAlterConfigs(_)), _) => {
+                self.on_alter_configs(context, request, env)
             }
 
             // SASL requests on a connection that cannot log in, or already has.
@@ -370,7 +357,7 @@ impl Broker {
                 mut request @ (Request::CreateAcls(_)
                 | Request::DeleteAcls(_)
                 | Request::AlterUserScramCredentials(_)
-                | Request::CompleteAlterClientQuotas(_)),
+                | Request::AlterClientQuotas(_)),
                 control,
             ) => {
                 if let Request::AlterUserScramCredentials(request) = &mut request {
@@ -393,16 +380,14 @@ impl Broker {
                 | Request::StreamsGroupTopologyDescriptionUpdate(_)),
                 _,
             ) => env.reply(reply_to, data.reject_disabled(context, &request, access)),
-            (Request::CompleteUpdateFeatures(request), ZooKeeper(_)) => {
-                env.reply(reply_to, CompleteUpdateFeaturesResponse::without_features(&request).into())
+            (Request::UpdateFeatures(request), ZooKeeper(_)) => {
+                env.reply(reply_to, UpdateFeaturesResponse::without_features(&request).into())
             }
 
             // Admin requests that both the ZooKeeper-mode controller and the KRaft controller handle.
             (
                 request @ (Request::ElectLeaders(_)
-                | Request::CompleteElectLeaders(_)
                 | Request::AlterPartitionReassignments(_)
-                | Request::CompleteAlterPartitionReassignments(_)
                 | Request::ListPartitionReassignments(_)),
                 control,
             ) => match control {
@@ -413,15 +398,9 @@ impl Broker {
                 KRaft(control) => control.forward(context, data.envelope(context, request), env),
             },
 
-            // Admin requests that only a KRaft controller handles. With ZooKeeper, the simulated admin tools write to
-            // ZooKeeper directly.
+            // Admin requests that only a KRaft controller handles.
             (
-                request @ (Request::CreateTopics(_)
-                | Request::DeleteTopics(_)
-                | Request::CreatePartitions(_)
-                | Request::AlterClientQuotas(_)
-                | Request::UpdateFeatures(_)
-                | Request::CompleteUpdateFeatures(_)
+                request @ (Request::UpdateFeatures(_)
                 | Request::DescribeQuorum(_)
                 | Request::UnregisterBroker(_)
                 | Request::UnregisterController(_)

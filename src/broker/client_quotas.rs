@@ -171,7 +171,7 @@ impl ClientQuotas {
             Request::Produce(produce) => {
                 Charge::Produce { bytes: produce.wire_size(), has_response: produce.acks != Acks::None }
             }
-            Request::Fetch(_) | Request::CompleteFetch(_) => Charge::Fetch { bytes: 0 },
+            Request::Fetch(_) => Charge::Fetch { bytes: 0 },
             _ => Charge::Other,
         };
         let (rate, client_id) = (self.rate_of(&sender), sender.1.clone());
@@ -309,7 +309,6 @@ impl super::DataPlane {
     }
 }
 
-#[doc(hidden)]
 impl Broker {
     /// Tells the broker the `client.id` of each producer and consumer, which Kafka sends in every request header.
     /// Quotas apply only to these nodes.
@@ -323,9 +322,6 @@ impl Broker {
     }
 
     /// Returns the quota for which the broker has last throttled a client id, with its value.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn exceeded_quota(&self, client_id: &str) -> Option<(ClientQuota, u64)> {
         let mut clients = self.data.replicas.client_quotas.as_ref()?.clients.values();
         let client = clients.find(|client| *client.sender.1 == *client_id)?;

@@ -16,16 +16,15 @@ use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::command::Placement;
 use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
 use crate::log::meta_properties::CLUSTER_ID;
-use crate::messages::complete_create_topics::NewTopic;
-use crate::messages::complete_metadata::{CompleteMetadataRequest, CompleteMetadataResponse};
+use crate::messages::create_topics::NewTopic;
 use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse, DescribedBroker};
 use crate::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedPartition, DescribedTopic,
 };
-use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
+use crate::messages::metadata::{MetadataDetails, MetadataRequest, MetadataResponse, PartitionMetadata};
 use crate::messages::{ApiKey, Response};
 use crate::metadata::image::{MetadataImage, PartitionRegistration};
 use crate::node::{Env, Purpose};
@@ -34,49 +33,39 @@ use crate::security::{Access, Operation, ResourceType};
 use std::collections::BTreeMap;
 
 impl Broker {
-    /// Handles a simulated client's Metadata request.
+    /// Handles a Metadata request.
     pub(super) fn on_metadata(
         &mut self,
         context: RequestContext,
-        request: &MetadataRequest,
-        env: &mut Env<'_>,
-    ) {
-        let mut metadata = self.data.metadata(request, context.version);
-        let may_create = request.allow_auto_topic_creation && self.data.config.auto_create_topics;
-        let missing = self.topics_to_create(&mut metadata, may_create, env);
-        self.create_and_reply(context, missing, metadata.into(), env);
-    }
-
-    /// Handles a real client's Metadata request.
-    pub(super) fn on_complete_metadata(
-        &mut self,
-        context: RequestContext,
-        request: CompleteMetadataRequest,
+        mut request: MetadataRequest,
         env: &mut Env<'_>,
     ) {
         let may_create = request.allow_auto_topic_creation && self.data.config.auto_create_topics;
-        let creation = self.data.era.rules.internal_topic_creation;
-        let (named, unknown_ids) = self.resolve_topic_ids(request);
-        let mut metadata = self.data.metadata(&named, context.version);
-        metadata.controller = self.controller_for_clients(env);
+        let unknown_ids = self.resolve_topic_ids(&mut request);
+        let mut metadata = self.data.metadata(&request, context.version);
+        if request.wants_details {
+            metadata.controller = self.controller_for_clients(env);
+        }
         if context.version == 0 {
             self.omit_dead_replicas(&mut metadata);
         }
         let missing = self.topics_to_create(&mut metadata, may_create, env);
-        let response = CompleteMetadataResponse {
-            offline_replicas: self.offline_replicas(&metadata),
-            metadata,
-            cluster_id: CLUSTER_ID,
-            unknown_ids,
-            denied_ids: Vec::new(),
-            denied_on_topics: BTreeMap::new(),
-            denied_operations: 0,
-            illegal_name_error: match creation.always_validates_name() || may_create {
-                true => KafkaError::InvalidTopic,
-                false => KafkaError::UnknownTopicOrPartition,
-            },
-        };
-        self.create_and_reply(context, missing, response.into(), env);
+        if request.wants_details {
+            let validates_name =
+                self.data.era.rules.internal_topic_creation.always_validates_name() || may_create;
+            metadata.details = Some(Box::new(MetadataDetails {
+                offline_replicas: self.offline_replicas(&metadata),
+                unknown_ids,
+                denied_ids: Vec::new(),
+                denied_on_topics: BTreeMap::new(),
+                denied_operations: 0,
+                illegal_name_error: match validates_name {
+                    true => ErrorCode::INVALID_TOPIC_EXCEPTION,
+                    false => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+                },
+            }));
+        }
+        self.create_and_reply(context, missing, metadata.into(), env);
     }
 
     /// Returns the topics that a response lacks and that the broker creates. It refuses those that need more brokers.
@@ -94,7 +83,7 @@ impl Broker {
                 match self.automatic_topic(internal, env) {
                     Some(new) => missing.extend([(topic.topic, new)]),
                     None if self.metadata_image().is_some() => {}
-                    None => topic.partitions = Err(KafkaError::InvalidReplicationFactor),
+                    None => topic.partitions = Err(ErrorCode::INVALID_REPLICATION_FACTOR),
                 }
             }
         }
@@ -129,15 +118,15 @@ impl Broker {
         }
     }
 
-    /// Returns the names of the topics that a request asks for, and the requested ids that belong to no topic.
-    fn resolve_topic_ids(&self, request: CompleteMetadataRequest) -> (MetadataRequest, Vec<TopicId>) {
-        if request.by_id.is_empty() {
-            return (request.by_name, Vec::new());
+    /// Replaces the topic ids of a request with names, and returns the ids that belong to no topic.
+    fn resolve_topic_ids(&self, request: &mut MetadataRequest) -> Vec<TopicId> {
+        let ids = std::mem::take(&mut request.by_id);
+        if ids.is_empty() {
+            return Vec::new();
         }
         let names = self.data.replicas.metadata.topic_names();
-        let known = request.by_id.iter().filter_map(|id| names.get(id).copied()).collect();
-        let unknown = request.by_id.into_iter().filter(|id| !names.contains_key(id)).collect();
-        (MetadataRequest::of(Some(known)), unknown)
+        request.topics = Some(ids.iter().filter_map(|id| names.get(id).copied()).collect());
+        ids.into_iter().filter(|id| !names.contains_key(id)).collect()
     }
 
     /// Removes the replicas on dead brokers from a response, as Metadata version 0 requires.
@@ -147,7 +136,7 @@ impl Broker {
             if !partition.replicas.iter().all(is_live) {
                 partition.replicas.retain(is_live);
                 partition.isr.retain(is_live);
-                partition.error.get_or_insert(KafkaError::ReplicaNotAvailable);
+                partition.error.get_or_insert(ErrorCode::REPLICA_NOT_AVAILABLE);
             }
         }
     }
@@ -277,9 +266,9 @@ pub(super) fn describe_topic_partitions(
     let mut response = DescribeTopicPartitionsResponse::default();
     let is_listed = |name: &String| topics.is_empty() || topics.contains(name);
     let error = match &cursor {
-        Some((name, partition)) => (*partition < 0 || !is_listed(name)).then_some(KafkaError::InvalidRequest),
+        Some((name, partition)) => (*partition < 0 || !is_listed(name)).then_some(ErrorCode::INVALID_REQUEST),
         // Kafka takes the empty name for that of the missing cursor, and fails when it reads the cursor's partition.
-        None => topics.contains("").then_some(KafkaError::UnknownServerError),
+        None => topics.contains("").then_some(ErrorCode::UNKNOWN_SERVER_ERROR),
     };
     if error.is_some() {
         return DescribeTopicPartitionsResponse { error, ..response };
@@ -299,7 +288,7 @@ pub(super) fn describe_topic_partitions(
         let error = access
             .filter(|_| *name >= first_topic)
             .and_then(|it| it.on_topic(Operation::Describe, name).err());
-        let result = error.map(|error| Err(error.for_client()));
+        let result = error.map(Err);
         denied.extend(result.map(|result| DescribedTopic {
             name: name.clone(),
             result,
@@ -317,7 +306,7 @@ pub(super) fn describe_topic_partitions(
             access.map_or(0, |access| access.denied_operations(ResourceType::Topic, &name));
         let Some(id) = ids.get(name.as_str()) else {
             let error = topic_name::validate(&name, era).err();
-            let error = error.map_or(KafkaError::UnknownTopicOrPartition, |illegal| illegal.error);
+            let error = error.map_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, |illegal| illegal.error);
             response.topics.push(DescribedTopic { name, result: Err(error), denied_operations });
             continue;
         };

@@ -17,6 +17,7 @@ mod transactions;
 
 use crate::broker::Broker;
 use crate::broker::replica::view::Role;
+use crate::command::NodeCommand;
 use crate::config::BrokerConfig;
 use crate::disk::Disk;
 use crate::era::Era;
@@ -26,7 +27,7 @@ use crate::messages::metadata::MetadataRequest;
 use crate::messages::produce::{Acks, ProduceRequest};
 use crate::messages::zookeeper::{Op, ZooKeeperRequest};
 use crate::messages::{Request, Response};
-use crate::node::{Command, Env, ExitReason, Input, Node};
+use crate::node::{Env, ExitReason, Input, Node};
 use crate::note::Note;
 use crate::testing::batch;
 use crate::testing::network::Network;
@@ -218,7 +219,7 @@ fn controlled_shutdown_moves_leadership_first_in_every_era() {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
         assert!(is_acked(cluster.produce("t-0", "m1")), "{release}");
-        cluster.step(2, Input::Command(Command::ShutDown));
+        cluster.step(2, NodeCommand::ShutDown.into());
         cluster.run(12_000);
         assert_eq!(cluster.exits, [(2, ExitReason::ShutDown)], "{release}");
         assert_eq!(cluster.note_count(2, "ShutdownAnswered"), 1, "{release}");
@@ -279,7 +280,7 @@ fn a_broker_whose_session_expires_keeps_running_and_registers_again() {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
         assert!(is_acked(cluster.produce("t-0", "m1")), "{release}");
-        cluster.step(0, Input::Command(Command::ExpireSession(NodeId(2))));
+        cluster.step(0, NodeCommand::ExpireSession(NodeId(2)).into());
         cluster.run(30_000);
         assert_eq!(cluster.note_count(2, "SessionExpired"), 1, "{release}");
         assert_eq!(cluster.note_count(2, "Registered"), 2, "{release}");
@@ -350,7 +351,7 @@ fn requests_wait_until_the_broker_is_registered() {
 
 #[test]
 fn stale_controller_epochs_and_stale_broker_epochs_are_refused() {
-    use crate::error::KafkaError;
+    use crate::error::ErrorCode;
     use crate::ids::{BrokerEpoch, ControllerEpoch};
     use crate::messages::update_metadata::UpdateMetadataRequest;
     let mut cluster = Cluster::of("2.4");
@@ -372,14 +373,14 @@ fn stale_controller_epochs_and_stale_broker_epochs_are_refused() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(send(9, Some(0)), Some(KafkaError::StaleBrokerEpoch));
+    assert_eq!(send(9, Some(0)), Some(ErrorCode::STALE_BROKER_EPOCH));
     let later = Some(i64::MAX);
     assert_eq!(
         send(9, later),
-        Some(KafkaError::UnknownServerError),
+        Some(ErrorCode::UNKNOWN_SERVER_ERROR),
         "2.4 treats a newer epoch as a bug (KAFKA-9839)"
     );
-    assert_eq!(send(0, None), Some(KafkaError::StaleControllerEpoch));
+    assert_eq!(send(0, None), Some(ErrorCode::STALE_CONTROLLER_EPOCH));
     assert_eq!(send(9, None), None);
-    assert_eq!(send(1, None), Some(KafkaError::StaleControllerEpoch), "epoch 1 is stale after epoch 9");
+    assert_eq!(send(1, None), Some(ErrorCode::STALE_CONTROLLER_EPOCH), "epoch 1 is stale after epoch 9");
 }

@@ -16,15 +16,15 @@ use crate::config::{
     ConfigDescriber, StoredSettings, has_dynamic_broker_settings, needs_restart_in_simulation,
     validate_broker_values,
 };
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
+use crate::messages::Request;
 use crate::messages::describe_configs::{ConfigEntry, DescribeConfigsRequest, DescribeConfigsResponse};
 use crate::messages::group_configs::DescribeGroupConfigsResponse;
 use crate::messages::incremental_alter_configs::{
     ConfigResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 use crate::messages::list_config_resources::ListConfigResourcesResponse;
-use crate::messages::{Form, Request};
 use crate::metadata::fields::ConfigResourceType;
 use crate::node::{Env, ReplyTo};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ impl Broker {
         let all = [Group, ClientMetrics, BrokerLogger, Broker, Topic];
         if !types.iter().all(|code| all.iter().any(|kind| kind.code() == *code)) {
             return ListConfigResourcesResponse {
-                outcome: refuse(KafkaError::UnsupportedVersion, "Unknown resource type."),
+                outcome: refuse(ErrorCode::UNSUPPORTED_VERSION, "Unknown resource type."),
             };
         }
         let names = |kind: ConfigResourceType| -> Vec<Arc<str>> {
@@ -88,23 +88,15 @@ impl Broker {
     }
 
     /// Handles an AlterConfigs or IncrementalAlterConfigs request.
-    pub(super) fn on_alter_configs(
-        &mut self,
-        context: RequestContext,
-        form: Form,
-        request: Request,
-        env: &mut Env<'_>,
-    ) {
+    pub(super) fn on_alter_configs(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
         let alteration = ConfigAlteration::of(request.clone());
         if let ConfigResource::Broker(broker) = alteration.resource
             && let outcome @ Err(_) = self.validate_broker_alteration(broker, &alteration)
         {
-            return env.reply(context.reply_to, alteration.response(outcome).in_form(form));
+            return env.reply(context.reply_to, alteration.response(outcome));
         }
         match &mut self.control {
-            ZooKeeper(control) => {
-                control.alter_configs(context.reply_to, form, alteration, &mut self.data, env)
-            }
+            ZooKeeper(control) => control.alter_configs(context.reply_to, alteration, &mut self.data, env),
             KRaft(control) => control.forward(context, self.data.envelope(context, request), env),
         }
     }
@@ -118,7 +110,7 @@ impl Broker {
         env: &mut Env<'_>,
     ) {
         if let ConfigResource::Broker(broker) = request.resource
-            && let outcome @ Err(_) = self.validate_resize(broker, &request.settings, |of, name| {
+            && let outcome @ Err(_) = self.validate_resize(broker, &request.settings(), |of, name| {
                 self.metadata_image()?.broker_setting(of, name)
             })
         {
@@ -137,11 +129,11 @@ impl Broker {
         let (config, era) = (&self.data.config, &self.data.era);
         if !has_dynamic_broker_settings(era) {
             let message = "AlterConfigs is only supported for topics, but resource type is BROKER";
-            return refuse(KafkaError::InvalidRequest, message);
+            return refuse(ErrorCode::INVALID_REQUEST, message);
         }
         if let Some(other) = of.filter(|broker| *broker != config.id) {
             let message = format!("Unexpected broker id, expected {}, but received {other}", config.id);
-            return refuse(KafkaError::InvalidRequest, message);
+            return refuse(ErrorCode::INVALID_REQUEST, message);
         }
         let dynamic = match &self.control {
             ZooKeeper(control) => control.dynamic_settings(config.id),
@@ -154,13 +146,13 @@ impl Broker {
         let set: Vec<_> =
             changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
         validate_broker_values(era, &set)
-            .or_else(|error| refuse(KafkaError::InvalidRequest, error.to_string()))?;
+            .or_else(|error| refuse(ErrorCode::INVALID_REQUEST, error.to_string()))?;
         if let Some((name, _)) = set.iter().find(|(name, _)| needs_restart_in_simulation(name, has_zookeeper))
             && !alteration.validate_only
         {
             let message =
                 format!("Trial does not simulate a dynamic change of {name}. Start the broker with it.");
-            return refuse(KafkaError::InvalidRequest, message);
+            return refuse(ErrorCode::INVALID_REQUEST, message);
         }
         self.validate_resize(of, &changes, |broker, name| stored(broker).get(name).map(String::as_str))
     }
@@ -200,7 +192,7 @@ impl DataPlane {
         let is_unknown = self.replicas.metadata.partitions_of(topic).is_none();
         if is_unknown && self.era.rules.described_topic.must_exist() {
             return refuse(
-                KafkaError::UnknownTopicOrPartition,
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
                 "This server does not host this topic-partition.",
             );
         }
@@ -213,7 +205,7 @@ impl DataPlane {
         if requested != own {
             let message =
                 format!("Unexpected broker id, expected {own} or empty string, but received {requested}");
-            return refuse(KafkaError::InvalidRequest, message);
+            return refuse(ErrorCode::INVALID_REQUEST, message);
         }
         Ok(())
     }

@@ -23,7 +23,7 @@ use crate::broker::transactions::Transactions;
 use crate::common::Component;
 use crate::config::{BrokerConfig, ThreadConfig, TopicConfig};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use crate::log::log_manager::OpenError;
@@ -168,7 +168,7 @@ impl DataPlane {
         leaders: Leaders<'_>,
         configs: &dyn ConfigRepository,
         env: &mut Env<'_>,
-    ) -> Vec<(TopicPartition, KafkaError)> {
+    ) -> Vec<(TopicPartition, ErrorCode)> {
         let mut failed = self.make_leaders(to_lead, configs, env);
         failed.extend(self.make_followers(to_follow, leaders, configs, env));
         let works =
@@ -224,7 +224,7 @@ impl DataPlane {
         states: &[LeaderAndIsrPartition],
         configs: &dyn ConfigRepository,
         env: &mut Env<'_>,
-    ) -> Vec<(TopicPartition, KafkaError)> {
+    ) -> Vec<(TopicPartition, ErrorCode)> {
         states.iter().for_each(|state| self.fetchers.remove(state.partition));
         let mut failed = Vec::new();
         for state in states {
@@ -251,7 +251,7 @@ impl DataPlane {
         leaders: Leaders<'_>,
         configs: &dyn ConfigRepository,
         env: &mut Env<'_>,
-    ) -> Vec<(TopicPartition, KafkaError)> {
+    ) -> Vec<(TopicPartition, ErrorCode)> {
         let (mut to_fetch, mut failed) = (Vec::new(), Vec::new());
         for state in states {
             let partition = state.partition;
@@ -272,7 +272,7 @@ impl DataPlane {
                         true => self.replicas.get_or_create(partition, topic, env).map(|_| ()),
                         false => Ok(()),
                     };
-                    made.map_err(|_| KafkaError::KafkaStorageError)
+                    made.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)
                 }
             };
             failed.extend(done.err().map(|error| (partition, error)));
@@ -383,6 +383,3 @@ impl DataPlane {
         ])
     }
 }
-
-#[doc(hidden)]
-pub use crate::compat::names::Wish;

@@ -25,7 +25,7 @@ use crate::collections::{Collect, SortedMap};
 use crate::command::Placement;
 use crate::config::StoredSettings;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
@@ -183,7 +183,7 @@ impl DataPlane {
     pub(super) fn remove_unknown(
         &self,
         partitions: &mut Vec<OffsetCommitPartition>,
-    ) -> Vec<(TopicPartition, KafkaError)> {
+    ) -> Vec<(TopicPartition, ErrorCode)> {
         let mut unknown = Vec::new();
         partitions.retain(|committed| {
             let metadata = &self.replicas.metadata;
@@ -192,7 +192,7 @@ impl DataPlane {
             let exists = self.era.rules.committed_partition.exists(knows_topic, knows_it);
             let known = !GroupCheck::CommitToUnknownPartition.decides(!exists);
             if !known {
-                unknown.push((committed.partition, KafkaError::UnknownTopicOrPartition));
+                unknown.push((committed.partition, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
             }
             known
         });
@@ -211,14 +211,14 @@ impl DataPlane {
     fn find_coordinator(
         &mut self,
         request: &FindCoordinatorRequest,
-    ) -> Result<(BrokerId, NodeId), KafkaError> {
+    ) -> Result<(BrokerId, NodeId), ErrorCode> {
         let (wanted, partition) = match request.key_type {
             CoordinatorType::Group => {
                 let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.key));
                 (InternalTopic::Offsets, TopicPartition { topic, partition })
             }
             CoordinatorType::Share => {
-                let key = SharePartitionKey::parse(&request.key).ok_or(KafkaError::InvalidRequest)?;
+                let key = SharePartitionKey::parse(&request.key).ok_or(ErrorCode::INVALID_REQUEST)?;
                 let count = self.replicas.metadata.partitions_of(Topic::new(SHARE_STATE_TOPIC)).unwrap_or(1);
                 let number = crate::coordinator::partition_for(&key.coordinator_key(), count);
                 (InternalTopic::ShareState, TopicPartition::new(SHARE_STATE_TOPIC, number))
@@ -230,9 +230,9 @@ impl DataPlane {
         };
         if self.replicas.metadata.partitions_of(partition.topic).is_none() {
             self.missing_topic = Some(wanted);
-            return Err(KafkaError::CoordinatorNotAvailable);
+            return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
-        self.replicas.metadata.live_leader(partition).ok_or(KafkaError::CoordinatorNotAvailable)
+        self.replicas.metadata.live_leader(partition).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
     }
 
     /// Returns the name, placement and config with which to create an internal topic, or `None` while too few brokers
@@ -425,7 +425,7 @@ impl DataPlane {
                 let led = self.replicas.partition(store.partition).filter(|replica| replica.is_leader());
                 let stamps = led.is_some_and(|replica| replica.log.config().log_append_time);
                 if env.decide(self.era.rules.coordinator_timestamps, |rule| rule.are_refused(stamps)) {
-                    self.groups.make_mut().on_stored(store.ticket, Err(KafkaError::InvalidTimestamp), env);
+                    self.groups.make_mut().on_stored(store.ticket, Err(ErrorCode::INVALID_TIMESTAMP), env);
                 } else {
                     self.store_for(Owner::Groups, store, env);
                 }

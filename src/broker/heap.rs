@@ -20,7 +20,6 @@ use crate::time::Timestamp;
 /// An entry has up to five batches, but a short-lived producer sends only one.
 const PRODUCER_ENTRY_BYTES: u64 = 264;
 
-#[doc(hidden)]
 impl Broker {
     /// Returns an event that reports an `OutOfMemoryError` if the producer state of the broker's replicas needs more
     /// than `heap` bytes, and otherwise `None`.

@@ -14,9 +14,6 @@ impl Broker {
     ///
     /// # Errors
     /// A description of the first difference.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn check_derived_state(&self, partition: TopicPartition, disk: &mut dyn Disk) -> Checked {
         // The broker would also lack its missing safety checks when it loads the logs.
         let _off = self.data.era.rules.switch_off_checks();
@@ -38,17 +35,11 @@ impl Broker {
     ///
     /// # Errors
     /// A description of the first such log.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn check_log_directories(&self, disk: &mut dyn Disk) -> Checked {
         self.data.replicas.check_directories(disk)
     }
 
     /// Returns whether a coordinator of this broker has loaded a partition of its internal topic.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn coordinates(&self, partition: TopicPartition) -> bool {
         let TopicPartition { topic, partition: number } = partition;
         self.groups().topic() == topic && self.groups().coordinates(number)
@@ -57,17 +48,11 @@ impl Broker {
     }
 
     /// Returns the current value of `transaction.partition.verification.enable`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn verifies_transactions(&self) -> bool {
         self.data.config.transactions.verifies
     }
 
     /// Returns the current value of `producer.id.expiration.ms`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn producer_expiration(&self) -> Micros {
         self.data.config.transactions.producer_expiration
     }

@@ -19,20 +19,16 @@ mod cluster_metadata;
 #[cfg(test)]
 mod cluster_tests;
 mod configs;
-#[doc(hidden)]
 pub mod control;
 mod coordinator_log;
-#[doc(hidden)]
 pub mod data_plane;
 mod dynamic_defaults;
-#[doc(hidden)]
 pub mod follower;
 mod groups;
 mod heap;
 mod invariants;
 mod phases;
 mod produce_checks;
-#[doc(hidden)]
 pub mod replica;
 mod security;
 mod share;
@@ -42,23 +38,17 @@ mod txn_markers;
 mod verification;
 mod verified_sequences;
 
-#[doc(hidden)]
-pub use crate::compat::broker_paths::*;
-#[doc(hidden)]
 pub use control::zookeeper::{CarriedOut, Control};
 
-#[doc(hidden)]
 pub use crate::common::client_quota::ClientQuota;
-#[doc(hidden)]
 pub use crate::quota::ConnectionRate;
-#[doc(hidden)]
 pub use crate::quota::QuotaReplay;
 
 use crate::command::NodeCommand;
 use crate::common::Component;
 use crate::config::{BrokerConfig, LogDirsConfig};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{
     BrokerEpoch, BrokerId, CallId, ConnectionId, ControllerEpoch, NodeId, Offset, TopicPartition,
@@ -99,7 +89,6 @@ pub struct Broker {
 
 impl Broker {
     /// Creates a broker in ZooKeeper mode that has not started. `node` is its network address.
-    #[doc(hidden)]
     pub fn new(config: BrokerConfig, era: Era, node: NodeId) -> Broker {
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::ZooKeeper(ZooKeeperControl::new(&config, &era, node));
@@ -113,7 +102,6 @@ impl Broker {
     }
 
     /// Creates a broker in KRaft mode that has not started, for this controller quorum.
-    #[doc(hidden)]
     pub fn in_quorum(config: BrokerConfig, mut era: Era, node: NodeId, quorum: &Arc<QuorumConfig>) -> Broker {
         era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
@@ -128,7 +116,6 @@ impl Broker {
     }
 
     /// Returns the broker's metadata image, or `None` in ZooKeeper mode.
-    #[doc(hidden)]
     pub fn metadata_image(&self) -> Option<&MetadataImage> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -137,7 +124,6 @@ impl Broker {
     }
 
     /// Returns the KRaft controller and its Raft client, if this node is both broker and controller.
-    #[doc(hidden)]
     pub fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -147,7 +133,6 @@ impl Broker {
 
     /// Returns the Raft client that reads the metadata log and the offset of the last replayed record, or `None` in
     /// ZooKeeper mode.
-    #[doc(hidden)]
     pub fn metadata_log(&self) -> Option<(&RaftClient, Offset)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -156,13 +141,11 @@ impl Broker {
     }
 
     /// Returns whether [`Broker::use_wrong_cluster_id`] has changed the broker's cluster id.
-    #[doc(hidden)]
     pub fn has_wrong_cluster_id(&self) -> bool {
         matches!(&self.control, ControlPlane::KRaft(control) if control.has_wrong_cluster_id())
     }
 
     /// Gives a KRaft broker that has never run the id of another cluster, so that the controllers refuse its fetches.
-    #[doc(hidden)]
     pub fn use_wrong_cluster_id(&mut self) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.use_wrong_cluster_id();
@@ -170,9 +153,6 @@ impl Broker {
     }
 
     /// Makes the KRaft controller of a combined node allocate no producer id below `first`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn start_producer_ids_at(&mut self, first: i64) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.start_producer_ids_at(first);
@@ -188,27 +168,21 @@ impl Broker {
     }
 
     /// Returns the broker's `broker.id`.
-    #[doc(hidden)]
     pub fn id(&self) -> BrokerId {
         self.data.config.id
     }
 
     /// Returns the broker epoch that this process has got from a KRaft controller.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn registered_epoch(&self) -> Option<BrokerEpoch> {
         self.data.replicas.registered_as
     }
 
     /// Returns the broker's `broker.rack`.
-    #[doc(hidden)]
     pub fn rack(&self) -> Option<&str> {
         self.data.config.rack.as_deref()
     }
 
     /// Returns the broker's default for `unclean.leader.election.enable`.
-    #[doc(hidden)]
     pub fn allows_unclean_elections(&self) -> bool {
         match &self.control {
             ControlPlane::ZooKeeper(_) => self.data.config.topic_defaults.unclean_leader_election,
@@ -217,38 +191,27 @@ impl Broker {
     }
 
     /// Returns the broker's settings.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn config(&self) -> &BrokerConfig {
         &self.data.config
     }
 
     /// Returns whether the broker waits for `replica.fetch.backoff.ms` before it fetches a partition again.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_fetch_delayed(&self, partition: TopicPartition, now: Time) -> bool {
         self.data.fetchers.backs_off(partition, now)
     }
 
     /// Returns whether the broker is still starting and its ports are closed.
-    #[doc(hidden)]
     pub fn is_closed(&self) -> bool {
         !self.control.is_running() && !self.control.is_closing() && self.control.refuses_while_starting()
     }
 
     /// Returns whether the broker serves requests: it has finished starting, and has not closed its ports to shut down.
-    #[doc(hidden)]
     pub fn is_serving(&self) -> bool {
         self.control.is_running() && !self.control.is_closing()
     }
 
     /// Returns whether a quota or a login may keep the next request on a connection from its handler, for a time or
     /// for good.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn holds_back_request(&self, client: NodeId, connection: ConnectionId) -> bool {
         let security = self.data.security.as_deref();
@@ -257,22 +220,17 @@ impl Broker {
     }
 
     /// Returns whether the broker has closed its ports to shut down.
-    #[doc(hidden)]
     pub fn is_closing(&self) -> bool {
         self.control.is_closing()
     }
 
     /// Returns whether the broker has begun to shut down.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_shutting_down(&self) -> bool {
         self.data.is_shutting_down
     }
 
     /// Tells a starting broker that it needs `time` to load its logs. Kafka registers with the KRaft controller first,
     /// so that time does not count towards `initial.broker.registration.timeout.ms`.
-    #[doc(hidden)]
     pub fn allow_for_loading(&mut self, time: Micros) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.postpone_registration_timeout(time);
@@ -280,40 +238,32 @@ impl Broker {
     }
 
     /// Returns the number of partitions in one of the broker's fetch sessions.
-    #[doc(hidden)]
     pub fn fetch_session_size(&self, session: i32) -> Option<usize> {
         self.data.replicas.fetch_sessions.size_of(session)
     }
 
     /// Returns the size of the log segments that the broker recovered when it started.
-    #[doc(hidden)]
     pub fn recovered_bytes(&self) -> u64 {
         self.data.replicas.partitions.values().map(|replica| replica.log.recovered_bytes()).sum()
     }
 
     /// Returns whether the broker waits for a replica fetcher to end (rule `fetcher-shutdown`).
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn waits_for_fetcher(&self) -> bool {
         self.data.fetchers.is_stopping()
     }
 
     /// Returns whether the broker has deadlocked during a shutdown: its ports are closed, but the process never exits.
     /// This happens in Kafka 0.10.2 when a replica fetcher starts the shutdown (rule `halting-follower`).
-    #[doc(hidden)]
     pub fn hangs(&self) -> bool {
         self.with_zookeeper().is_some_and(ZooKeeperControl::hangs)
     }
 
     /// Returns the newest controller epoch that this incarnation of the broker has accepted.
-    #[doc(hidden)]
     pub fn obeyed_controller(&self) -> ControllerEpoch {
         self.control.obeyed_controller()
     }
 
     /// Returns the last request from the controller that the broker has applied since it started.
-    #[doc(hidden)]
     pub fn carried_out(&self) -> CarriedOut {
         self.with_zookeeper().map(ZooKeeperControl::carried_out).unwrap_or_default()
     }
@@ -321,21 +271,18 @@ impl Broker {
     /// Returns the time at which the leader's periodic check for lagging followers was last due, together with
     /// `replica.lag.time.max.ms`. Returns `None` if this broker does not lead the partition, or while the partition has
     /// a pending ISR change.
-    #[doc(hidden)]
     pub fn lag_check(&self, partition: TopicPartition) -> Option<(Time, Micros)> {
         self.data.replicas.last_lag_check(partition)
     }
 
     /// Returns whether a Produce request for this partition is still waiting in the purgatory, although all its records
     /// have been replicated.
-    #[doc(hidden)]
     pub fn has_completable_produce(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_completable_produce(partition)
     }
 
     /// Returns the metric `PurgatorySize` of the Produce or Fetch purgatory, and `None` for any other API. A request
     /// counts once for each partition that it watches, and also after its completion until it is purged.
-    #[doc(hidden)]
     pub fn purgatory_size(&self, api: ApiKey) -> Option<usize> {
         match api {
             ApiKey::Produce => Some(self.data.replicas.produces.watch_entries()),
@@ -346,7 +293,6 @@ impl Broker {
 
     /// Returns the metric `NumDelayedOperations` of the Produce or Fetch purgatory, and `None` for any other API. The
     /// metric is the number of requests that are waiting.
-    #[doc(hidden)]
     pub fn delayed_operations(&self, api: ApiKey) -> Option<usize> {
         match api {
             ApiKey::Produce => Some(self.data.replicas.produces.delayed()),
@@ -357,23 +303,16 @@ impl Broker {
 
     /// Makes the broker report events about the timer tasks of delayed Produce requests, without changing its
     /// behaviour.
-    #[doc(hidden)]
     pub fn report_timer_tasks(&mut self) {
         self.data.replicas.produces.reports_timer_tasks = true;
     }
 
     /// Makes the broker report its delayed Fetch requests and their timer tasks, without changing its behaviour.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn report_delayed_fetches(&mut self) {
         self.data.replicas.fetches.reports_timer_tasks = true;
     }
 
     /// Returns whether the broker stores message format v2, so that it must convert records for an older reader.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn converts_records(&self) -> bool {
         self.data.replicas.converts
     }
@@ -384,33 +323,28 @@ impl Broker {
     }
 
     /// Returns whether the controller in this broker considers `broker` live and not shutting down.
-    #[doc(hidden)]
     pub fn controller_knows(&self, broker: BrokerId) -> bool {
         self.with_zookeeper().is_some_and(|control| control.controller().knows_live(broker))
     }
 
     /// The replica of a partition, if this broker hosts one.
-    #[doc(hidden)]
     pub fn replica(&self, partition: TopicPartition) -> Option<ReplicaView<'_>> {
         self.data.replicas.partition(partition).map(|replica| replica.view(&self.data.era.rules))
     }
 
     /// Returns the time, by this broker's wall clock, at which a follower last fetched a partition that this broker
     /// leads.
-    #[doc(hidden)]
     pub fn last_fetch(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         self.data.replicas.last_fetch(partition, follower)
     }
 
     /// Returns whether a replication throttle of this broker is slowing down a follower of a partition at the time
     /// `now`. The follower may be this broker.
-    #[doc(hidden)]
     pub fn is_throttling(&self, partition: TopicPartition, follower: BrokerId, now: Time) -> bool {
         self.data.replicas.is_throttling(partition, follower, now)
     }
 
     /// Returns the broker's current response to a Metadata request of this version.
-    #[doc(hidden)]
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         self.data.metadata(request, version)
     }
@@ -419,96 +353,81 @@ impl Broker {
     ///
     /// # Errors
     /// The error that the response would contain.
-    #[doc(hidden)]
-    pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
+    pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, ErrorCode> {
         self.data.replicas.epoch_end(question)
     }
 
     /// Returns whether the log cleaner skips a partition, because it failed to compact it.
-    #[doc(hidden)]
     pub fn is_uncleanable(&self, partition: TopicPartition) -> bool {
         self.data.replicas.cleaner.is_uncleanable(partition)
     }
 
     /// Returns the number of log cleaner threads that have died since the broker started.
-    #[doc(hidden)]
     pub fn dead_cleaner_threads(&self) -> u32 {
         self.data.replicas.cleaner.dead_threads
     }
 
     /// Returns the metric `max-dirty-percent`: the highest dirty ratio that the log cleaner found when it last looked
     /// for a log to clean. Returns `None` if the cleaner is disabled.
-    #[doc(hidden)]
     pub fn max_dirty_percent(&self) -> Option<u64> {
         self.data.replicas.max_dirty_percent()
     }
 
     /// Returns the time at which the log cleaner last looked for a log to clean, or `None` if the cleaner is disabled.
-    #[doc(hidden)]
     pub fn last_cleaner_run(&self, now: Time) -> Option<Time> {
         self.data.replicas.last_cleaner_run(now)
     }
 
     /// Returns whether the broker has dropped its replica of a partition, or has not created it, because of a failed
     /// log directory.
-    #[doc(hidden)]
     pub fn is_replica_offline(&self, partition: TopicPartition) -> bool {
         self.data.replicas.is_offline(partition) && self.data.replicas.partition(partition).is_none()
     }
 
     /// Returns whether the log directory of this partition's replica has failed. Unlike [`Broker::is_replica_offline`],
     /// this holds from the first disk error on, and also for the failure that halts the broker.
-    #[doc(hidden)]
     pub fn has_failed_directory(&self, partition: TopicPartition) -> bool {
         self.data.replicas.is_offline(partition) || self.data.replicas.is_in_fatal_directory(partition)
     }
 
     /// Returns whether the broker has two logs for this partition, because it found logs with different topic ids at
     /// start-up. The broker keeps both until the cluster metadata shows which one belongs to a deleted topic.
-    #[doc(hidden)]
     pub fn has_two_logs(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_namesake(partition)
     }
 
     /// Returns the broker's configured log directories.
-    #[doc(hidden)]
     pub fn log_directories(&self) -> &LogDirsConfig {
         &self.data.config.log_dirs
     }
 
     /// Returns the paths of the log directories that have failed since the broker started.
-    #[doc(hidden)]
     pub fn offline_directories(&self) -> impl Iterator<Item = &str> {
         let paths = self.data.config.log_dirs.paths.iter().enumerate();
         paths.filter(|(directory, _)| self.data.replicas.has_failed(*directory)).map(|(_, path)| &**path)
     }
 
     /// Returns the future log of a replica that is moving to another log directory.
-    #[doc(hidden)]
     pub fn future_log(&self, partition: TopicPartition) -> Option<&PartitionLog> {
         self.data.replicas.moves.future_log(partition)
     }
 
     /// Returns the broker's group coordinator.
-    #[doc(hidden)]
     pub fn groups(&self) -> &GroupCoordinator {
         &self.data.groups
     }
 
     /// Returns the broker's transaction coordinator, if it has been created.
-    #[doc(hidden)]
     pub fn transactions(&self) -> Option<&TransactionCoordinator> {
         self.data.transaction_coordinator()
     }
 
     /// Returns the cluster's `transaction.version` level, as known to this broker.
-    #[doc(hidden)]
     pub fn transaction_version(&self) -> i16 {
         self.data.transaction_version
     }
 
     /// Returns the partitions that this broker hosts, in sorted order.
-    #[doc(hidden)]
     pub fn partitions(&self) -> Vec<TopicPartition> {
         self.data.replicas.partitions.keys().collect()
     }
@@ -567,6 +486,32 @@ impl Broker {
     }
 }
 
+impl Broker {
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::ShutDown => self.control.start_shutdown(&mut self.data, env),
+            NodeCommand::ExpireSession(node) => self.control.expire_session(node, env),
+            NodeCommand::EvictMember { group, member } => {
+                self.data.group_coordinator().evict(&group, &member, env)
+            }
+            NodeCommand::RenewSession { group, member } => {
+                self.data.group_coordinator().renew_session(&group, &member, env.now)
+            }
+            NodeCommand::TimeOutTransaction(id) => {
+                let (coordinator, ids) = self.data.coordinator_and_ids();
+                coordinator.time_out(&id, ids, env);
+            }
+            NodeCommand::ExpireLogins(user) => self.expire_logins(&user, env.now),
+            NodeCommand::FenceProducer(id) => {
+                let (coordinator, ids) = self.data.coordinator_and_ids();
+                coordinator.fence(id, ids, env);
+            }
+            // A broker ignores the commands for clients and admin tools.
+            _ => {}
+        }
+    }
+}
+
 impl Node for Broker {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         let _off = self.data.era.rules.switch_off_checks();
@@ -600,34 +545,7 @@ impl Node for Broker {
                 self.data.on_peer_gone(connection);
                 self.data.security.iter_mut().for_each(|security| security.forget(connection));
             }
-            Input::Command(command) => return self.step_command(command.into(), env),
-        }
-        self.end_step(env);
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let _off = self.data.era.rules.switch_off_checks();
-        self.data.forget_share_changes();
-        match command {
-            NodeCommand::ShutDown => self.control.start_shutdown(&mut self.data, env),
-            NodeCommand::ExpireSession(node) => self.control.expire_session(node, env),
-            NodeCommand::EvictMember { group, member } => {
-                self.data.group_coordinator().evict(&group, &member, env)
-            }
-            NodeCommand::RenewSession { group, member } => {
-                self.data.group_coordinator().renew_session(&group, &member, env.now)
-            }
-            NodeCommand::TimeOutTransaction(id) => {
-                let (coordinator, ids) = self.data.coordinator_and_ids();
-                coordinator.time_out(&id, ids, env);
-            }
-            NodeCommand::ExpireLogins(user) => self.expire_logins(&user, env.now),
-            NodeCommand::FenceProducer(id) => {
-                let (coordinator, ids) = self.data.coordinator_and_ids();
-                coordinator.fence(id, ids, env);
-            }
-            // A broker ignores the commands for clients and admin tools.
-            _ => {}
+            Input::Command(command) => self.on_command(*command, env),
         }
         self.end_step(env);
     }

@@ -10,7 +10,6 @@ use crate::time::{Micros, Time};
 /// cover the interval of any of these tasks.
 const LONG: Micros = Micros::from_millis(24 * 3600 * 1000);
 
-#[doc(hidden)]
 impl Broker {
     /// Staggers the broker's periodic tasks, such as checkpoints, as if the broker had been running for a long time.
     /// The function `phase` returns how far each task already is into its interval.

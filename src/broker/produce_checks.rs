@@ -6,7 +6,7 @@
 
 use crate::broker::data_plane::DataPlane;
 use crate::coordinator::is_internal;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::log::batch::{BatchHeader, RecordSet, RejectedBy};
 use crate::log::compression::CompressionType;
@@ -40,7 +40,7 @@ impl DataPlane {
                 return Err(error);
             }
             if is_internal(partition.topic.name()) {
-                return Err(KafkaError::InvalidTopic);
+                return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
             }
             match records {
                 RecordSet::Batch(batch) => self.check_header(&batch.header, version),
@@ -48,16 +48,16 @@ impl DataPlane {
             }
         };
         partitions
-            .filter_map(|(partition, records)| Some((*partition, check(*partition, records).err()?.into())))
+            .filter_map(|(partition, records)| Some((*partition, check(*partition, records).err()?)))
             .collect()
     }
 
-    fn check_header(&self, header: &BatchHeader, version: i16) -> Result<(), KafkaError> {
+    fn check_header(&self, header: &BatchHeader, version: i16) -> Result<(), ErrorCode> {
         let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
         match CompressionType::of(header.attributes) {
-            None => Err(KafkaError::UnknownServerError),
+            None => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             Some(CompressionType::Zstd) if version < CARRIES_ZSTD => {
-                Err(KafkaError::UnsupportedCompressionType)
+                Err(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE)
             }
             Some(_) if header.attributes & CONTROL != 0 || lacks_sequence => {
                 Err(self.era.rules.compacted_topic.error())

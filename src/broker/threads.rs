@@ -10,7 +10,7 @@ use super::control::ControlPlane;
 use super::data_plane::DataPlane;
 use crate::command::{OperatorError, refuse};
 use crate::config::ThreadConfig;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::quota::ConnectionRate;
 use crate::time::Time;
@@ -29,7 +29,6 @@ impl DataPlane {
     }
 }
 
-#[doc(hidden)]
 impl Broker {
     /// Returns the current settings of the broker's socket server and thread pools.
     pub fn threads(&self) -> &ThreadConfig {
@@ -37,9 +36,6 @@ impl Broker {
     }
 
     /// Tells a KRaft broker whether its Raft thread is blocked in a flush. A blocked Raft client ignores its timers.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_raft_blocked(&mut self, is_blocked: bool) {
         if let ControlPlane::KRaft(control) = &mut self.control {
             control.set_raft_blocked(is_blocked);
@@ -47,9 +43,6 @@ impl Broker {
     }
 
     /// Returns a new measurement of the rate of connections, with this broker's quota window.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn connection_rate(&self) -> ConnectionRate {
         ConnectionRate::new(self.data.config.quotas.client_window(), self.data.era.rules.rate_samples)
     }
@@ -78,6 +71,6 @@ impl Broker {
             .validate_resize(&cleaner.with_dynamic(self.id(), changed));
         old.validate_resize(&new)
             .and(of_cleaner)
-            .or_else(|message| refuse(KafkaError::InvalidRequest, message))
+            .or_else(|message| refuse(ErrorCode::INVALID_REQUEST, message))
     }
 }

@@ -22,7 +22,7 @@ use crate::collections::SortedMap;
 use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
@@ -405,8 +405,8 @@ fn refuse_unknown(
     is_known: impl Fn(&TopicPartition) -> bool,
 ) -> AddPartitionsToTxnResponse {
     let error = |partition: &TopicPartition| match is_known(partition) {
-        true => KafkaError::OperationNotAttempted,
-        false => KafkaError::UnknownTopicOrPartition,
+        true => ErrorCode::OPERATION_NOT_ATTEMPTED,
+        false => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
     };
     let partitions = request.partitions.iter().map(|partition| (*partition, Some(error(partition))));
     AddPartitionsToTxnResponse { partitions: partitions.collect() }

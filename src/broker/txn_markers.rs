@@ -11,12 +11,13 @@
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::collections::{Collect, SortedMap};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordSet;
 use crate::log::records::ControlRecord;
-use crate::messages::complete_describe_producers::CompleteDescribeProducersResponse;
-use crate::messages::describe_producers::{DescribeProducersRequest, ProducerState};
+use crate::messages::describe_producers::{
+    DescribeProducersRequest, DescribeProducersResponse, ProducerState,
+};
 use crate::messages::produce::Acks;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::node::{Env, ReplyTo};
@@ -79,10 +80,7 @@ impl DataPlane {
     }
 
     /// Handles DescribeProducers: returns the producers and open transactions of replicas on this broker.
-    pub(super) fn describe_producers(
-        &self,
-        request: &DescribeProducersRequest,
-    ) -> CompleteDescribeProducersResponse {
+    pub(super) fn describe_producers(&self, request: &DescribeProducersRequest) -> DescribeProducersResponse {
         let describe = |partition: &TopicPartition| {
             let replica = self.replicas.hosted(*partition)?;
             let producers = replica.log.producers().known().iter().map(|(id, entry)| {
@@ -99,7 +97,7 @@ impl DataPlane {
         let partitions = request.partitions.iter().map(|partition| (*partition, describe(partition)));
         let topics = request.partitions.iter().map(|partition| partition.topic);
         let unknown = topics.filter(|topic| self.replicas.metadata.partitions_of(*topic).is_none());
-        CompleteDescribeProducersResponse {
+        DescribeProducersResponse {
             partitions: partitions.collect(),
             unknown_topics: unknown.collect_btree_set(),
         }
@@ -134,7 +132,7 @@ impl DataPlane {
         let open = self.replicas.partition(partition).and_then(|replica| replica.log.open_epoch(producer.0));
         let refuses = |rule: LateMarker| rule.refuses(transaction_version, producer.1, open);
         if ReplicaCheck::LateMarker.decides(env.decide(self.era.rules.late_marker, refuses)) {
-            return self.on_marker_written(ticket, Err(KafkaError::InvalidProducerEpoch), env);
+            return self.on_marker_written(ticket, Err(ErrorCode::INVALID_PRODUCER_EPOCH), env);
         }
         self.with_transactions().verifications.on_marker(partition, producer.0);
         let (owner, records) = (Owner::Markers, batch.into());
@@ -158,7 +156,7 @@ impl DataPlane {
         self.serve_shards(env);
         let is_loaded = self.groups.coordinates(partition.partition);
         let appended = match TransactionCheck::MarkerBeforeOffsetsAreLoaded.decides(!is_loaded) {
-            true => Err(KafkaError::NotCoordinator),
+            true => Err(ErrorCode::NOT_COORDINATOR),
             false => self.replicas.append_as_leader(partition, records, self.node, env),
         };
         let offsets = match appended {
@@ -178,12 +176,13 @@ impl DataPlane {
     pub(super) fn on_offsets_marker_completed(
         &mut self,
         id: u64,
-        result: Result<Offset, KafkaError>,
+        result: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         // A transaction coordinator does not retry after the errors of a group coordinator.
-        let retriable =
-            |error| if error == KafkaError::NotCoordinator { KafkaError::NotLeaderOrFollower } else { error };
+        let retriable = |error| {
+            if error == ErrorCode::NOT_COORDINATOR { ErrorCode::NOT_LEADER_OR_FOLLOWER } else { error }
+        };
         self.on_marker_written(id, result.map_err(retriable), env);
     }
 
@@ -195,7 +194,7 @@ impl DataPlane {
         }
     }
 
-    fn on_marker_written(&mut self, ticket: u64, written: Result<Offset, KafkaError>, env: &mut Env<'_>) {
+    fn on_marker_written(&mut self, ticket: u64, written: Result<Offset, ErrorCode>, env: &mut Env<'_>) {
         let appends = &mut self.with_transactions().appends;
         let Some(marker) = appends.markers.remove(&ticket) else { return };
         let Some(pending) = appends.requests.get_mut(&marker.request) else { return };

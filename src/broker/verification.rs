@@ -28,7 +28,7 @@ use crate::broker::verified_sequences::VerifiedSequences;
 use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::coordinator::Requester;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{CallId, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::ApiKey;
@@ -62,7 +62,7 @@ pub(super) enum HeldRequest {
     /// the broker rejected before the verification started.
     Produce { context: RequestContext, request: ProduceRequest, invalid: Refused<ErrorCode> },
     /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
-    Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused<KafkaError> },
+    Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused<ErrorCode> },
 }
 
 /// A pending verification: one AddPartitionsToTxn request to the transaction coordinator.
@@ -163,7 +163,7 @@ impl DataPlane {
                     let leads = self.replicas.partition(*partition).is_some_and(|it| it.is_leader());
                     if ReplicaCheck::VerificationOnFollower.decides(!leads) {
                         let unknown = self.replicas.check_exists(*partition).err();
-                        invalid.push((*partition, unknown.unwrap_or(KafkaError::NotLeaderOrFollower).into()));
+                        invalid.push((*partition, unknown.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
                     }
                 }
                 let held = HeldRequest::Produce { context, request, invalid };
@@ -287,7 +287,7 @@ impl DataPlane {
             pending.not_before = Time::ZERO;
             let partition = coordinator.partition_of(&pending.id);
             let Some((_, node)) = self.replicas.metadata.live_leader(partition) else {
-                lost.push((place, Some(KafkaError::CoordinatorNotAvailable)));
+                lost.push((place, Some(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
                 continue;
             };
             let route = Route { node, channel: Channel::AddPartitionsToTxn };
@@ -295,7 +295,7 @@ impl DataPlane {
                 Readiness::Ready => {}
                 Readiness::Waiting => continue,
                 Readiness::NotBefore(_) => {
-                    lost.push((place, Some(KafkaError::NetworkException)));
+                    lost.push((place, Some(ErrorCode::NETWORK_EXCEPTION)));
                     continue;
                 }
             }
@@ -304,7 +304,7 @@ impl DataPlane {
                 with_rule(network.version(route, api).unwrap_or(0), api, LAST_OF_PRODUCERS + 1, &self.era);
             if version <= LAST_OF_PRODUCERS {
                 let skips = env.decide(self.era.rules.older_coordinator, |rule| rule.skips());
-                lost.push((place, (!skips).then_some(KafkaError::NetworkException)));
+                lost.push((place, (!skips).then_some(ErrorCode::NETWORK_EXCEPTION)));
                 continue;
             }
             let request = AddPartitionsToTxnRequest {
@@ -333,17 +333,17 @@ impl DataPlane {
         let Some(transactions) = &mut self.transactions else { return };
         let all = &mut transactions.verifications.pending;
         let Some(place) = all.iter().position(|pending| pending.call == Some(call)) else { return };
-        let errors: Vec<(TopicPartition, KafkaError)> = match answer {
+        let errors: Vec<(TopicPartition, ErrorCode)> = match answer {
             Some(answer) => {
                 let refused = answer.partitions.into_iter();
                 refused.filter_map(|(partition, error)| Some((partition, error?))).collect()
             }
             None => {
                 let partitions = all[place].partitions.iter();
-                partitions.map(|partition| (*partition, KafkaError::NetworkException)).collect()
+                partitions.map(|partition| (*partition, ErrorCode::NETWORK_EXCEPTION)).collect()
             }
         };
-        let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
+        let is_busy = errors.iter().any(|(_, error)| *error == ErrorCode::CONCURRENT_TRANSACTIONS);
         if is_busy && env.now + RETRY_BACKOFF <= all[place].until {
             (all[place].call, all[place].not_before) = (None, env.now + RETRY_BACKOFF);
             // Clear the list of partitions that got a transaction marker during the failed attempt, because those
@@ -360,7 +360,7 @@ impl DataPlane {
     fn resume_request(
         &mut self,
         pending: Verification,
-        errors: Vec<(TopicPartition, KafkaError)>,
+        errors: Vec<(TopicPartition, ErrorCode)>,
         env: &mut Env<'_>,
     ) {
         let Verification { held, ended, adds, producer, partitions, .. } = pending;
@@ -375,7 +375,7 @@ impl DataPlane {
             let rules = &self.era.rules;
             let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
             let error = match (error.filter(|_| check.decides(true)), &held) {
-                (Some(KafkaError::NetworkException), _) => {
+                (Some(ErrorCode::NETWORK_EXCEPTION), _) => {
                     let of_offsets = matches!(held, HeldRequest::Offsets { .. });
                     env.decide(rules.lost_verification, |rule| rule.error(of_offsets))
                 }
@@ -392,8 +392,7 @@ impl DataPlane {
         }
         match held {
             HeldRequest::Produce { context, request, invalid } => {
-                let unverified = refused.into_iter().map(|(partition, error)| (partition, error.into()));
-                self.append_produced(context, request, unverified.chain(invalid).collect(), env);
+                self.append_produced(context, request, refused.into_iter().chain(invalid).collect(), env);
             }
             HeldRequest::Offsets { requester, request, unknown } => {
                 let unverified = refused.first().map(|(_, error)| *error);
@@ -404,30 +403,30 @@ impl DataPlane {
 }
 
 /// Maps a coordinator's verification error to the error in the Produce response.
-fn produce_error(error: KafkaError, version: i16, adds: bool) -> KafkaError {
+fn produce_error(error: ErrorCode, version: i16, adds: bool) -> ErrorCode {
     match error {
-        KafkaError::InvalidTxnState | KafkaError::TransactionAbortable if version >= KNOWS_ABORTABLE => {
-            KafkaError::TransactionAbortable
+        ErrorCode::INVALID_TXN_STATE | ErrorCode::TRANSACTION_ABORTABLE if version >= KNOWS_ABORTABLE => {
+            ErrorCode::TRANSACTION_ABORTABLE
         }
-        KafkaError::TransactionAbortable => KafkaError::InvalidTxnState,
-        KafkaError::ProducerFenced => KafkaError::InvalidProducerEpoch,
-        KafkaError::ConcurrentTransactions if adds => KafkaError::ConcurrentTransactions,
-        KafkaError::ConcurrentTransactions
-        | KafkaError::CoordinatorLoadInProgress
-        | KafkaError::CoordinatorNotAvailable
-        | KafkaError::NotCoordinator => KafkaError::NotEnoughReplicas,
+        ErrorCode::TRANSACTION_ABORTABLE => ErrorCode::INVALID_TXN_STATE,
+        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
+        ErrorCode::CONCURRENT_TRANSACTIONS if adds => ErrorCode::CONCURRENT_TRANSACTIONS,
+        ErrorCode::CONCURRENT_TRANSACTIONS
+        | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+        | ErrorCode::COORDINATOR_NOT_AVAILABLE
+        | ErrorCode::NOT_COORDINATOR => ErrorCode::NOT_ENOUGH_REPLICAS,
         other => other,
     }
 }
 
 /// Maps a coordinator's verification error to the error in the TxnOffsetCommit response.
-fn offset_commit_error(error: KafkaError) -> KafkaError {
+fn offset_commit_error(error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::ProducerFenced => KafkaError::InvalidProducerEpoch,
-        KafkaError::NotCoordinator | KafkaError::UnknownTopicOrPartition => {
-            KafkaError::CoordinatorNotAvailable
+        ErrorCode::PRODUCER_FENCED => ErrorCode::INVALID_PRODUCER_EPOCH,
+        ErrorCode::NOT_COORDINATOR | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
+            ErrorCode::COORDINATOR_NOT_AVAILABLE
         }
-        KafkaError::ConcurrentTransactions => KafkaError::CoordinatorLoadInProgress,
+        ErrorCode::CONCURRENT_TRANSACTIONS => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
         other => other,
     }
 }

@@ -14,7 +14,7 @@
 //! - Up to 2.2, Kafka has a race in which a client's background thread handles a response after the next request is
 //!   built (KAFKA-8052).
 
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse};
 
@@ -105,7 +105,7 @@ impl FetchSessionHandler {
     /// Updates the session from a response. Returns false if the response has a session error and no partition data.
     pub fn on_response(&mut self, response: &FetchResponse) -> bool {
         self.next = match (response.error, response.session) {
-            (Some(KafkaError::FetchSessionIdNotFound), _) | (None, FetchMetadata::NO_SESSION) => {
+            (Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND), _) | (None, FetchMetadata::NO_SESSION) => {
                 FetchMetadata::INITIAL
             }
             (Some(_), _) => self.next.anew(),
@@ -158,6 +158,7 @@ mod tests {
     /// id, the session epoch, the listed partitions and the forgotten partitions.
     fn sent(handler: &mut FetchSessionHandler, wanted: &[FetchPartition]) -> String {
         let mut request = FetchRequest {
+            cluster_id: None,
             isolation: Default::default(),
             replica_epoch: None,
             replica: BrokerId::NONE,
@@ -178,7 +179,7 @@ mod tests {
         format!("{}/{}{}", session.session, session.epoch, asked.chain(gone).collect::<String>())
     }
 
-    fn answer(error: Option<KafkaError>, session: i32) -> FetchResponse {
+    fn answer(error: Option<ErrorCode>, session: i32) -> FetchResponse {
         FetchResponse { error, session, ..FetchResponse::of(Vec::new()) }
     }
 
@@ -194,7 +195,7 @@ mod tests {
         assert_eq!(handler.asked(a.partition), Some(at("t-0", 5)));
         assert!(handler.on_response(&answer(None, 7)));
         assert_eq!(sent(&mut handler, &[b]), "7/3 -t-0 -t-2");
-        assert!(!handler.on_response(&answer(Some(KafkaError::FetchSessionIdNotFound), 0)));
+        assert!(!handler.on_response(&answer(Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND), 0)));
         assert_eq!(sent(&mut handler, &[b]), "0/0 t-1@0");
     }
 
@@ -209,7 +210,7 @@ mod tests {
             match what {
                 "lost" => handler.begin_anew(),
                 "refused" => {
-                    let epoch = Some(KafkaError::InvalidFetchSessionEpoch);
+                    let epoch = Some(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
                     assert!(!handler.on_response(&answer(epoch, 7)));
                 }
                 _ => assert!(handler.on_response(&answer(None, FetchMetadata::NO_SESSION))),

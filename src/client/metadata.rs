@@ -23,7 +23,7 @@ use super::idle_topics::IdleTopics;
 use super::topic_pattern::TopicPattern;
 use crate::collections::SortedMap;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
@@ -389,9 +389,6 @@ impl Metadata {
     }
 
     /// Returns the id of a topic, if the last Metadata response included the id.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn topic_id(&self, topic: Topic) -> Option<TopicId> {
         self.topic_ids.get(&topic).copied()
     }
@@ -454,6 +451,7 @@ impl Metadata {
         MetadataRequest {
             topics: self.pattern.is_none().then(named),
             allow_auto_topic_creation: self.creates_topics,
+            ..MetadataRequest::default()
         }
     }
 
@@ -501,7 +499,7 @@ impl Metadata {
                 Some(id) => self.topic_ids.insert(topic.topic, id),
                 None => self.topic_ids.remove(&topic.topic),
             };
-            if matches!(topic.partitions, Err(KafkaError::TOPIC_DENIED)) {
+            if matches!(topic.partitions, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)) {
                 self.denied.push(topic.topic);
                 if !denied_before.contains(&topic.topic) {
                     env.note(|| Note::Client(ClientNote::TopicDenied { topic: topic.topic }));

@@ -35,5 +35,4 @@ pub use connections::Route;
 pub use fetch_session::FetchSessionHandler;
 pub use metadata::{Leader, Metadata};
 pub use network::{ClientSettings, NetworkClient, Readiness};
-#[doc(hidden)]
 pub use obstacle::{Obstacle, ToolTarget};

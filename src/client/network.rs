@@ -41,7 +41,6 @@ use crate::note::{ClientNote, Note};
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use bootstrap::Bootstrap;
-#[doc(hidden)]
 pub use inspection::Link;
 use std::collections::VecDeque;
 

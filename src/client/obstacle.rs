@@ -5,9 +5,6 @@ use crate::ids::{NodeId, TopicPartition};
 use std::sync::Arc;
 
 /// Something that delays a client at this moment.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Obstacle {
     /// Batches have waited for at least a second behind other Produce requests on the connection to this broker.
@@ -32,9 +29,6 @@ pub enum Obstacle {
 }
 
 /// The component that must handle the request of an admin tool.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ToolTarget {
     /// ZooKeeper, which the tool contacts directly.

@@ -2,10 +2,10 @@
 //!
 //! Connections succeed at once, unless the broker is down. Requests stay pending until the test responds to them.
 
-use crate::command::{Command, Delivery};
+use crate::command::{Delivery, NodeCommand};
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use crate::messages::metadata::{MetadataResponse, PartitionMetadata, TopicMetadata};
 use crate::messages::{ApiKey, Request, Response};
@@ -103,7 +103,7 @@ pub fn broker(number: i32) -> (BrokerId, NodeId) {
 pub fn metadata(brokers: &[i32], leaders: &[(Option<i32>, i32)]) -> MetadataResponse {
     let partition = |(number, (leader, epoch)): (usize, &(Option<i32>, i32))| PartitionMetadata {
         partition: number as i32,
-        error: leader.is_none().then_some(KafkaError::LeaderNotAvailable),
+        error: leader.is_none().then_some(ErrorCode::LEADER_NOT_AVAILABLE),
         leader: leader.map(BrokerId),
         leader_epoch: Some(LeaderEpoch(*epoch)),
         replicas: Vec::new(),
@@ -111,6 +111,7 @@ pub fn metadata(brokers: &[i32], leaders: &[(Option<i32>, i32)]) -> MetadataResp
     };
     let partitions = Ok(leaders.iter().enumerate().map(partition).collect());
     MetadataResponse {
+        details: None,
         racks: Vec::new(),
         brokers: brokers.iter().map(|number| broker(*number)).collect(),
         controller: None,
@@ -229,8 +230,8 @@ impl<N: Node> Bench<N> {
     }
 
     /// Passes an application command to the client.
-    pub fn command(&mut self, command: Command) {
-        self.input(Input::Command(command));
+    pub fn command(&mut self, command: NodeCommand) {
+        self.input(command.into());
     }
 
     /// Removes and returns the oldest request of type `api` that the test has not responded to yet.

@@ -19,7 +19,7 @@ pub trait Collect: Iterator + Sized {
         self.collect()
     }
 
-    /// Collects the map of a released type. `collect` would compile a sort for each call.
+    /// Collects a `BTreeMap`. `collect` would compile a sort for each call.
     fn collect_btree_map<K: Ord, V>(self) -> BTreeMap<K, V>
     where
         Self: Iterator<Item = (K, V)>,
@@ -31,7 +31,7 @@ pub trait Collect: Iterator + Sized {
         map
     }
 
-    /// Collects the set of a released type. `collect` would compile a sort for each call.
+    /// Collects a `BTreeSet`. `collect` would compile a sort for each call.
     fn collect_btree_set(self) -> BTreeSet<Self::Item>
     where
         Self::Item: Ord,

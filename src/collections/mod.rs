@@ -4,9 +4,7 @@
 //! The standard library compiles a whole B-tree for each pair of key and value types, and a whole sort for each
 //! closure. A cluster has hundreds of both. [`SortedMap`] and [`SortedSet`] keep their entries in short sorted vectors
 //! instead. A single vector, as in the crates `sorted_vector_map` and `litemap`, would make each insertion into a map
-//! of many partitions or groups move half of that map. `BTreeMap` remains where a released item shows it.
-//!
-//! Internal: not covered by the compatibility promise.
+//! of many partitions or groups move half of that map.
 
 #![allow(missing_docs, reason = "the methods are those of the standard library's collections")]
 

@@ -1,6 +1,4 @@
 //! Access control entries (`AclBinding`), and the filters that select them (`AclBindingFilter`).
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::entity::{ACLS, decoded, encoded};
 use crate::era::Release;

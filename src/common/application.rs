@@ -23,11 +23,7 @@ pub struct Processing {
 
 /// The whole behaviour of a consumer's application: how long it processes records, which records throw, and when and
 /// what it commits.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ApplicationBehaviour {
     /// The shortest processing time of a record, the threads that process records, and when offsets are committed.
     pub processing: Processing,
@@ -59,7 +55,6 @@ pub struct ApplicationBehaviour {
 
 /// What a consumer's application does after an exception.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub enum AfterException {
     /// The exception ends the poll loop. If a record threw it, the application closes the consumer.
     #[default]

@@ -1,12 +1,9 @@
 //! The calls that a test's own code makes on a consumer, and their results.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::rebalance_event::RebalanceEvent;
 use super::share::AcknowledgeType;
 use super::topic_pattern::TopicPattern;
 use crate::command::{ClientError, CommitError, StartAt};
-use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::log::records::Record;
 use crate::messages::list_offsets::OffsetQuery;
@@ -22,32 +19,51 @@ pub type Offsets = Vec<(TopicPartition, Offset)>;
 /// A method of `KafkaConsumer` or `KafkaShareConsumer`, with its arguments.
 #[derive(Clone, PartialEq, Debug)]
 pub enum ConsumerCall {
+    /// `subscribe`, with a list of topics.
     Subscribe {
+        /// The topics to read.
         topics: Vec<Topic>,
+        /// Whether the caller has passed a rebalance listener.
         has_listener: bool,
     },
+    /// `subscribe`, with a pattern.
     SubscribeToPattern {
+        /// The pattern that the names of the topics must match.
         pattern: TopicPattern,
+        /// Whether the caller has passed a rebalance listener.
         has_listener: bool,
     },
+    /// `assign`.
     Assign(Vec<TopicPartition>),
+    /// `unsubscribe`.
     Unsubscribe,
+    /// `close`.
     Close,
+    /// `poll`, with its timeout.
     Poll(Micros),
     /// Without offsets, the consumer commits its positions, and a share consumer its acknowledgements.
     CommitSync(Option<Offsets>),
+    /// `commitAsync`, which takes its offsets like `commitSync`.
     CommitAsync(Option<Offsets>),
+    /// `seek`, `seekToBeginning` or `seekToEnd`.
     Seek(TopicPartition, StartAt),
+    /// `position`.
     Position(TopicPartition),
+    /// `committed`.
     Committed(Vec<TopicPartition>),
     /// `beginningOffsets`, `endOffsets` or `offsetsForTimes`.
     ListOffsets(Vec<TopicPartition>, OffsetQuery),
+    /// `partitionsFor`.
     PartitionsFor(Topic),
+    /// `pause`.
     Pause(Vec<TopicPartition>),
+    /// `resume`.
     Resume(Vec<TopicPartition>),
+    /// `acknowledge` of a share consumer, for the record at this offset.
     Acknowledge(TopicPartition, Offset, AcknowledgeType),
     /// The rebalance listener returns. The result is that of the call which has invoked the listener.
     LeaveListener {
+        /// Whether the listener has thrown an exception.
         has_thrown: bool,
     },
 }
@@ -55,7 +71,9 @@ pub enum ConsumerCall {
 /// A record that `poll` has returned.
 #[derive(Clone, Debug)]
 pub struct PolledRecord {
+    /// The partition that holds the record.
     pub partition: TopicPartition,
+    /// The record, with its offset and timestamp.
     pub record: Record,
     /// How often a share group has delivered the record.
     pub delivery_count: Option<i16>,
@@ -64,10 +82,13 @@ pub struct PolledRecord {
 /// The value that a call has returned.
 #[derive(Clone, Debug)]
 pub enum Returned {
+    /// The method is `void`.
     Nothing,
+    /// The records of a `poll`.
     Records(Vec<PolledRecord>),
     /// A partition without the requested offset is left out.
     Offsets(Offsets),
+    /// The partitions of a topic.
     Partitions(Vec<TopicPartition>),
     /// The call invokes the rebalance listener, and continues at [`ConsumerCall::LeaveListener`].
     Listener(RebalanceEvent),
@@ -76,20 +97,28 @@ pub enum Returned {
 /// The exception that a call has thrown.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Thrown {
+    /// A broker has returned an error, or the call has timed out.
     Client(ClientError),
+    /// An offset commit has failed.
     Commit(CommitError),
-    Code(ErrorCode),
     /// `IllegalStateException`, with its reason.
     IllegalState(&'static str),
     /// `InvalidGroupIdException`: the call needs a `group.id`.
     NoGroup,
+    /// `NoOffsetForPartitionException`: the partition has no committed offset and no reset policy.
     NoOffset(TopicPartition),
+    /// `OffsetOutOfRangeException`: the log does not have the position.
     OutOfRange {
+        /// The partition that the consumer reads.
         partition: TopicPartition,
+        /// The consumer's position.
         position: Offset,
     },
+    /// `LogTruncationException`: the log was truncated below the position.
     Truncated {
+        /// The partition that the consumer reads.
         partition: TopicPartition,
+        /// The consumer's position.
         position: Offset,
     },
     /// The message of an exception in a rebalance, such as that of an assignor.

@@ -10,7 +10,6 @@ const ONE_PERCENT: u64 = 10_000;
 
 /// A kind of client quota.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ClientQuota {
     /// `producer_byte_rate`: the bytes of Produce requests per second.
     Produce,

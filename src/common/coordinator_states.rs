@@ -74,7 +74,6 @@ pub enum Reason {
 
 /// The reason why the epoch of a group of the consumer protocol rises.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum EpochReason {
     /// A member joined.
     Joined,

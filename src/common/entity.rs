@@ -1,8 +1,6 @@
 //! Client quotas, SCRAM credentials and ACLs are stored alike: as the settings of an *entity*, which has a name such as
 //! `users/orders/clients/<default>`. With ZooKeeper an entity is a znode under `/config`. With KRaft each setting is a
 //! record in the metadata log.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::collections::{Collect, SortedMap};
 use std::collections::BTreeMap;

@@ -7,7 +7,6 @@
 pub mod acl;
 mod application;
 mod assignor;
-#[doc(hidden)]
 pub mod calls;
 pub(crate) mod client_quota;
 mod component;
@@ -20,7 +19,6 @@ pub(crate) mod operator_error;
 mod quorum;
 pub mod rebalance_event;
 pub mod sasl;
-#[doc(hidden)]
 pub mod share;
 pub mod topic_pattern;
 pub mod znode;

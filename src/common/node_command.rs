@@ -1,11 +1,10 @@
-//! The commands that nodes handle. A new command needs a variant here, and an arm in its node's `step_command`.
+//! The commands that nodes handle. A new command needs a variant here, and an arm in its node's `on_command`.
 
 use super::calls::{CallNumber, ConsumerCall};
 use super::{ApplicationBehaviour, Voter};
 use crate::command::{MemberCommand, Placement, ProducerRecord, SendId, StartAt, TransactionCommand};
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset, ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::Request;
-use crate::messages::alter_client_quotas::AlterClientQuotasRequest;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use crate::messages::update_features::UpgradeType;
 use crate::time::Timestamp;
@@ -13,11 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A command from an application or an operator to a node.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub enum NodeCommand {
     /// Shut down cleanly. A broker handles this like SIGTERM: it runs a controlled shutdown, flushes its logs, writes
     /// the clean shutdown file and exits. A producer calls `close()`.
@@ -168,7 +163,12 @@ pub enum NodeCommand {
         request: AlterReplicaLogDirsRequest,
     },
     /// Admin tool: change client quotas (`kafka-configs.sh --alter --entity-type clients`).
-    AlterClientQuotas(AlterClientQuotasRequest),
+    AlterClientQuotas {
+        /// The client id whose quotas change, or `None` for the default client.
+        client_id: Option<Arc<str>>,
+        /// The new value of each quota, such as `producer_byte_rate`. `None` removes the quota.
+        settings: BTreeMap<String, Option<String>>,
+    },
     /// Admin tool: remove the registration of a broker (`kafka-cluster.sh unregister`).
     UnregisterBroker(BrokerId),
     /// Broker: remove a member from its group, as if its session had timed out.
@@ -183,23 +183,11 @@ pub enum NodeCommand {
     /// Broker: fence the producer of this transactional id, as the InitProducerId of a new producer does.
     FenceProducer(Arc<str>),
     /// A broker ends the SASL sessions of this user.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     ExpireLogins(Arc<str>),
     /// The operator adds these ACLs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     CreateAcls(Vec<super::acl::Acl>),
     /// The operator removes these ACLs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     DeleteAcls(Vec<super::acl::Acl>),
     /// The operator changes the quotas of a user.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    AlterUserQuotas(crate::messages::complete_alter_client_quotas::QuotaAlteration),
+    AlterUserQuotas(crate::messages::alter_client_quotas::QuotaAlteration),
 }

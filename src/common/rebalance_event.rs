@@ -1,6 +1,6 @@
 //! The events that a consumer's application sees during rebalances: assignment changes, and exceptions from `poll`.
 
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 
 /// A rebalance event that a consumer reports to its application (`ConsumerRebalanceListener`).
@@ -19,7 +19,7 @@ pub enum RebalanceEvent {
     /// `poll` throws an exception with this message.
     Threw(String),
     /// The group coordinator returned this error, and `poll` throws it to the application.
-    Refused(KafkaError),
+    Refused(ErrorCode),
 }
 
 impl RebalanceEvent {

@@ -2,8 +2,6 @@
 //!
 //! A simulated cluster holds no password and no key, so that none can reach a recording or a story. The server that
 //! real clients connect to keeps them, does the cryptography, and tells the broker the outcome.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::era::Release;
 use crate::ids::NodeId;

@@ -10,7 +10,9 @@ pub type TopicIdPartition = (TopicId, i32);
 /// Identifies a share-partition: a partition as one share group sees it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct SharePartitionKey {
+    /// The id of the share group.
     pub group: Arc<str>,
+    /// The topic id and the number of the partition.
     pub partition: TopicIdPartition,
 }
 
@@ -32,9 +34,13 @@ impl SharePartitionKey {
 /// The state of a record in a share-partition, with Kafka's number for it.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RecordState {
+    /// The record can be delivered.
     Available = 0,
+    /// A member holds the lock of the record.
     Acquired = 1,
+    /// A member has accepted the record.
     Acknowledged = 2,
+    /// The record will not be delivered again, although no member has accepted it.
     Archived = 4,
 }
 
@@ -44,6 +50,7 @@ impl RecordState {
         matches!(self, RecordState::Acknowledged | RecordState::Archived)
     }
 
+    /// Returns the name of the state.
     pub fn name(self) -> &'static str {
         match self {
             RecordState::Available => "available",
@@ -59,9 +66,13 @@ impl RecordState {
 pub enum AcknowledgeType {
     /// The offset has no record for the application, because of compaction or a transaction marker.
     Gap = 0,
+    /// The member has processed the record.
     Accept = 1,
+    /// The member gives the record back for another delivery.
     Release = 2,
+    /// The record cannot be processed, and must not be delivered again.
     Reject = 3,
+    /// The member needs more time, and restarts the lock of the record.
     Renew = 4,
 }
 
@@ -75,9 +86,13 @@ impl AcknowledgeType {
 /// Why the state of a record has changed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum StateCause {
+    /// A member has acquired the record.
     Fetched,
+    /// A member has acknowledged the record.
     Acknowledged(AcknowledgeType),
+    /// The share session of the member that held the record has ended.
     SessionEnded,
+    /// The lock of the record has expired.
     LockExpired,
     /// The record belongs to an aborted transaction, and the group reads only committed records.
     Aborted,
@@ -86,6 +101,7 @@ pub enum StateCause {
 }
 
 impl StateCause {
+    /// Returns the name of the cause.
     pub fn name(self) -> &'static str {
         match self {
             StateCause::Fetched => "fetched",
@@ -105,8 +121,11 @@ impl StateCause {
 /// Consecutive offsets with the same state and delivery count (`PersisterStateBatch`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateBatch {
+    /// The offsets of the records.
     pub offsets: Range<i64>,
+    /// The state of each of the records.
     pub state: RecordState,
+    /// How often each of the records has been delivered.
     pub count: i16,
 }
 
@@ -130,11 +149,13 @@ impl StateBatch {
 pub struct StoredState {
     /// The group epoch with which the state was initialized.
     pub state_epoch: i32,
+    /// The epoch of the leader that has written the state.
     pub leader_epoch: LeaderEpoch,
     /// The start offset. Without one, the leader applies `share.auto.offset.reset`.
     pub start: Option<i64>,
     /// The number of finished records from the start offset on (`DeliveryCompleteCount`), if it is known.
     pub finished: Option<i32>,
+    /// The states of the records from the start offset on.
     pub batches: Vec<StateBatch>,
 }
 
@@ -151,7 +172,6 @@ impl StoredState {
 
 /// What the application of a simulated share consumer does with the records that it polls.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ShareBehaviour {
     /// The processing time of a record.
     pub processing: crate::time::Micros,
@@ -171,7 +191,6 @@ pub struct ShareBehaviour {
 
 /// A command for a consumer that is, or becomes, a member of a share group.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub enum ShareCommand {
     /// Subscribe to these topics. Without an application, the commands below make the consumer's calls.
     Subscribe(Vec<crate::ids::Topic>, Option<Arc<ShareBehaviour>>),

@@ -152,9 +152,6 @@ pub struct BrokerConfig {
     /// The settings of quotas.
     pub quotas: QuotaConfig,
     /// The settings for SASL, TLS and ACLs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub security: super::SecurityConfig,
     /// The defaults for topic settings that a topic does not override.
     pub topic_defaults: TopicConfig,

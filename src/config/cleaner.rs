@@ -36,7 +36,6 @@ impl Ratio {
 
 /// The settings of a broker's log cleaner.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct CleanerConfig {
     /// The broker setting `log.cleaner.enable`.
     pub enabled: bool,

@@ -10,7 +10,6 @@ use std::ops::RangeInclusive;
 
 /// An assignor that runs in the group coordinator.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum ServerAssignor {
     /// Spreads all partitions evenly, and moves as few as it can.
     Uniform,
@@ -46,7 +45,6 @@ pub(crate) struct MigrationPolicy {
 
 /// The settings of a group coordinator for consumer groups.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct CoordinatorConfig {
     /// `group.coordinator.append.linger.ms`, if the broker's settings have it. The adaptive value -1 counts as zero.
     pub(crate) linger: Option<Micros>,

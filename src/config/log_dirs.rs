@@ -17,7 +17,6 @@ const FAILURE_TIMEOUT: &str = "log.dir.failure.timeout.ms";
 
 /// The log directories of a broker.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct LogDirsConfig {
     /// The paths from `log.dirs`, or else from `log.dir`. There is at least one.
     pub paths: Vec<Arc<str>>,

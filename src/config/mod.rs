@@ -56,16 +56,13 @@ pub(crate) use group::GroupTime;
 pub use group::{CoordinatorConfig, ServerAssignor};
 pub use log_dirs::LogDirsConfig;
 pub(crate) use log_dirs::ONLY_DIRECTORY;
-#[doc(hidden)]
 pub use prefixed::USER_SETTING;
 pub use prefixed::is_passed_on;
 pub use producer::ProducerConfig;
 pub use quorum::QuorumTimeouts;
 pub use quota::{QuotaConfig, QuotaWindow};
-#[doc(hidden)]
 pub use security::{ClientCertificates, SecurityConfig};
 pub(crate) use share::ShareReset;
-#[doc(hidden)]
 pub use share::{ShareConfig, ShareGroupConfig};
 pub use threads::ThreadConfig;
 pub(crate) use throttle::validate_throttle_rates;
@@ -207,9 +204,6 @@ pub fn has_an_effect(kind: ConfigKind, name: &str) -> bool {
 }
 
 /// Returns whether the value of a setting is a password or a key, in any release and with any prefix.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 pub fn is_secret(name: &str) -> bool {
     const ENDINGS: &[&str] = &[
         ".password",

@@ -20,8 +20,6 @@ const BROKER_PREFIXES: &[&str] =
 const AUTHORIZER_SETTINGS: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 
 /// The user of a simulated producer or consumer. The name is librdkafka's: Java's setting also holds the password.
-///
-/// Internal: not covered by the compatibility promise.
 pub const USER_SETTING: &str = "sasl.username";
 
 /// The producer settings that Kafka's `StringSerializer` reads to choose a character encoding.

@@ -7,7 +7,6 @@ use crate::time::Micros;
 
 /// The samples over which a quota measures a rate.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct QuotaWindow {
     /// The number of samples, such as `quota.window.num`. It is at least 1.
     pub samples: u32,
@@ -24,7 +23,6 @@ impl QuotaWindow {
 
 /// The settings of a broker's quotas.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct QuotaConfig {
     /// The broker setting `replication.quota.window.num`.
     pub replication_samples: u32,

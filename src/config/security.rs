@@ -22,10 +22,7 @@ const AUTHORIZERS: &[&str] = &[
 ];
 
 /// The settings for SASL, TLS and ACLs.
-///
-/// Internal: not covered by the compatibility promise.
 #[derive(Clone, PartialEq, Debug)]
-#[non_exhaustive]
 pub struct SecurityConfig {
     /// Whether `authorizer.class.name` is one of Kafka's own authorizers.
     pub has_authorizer: bool,
@@ -48,8 +45,6 @@ pub struct SecurityConfig {
 }
 
 /// Whether a TLS client must show a certificate.
-///
-/// Internal: not covered by the compatibility promise.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the variants are the values of `ssl.client.auth`")]
 pub enum ClientCertificates {

@@ -8,9 +8,6 @@ use crate::messages::describe_configs::ConfigType;
 use crate::time::Micros;
 
 /// The settings of a broker for share groups.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
 pub struct ShareConfig {
     /// `group.share.enable`, which enables share groups regardless of `share.version`.
@@ -18,9 +15,13 @@ pub struct ShareConfig {
     pub(crate) max_size: usize,
     pub(crate) max_sessions: usize,
     pub(crate) initialize_retry: Micros,
+    /// `share.coordinator.state.topic.num.partitions`.
     pub state_partitions: i32,
+    /// `share.coordinator.state.topic.replication.factor`.
     pub state_replication_factor: i16,
+    /// `share.coordinator.state.topic.min.isr`.
     pub state_min_isr: u32,
+    /// `share.coordinator.state.topic.segment.bytes`.
     pub state_segment_bytes: u32,
     pub(crate) linger: Micros,
     pub(crate) write_timeout: Micros,
@@ -142,18 +143,21 @@ fn parse_duration(text: &str) -> Option<i64> {
 }
 
 /// The settings that apply to one share group.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ShareGroupConfig {
+    /// How long a member may be silent before it is removed.
     pub session_timeout: Micros,
+    /// The time between two heartbeats of a member.
     pub heartbeat_interval: Micros,
     pub(crate) assignment_interval: Micros,
+    /// How long a member holds a record that it has acquired.
     pub lock_duration: Micros,
+    /// How often a record is delivered before it is archived.
     pub delivery_limit: i16,
+    /// How many records of a share-partition may be in flight.
     pub max_locks: i64,
     pub(crate) reset: ShareReset,
+    /// Whether the group reads only committed records.
     pub reads_committed: bool,
     pub(crate) allows_renewals: bool,
 }

@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 /// The settings of a broker's socket server and thread pools.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ThreadConfig {
     /// `num.network.threads`: the threads that read requests and write responses.
     pub network_threads: u32,

@@ -58,7 +58,6 @@ pub(crate) fn validate_throttle_rates<'a>(
 
 /// The replicas of a topic to which a replication throttle applies.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub enum ThrottledReplicas {
     /// No replica is throttled.
     #[default]

@@ -196,13 +196,6 @@ impl TopicConfig {
         self.timestamp_before_max.or(self.timestamp_difference_max).filter(|_| !self.log_append_time)
     }
 
-    /// Returns whether a partition leader rejects a record's `timestamp` as too far in the past (KIP-937). `wall` is
-    /// the leader's wall-clock time.
-    pub fn is_too_old(&self, timestamp: Timestamp, wall: Timestamp) -> bool {
-        let exceeds = |limit: Micros| timestamp.0.abs_diff(wall.0) > limit.millis();
-        timestamp < wall && timestamp != Timestamp::NONE && self.max_timestamp_age().is_some_and(exceeds)
-    }
-
     /// Returns the topic's replicas to which the leader throttle or the follower throttle applies.
     pub fn throttled_replicas(&self, side: ThrottleSide) -> &ThrottledReplicas {
         match side {

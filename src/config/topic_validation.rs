@@ -9,7 +9,7 @@ use super::{
 use crate::collections::SharedSort;
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 /// The order in which Kafka defines topic settings, and therefore finds invalid values. Other settings follow by name.
 const ORDER: &[&str] = &[
@@ -62,7 +62,7 @@ pub(crate) enum InvalidTopicConfig {
 impl From<InvalidTopicConfig> for OperatorError {
     fn from(invalid: InvalidTopicConfig) -> OperatorError {
         let (InvalidTopicConfig::Settings(message) | InvalidTopicConfig::Value(message)) = invalid;
-        OperatorError::new(KafkaError::InvalidConfig, message)
+        OperatorError::new(ErrorCode::INVALID_CONFIG, message)
     }
 }
 

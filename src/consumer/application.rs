@@ -21,10 +21,8 @@ mod exceptions;
 
 use super::work::{RecordRange, Work};
 use crate::collections::SortedMap;
-#[doc(hidden)]
 pub use crate::common::ApplicationBehaviour;
 pub use crate::common::{AfterException, Commits, Processing};
-pub use crate::compat::commands::ApplicationOptions;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;

@@ -22,7 +22,7 @@ use super::position_validation::can_validate;
 use super::subscription_state::{FetchState, Position};
 use super::{Consumer, member::Member};
 use crate::command::{CommitError, Delivery};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::messages::ApiKey;
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
@@ -203,7 +203,7 @@ impl Consumer {
     pub(super) fn on_commit_response(
         &mut self,
         sent: PendingCommit,
-        error: Option<KafkaError>,
+        error: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let rule = self.era.rules.failed_commit;
@@ -217,38 +217,40 @@ impl Consumer {
             }
             // After these OffsetCommit errors, the member must look up its group coordinator again.
             Some(
-                error @ (KafkaError::NotCoordinator
-                | KafkaError::CoordinatorNotAvailable
-                | KafkaError::RequestTimedOut),
+                error @ (ErrorCode::NOT_COORDINATOR
+                | ErrorCode::COORDINATOR_NOT_AVAILABLE
+                | ErrorCode::REQUEST_TIMED_OUT),
             ) => {
                 member.membership.on_lost(ApiKey::OffsetCommit, env.now);
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
-            Some(error @ KafkaError::CoordinatorLoadInProgress) => {
+            Some(error @ ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => {
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
-            Some(error @ KafkaError::UnknownTopicOrPartition)
+            Some(error @ (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID))
                 if tries_again && (member.membership.is_classic() || sent.commit != Commit::BeforeJoin) =>
             {
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
             // With the consumer protocol, only a heartbeat's response changes the member's state.
             Some(error) if !member.membership.is_classic() => {
-                let is_unknown = error == KafkaError::UnknownMemberId;
+                let is_unknown = error == ErrorCode::UNKNOWN_MEMBER_ID;
                 return self.end_commit(
                     sent,
                     Err(if is_unknown { CommitError::Failed } else { CommitError::Kafka(error) }),
                     env,
                 );
             }
-            Some(KafkaError::RebalanceInProgress) => Refusal::Rebalance,
-            Some(KafkaError::UnknownMemberId | KafkaError::IllegalGeneration) => {
+            Some(ErrorCode::REBALANCE_IN_PROGRESS) => Refusal::Rebalance,
+            Some(
+                ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION | ErrorCode::GROUP_ID_NOT_FOUND,
+            ) => {
                 let (_, generation) = member.membership.generation();
                 let has_left = generation != sent.generation;
                 let has_moved_on = has_left && member.membership.phase() == Phase::Rejoining;
                 Refusal::NotAMember { has_moved_on }
             }
-            Some(KafkaError::FencedInstanceId) => {
+            Some(ErrorCode::FENCED_INSTANCE_ID) => {
                 let is_async = match sent.commit {
                     Commit::Auto | Commit::Async => true,
                     Commit::BeforeJoin => !blocks_before_join,
@@ -381,14 +383,14 @@ impl Consumer {
         }
     }
 
-    fn on_positions_refused(&mut self, error: KafkaError, env: &mut Env<'_>) {
+    fn on_positions_refused(&mut self, error: ErrorCode, env: &mut Env<'_>) {
         self.throw_if_denied(error);
         let Member { membership, .. } = self.member_mut();
-        if error == KafkaError::UnknownMemberId && !membership.is_classic() {
-            membership.fail_next_poll(error.into());
+        if error == ErrorCode::UNKNOWN_MEMBER_ID && !membership.is_classic() {
+            membership.fail_next_poll(error);
         }
-        if error == KafkaError::NotCoordinator
-            || (error == KafkaError::CoordinatorNotAvailable && !membership.is_classic())
+        if error == ErrorCode::NOT_COORDINATOR
+            || (error == ErrorCode::COORDINATOR_NOT_AVAILABLE && !membership.is_classic())
         {
             membership.on_lost(ApiKey::OffsetFetch, env.now);
         } else {

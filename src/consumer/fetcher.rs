@@ -28,7 +28,7 @@ use super::without_group::Kept;
 use super::{Consumer, PendingCall, Purpose};
 use crate::client::{FetchSessionHandler, Leader, Metadata, Readiness};
 use crate::command::Delivery;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
 use crate::log::batch::{BatchHeader, RecordBatch};
@@ -128,6 +128,7 @@ impl Consumer {
             }
         }
         let mut request = FetchRequest {
+            cluster_id: None,
             isolation: self.config.isolation,
             replica_epoch: None,
             replica: BrokerId::NONE,
@@ -156,7 +157,7 @@ impl Consumer {
         if session_with(&mut self.sessions, pending.node).on_response(&response) {
             self.subscriptions.fetch_answered(pending.call);
             for fetched in std::mem::take(&mut response.partitions) {
-                let error = response.error_of(&fetched);
+                let error = fetched.error;
                 self.on_fetched(pending.call, pending.broker, fetched, error, env);
             }
         }
@@ -233,9 +234,9 @@ impl Consumer {
         }
         let release = self.era.release;
         let refuses = |batch: &RecordBatch| match CompressionType::of(batch.header.attributes) {
-            _ if ClientCheck::CorruptBatch.decides(!batch.is_valid()) => Some(KafkaError::CorruptMessage),
+            _ if ClientCheck::CorruptBatch.decides(!batch.is_valid()) => Some(ErrorCode::CORRUPT_MESSAGE),
             Some(compression) if compression.is_known_in(release) => None,
-            _ => Some(KafkaError::UnsupportedCompressionType),
+            _ => Some(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
         };
         let refused = fetched.records.iter().enumerate().find_map(|(at, batch)| Some((at, refuses(batch)?)));
         let valid = refused.map_or(fetched.records.len(), |(at, _)| at);
@@ -287,9 +288,7 @@ impl Consumer {
             Simplification::UnreadableBatch.report();
             assigned.transition(FetchState::Stopped);
             let offset = next.unwrap_or(position).offset;
-            env.note(|| {
-                Note::Client(ClientNote::FetchRefused { partition, offset, error, code: error.into() })
-            });
+            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
         }
         if next.is_some() {
             self.subscriptions.move_to_end(partition);
@@ -299,22 +298,22 @@ impl Consumer {
     fn on_fetch_refused(
         &mut self,
         fetched: FetchedPartition,
-        code: ErrorCode,
+        error: ErrorCode,
         fetch_offset: Offset,
         position: Position,
         env: &mut Env<'_>,
     ) {
         let partition = fetched.partition;
-        let (policy, offset, error) = (self.config.auto_offset_reset, fetch_offset, code.for_client());
+        let (policy, offset) = (self.config.auto_offset_reset, fetch_offset);
         self.throw_if_denied(error);
         let assigned = self
             .subscriptions
             .find(partition)
             .expect("the caller has checked that the partition is assigned");
         if assigned.refused.replace(error) != Some(error) {
-            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error, code }));
+            env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
         }
-        match code {
+        match error {
             _ if self.planted.resets_on_any_refusal() => {
                 assigned.transition(FetchState::AwaitReset {
                     to: End::Earliest,

@@ -14,7 +14,7 @@ mod consumer_protocol;
 mod coordinator_client;
 
 use super::Consumer;
-use super::application::{Application, ApplicationBehaviour, ApplicationOptions, Doing, Processing};
+use super::application::{Application, ApplicationBehaviour, Doing, Processing};
 use super::back_off::Attempts;
 use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, RebalanceEvent};
@@ -24,7 +24,7 @@ use crate::command::{Delivery, MemberCommand, NodeCommand};
 use crate::common::calls::CallNumber;
 use crate::config::ConsumerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::{ApiKey, Request, Response};
@@ -65,7 +65,7 @@ pub struct Member {
     /// The time of the next exception, if every `poll` throws because an asynchronous commit was fenced.
     pub(super) throws_again_at: Time,
     /// The authorization error that the next `poll` throws.
-    pub(super) denial: Option<KafkaError>,
+    pub(super) denial: Option<ErrorCode>,
     /// When `onPartitionsRevoked` returns, while the application's thread is inside it.
     listener_returns_at: Option<Time>,
     outbox: VecDeque<(Request, RequestPurpose)>,
@@ -176,9 +176,6 @@ impl Member {
     }
 
     /// Returns when `onPartitionsRevoked` returns, while the application's thread is inside it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn listener_returns_at(&self) -> Option<Time> {
         self.listener_returns_at
     }
@@ -312,7 +309,6 @@ impl Consumer {
         if let Some(member) = &mut self.member {
             member.application.set_behaviour(&behaviour);
         }
-        self.released_options = Arc::new(ApplicationOptions::of(&behaviour));
         self.behaviour = behaviour;
     }
 
@@ -333,7 +329,7 @@ impl Consumer {
         self.member.as_deref_mut().expect("only a consumer that uses a group has member state")
     }
 
-    pub(super) fn step_command_as_member(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+    pub(super) fn on_command_as_member(&mut self, command: NodeCommand, env: &mut Env<'_>) {
         match command {
             NodeCommand::Assign(partitions) => {
                 self.become_member(Vec::new(), env.now).stay_alone();

@@ -32,14 +32,13 @@ use super::assignor::{Assignor, AssignorState, NO_GENERATION, RebalanceProtocol,
 pub use super::rebalance_event::RebalanceEvent;
 use crate::collections::SortedMap;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use crate::messages::find_coordinator::FindCoordinatorRequest;
 use crate::messages::{ApiKey, Request};
 use crate::rules::failed_commit::Then;
 use crate::time::{Micros, Time};
 use consumer_protocol::ConsumerProtocol;
-#[doc(hidden)]
 pub use consumer_protocol::{FencedEpoch, MemberState};
 pub(super) use fencing::FencedPolls;
 use fencing::Fencing;
@@ -363,7 +362,7 @@ impl Membership {
     }
 
     /// Handles a FindCoordinator response.
-    pub fn on_find_coordinator(&mut self, found: Result<(BrokerId, NodeId), KafkaError>, now: Time) {
+    pub fn on_find_coordinator(&mut self, found: Result<(BrokerId, NodeId), ErrorCode>, now: Time) {
         self.finds_coordinator = false;
         match found {
             Ok(coordinator) if !self.is_classic() => {
@@ -383,11 +382,11 @@ impl Membership {
 
     /// Handles an offset commit that the coordinator rejected. The argument `then` selects the member's reaction, which
     /// depends on the Kafka release: do nothing, rejoin the group, or consider itself removed from the group.
-    pub fn on_failed_commit(&mut self, then: Then, refused: Option<KafkaError>) {
+    pub fn on_failed_commit(&mut self, then: Then, refused: Option<ErrorCode>) {
         match then {
             Then::Nothing => {}
             Then::Joins => self.rejoin_needed = true,
-            Then::IsOut => self.on_membership_error(refused.unwrap_or(KafkaError::UnknownMemberId)),
+            Then::IsOut => self.on_membership_error(refused.unwrap_or(ErrorCode::UNKNOWN_MEMBER_ID)),
         }
     }
 
@@ -460,9 +459,12 @@ impl Membership {
 
     /// Handles UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION by resetting the member's generation and member id. Some Kafka
     /// releases keep the member id after ILLEGAL_GENERATION.
-    fn on_membership_error(&mut self, error: KafkaError) {
+    fn on_membership_error(&mut self, error: ErrorCode) {
         match error {
-            KafkaError::IllegalGeneration if self.era.rules.illegal_generation.keeps_id() => {
+            // Newer versions of OffsetCommit have GROUP_ID_NOT_FOUND where older ones have ILLEGAL_GENERATION.
+            ErrorCode::ILLEGAL_GENERATION | ErrorCode::GROUP_ID_NOT_FOUND
+                if self.era.rules.illegal_generation.keeps_id() =>
+            {
                 self.forget_generation();
             }
             _ => self.reset_generation(),

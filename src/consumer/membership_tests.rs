@@ -261,7 +261,7 @@ fn a_new_coordinator_is_found_and_nothing_else_changes() {
     let (before, generation) = (world.owned(), world.bench.generation());
     let now = world.bench.env.now;
     for member in &mut world.members {
-        member.on_heartbeat(Some(KafkaError::NotCoordinator), now);
+        member.on_heartbeat(Some(ErrorCode::NOT_COORDINATOR), now);
         assert_eq!(member.coordinator(), None);
         assert_eq!(member.poll(now), None, "not before the back-off");
     }

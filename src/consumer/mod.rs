@@ -35,7 +35,6 @@ mod poll;
 mod position_validation;
 pub mod protocol;
 mod record_offsets;
-#[doc(hidden)]
 pub mod share;
 pub mod subscription_state;
 #[cfg(test)]
@@ -48,7 +47,6 @@ use crate::client::{
 };
 use crate::collections::Collect;
 use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
-#[doc(hidden)]
 pub use crate::common::calls;
 pub use crate::common::rebalance_event;
 use crate::config::ConsumerConfig;
@@ -62,7 +60,7 @@ use crate::rules::planted::Planted;
 use crate::rules::position_validation::PositionValidation;
 use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
-use application::{ApplicationBehaviour, ApplicationOptions};
+use application::ApplicationBehaviour;
 use caller::Caller;
 use member::{Held, Member};
 pub use record_offsets::record_ranges;
@@ -102,8 +100,6 @@ pub struct Consumer {
     /// The behaviour of the simulated application, such as its processing time per record and when it commits. Used if
     /// the consumer is in a group.
     pub(crate) behaviour: Arc<ApplicationBehaviour>,
-    /// A copy of `behaviour` in its released form, to which [`Consumer::application_options`] returns a reference.
-    pub(crate) released_options: Arc<ApplicationOptions>,
     /// The consumer's group membership and offset commit state. `None` until the consumer subscribes, or until a
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
@@ -175,7 +171,6 @@ impl Consumer {
             wanted: Vec::new(),
             era,
             behaviour: Arc::default(),
-            released_options: Arc::default(),
             member: None,
             share: None,
             member_id: None,
@@ -241,33 +236,21 @@ impl Consumer {
     }
 
     /// Returns what delays the consumer at the time `now`, apart from what its positions and its group show.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn obstacles(&self, now: Time) -> Vec<Obstacle> {
         self.client.throttles(now).collect()
     }
 
     /// Returns the share consumer, if this process is one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn share(&self) -> Option<&share::ShareConsumer> {
         self.share.as_deref()
     }
 
     /// Returns the consumer's view of the cluster.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn metadata(&self) -> &crate::client::Metadata {
         &self.client.metadata
     }
 
     /// Returns the consumer's connections.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn network_client(&self) -> &NetworkClient {
         &self.client
     }
@@ -449,45 +432,8 @@ impl Consumer {
     }
 }
 
-impl Node for Consumer {
-    fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        let _off = self.client.rules().switch_off_checks();
-        if let Input::Command(command) = input {
-            return self.step_command(command.into(), env);
-        }
-        self.begin_step(env);
-        if let Some(share) = &mut self.share {
-            share
-                .on_input(input, &mut share::Context { client: &mut self.client, config: &self.config, env });
-            return self.wake_at = share.wake_at;
-        }
-        if !self.config.allow_auto_create_topics
-            && let Input::Channel { event: ChannelEvent::Connected { peer, .. }, .. } = &input
-            && ApiKey::Metadata.newest_version(peer.release) < Some(METADATA_WITH_CREATION_FLAG)
-        {
-            Simplification::TopicCreationFlag.report();
-        }
-        let is_member = self.member.is_some();
-        match self.client.handle(input, env) {
-            Some((call, response)) if is_member => self.on_member_response(call, response, env),
-            Some((call, response)) => self.on_response(call, response, env),
-            None => {}
-        }
-        if self.client.metadata.has_denied_topics() {
-            Simplification::DeniedMetadata.report();
-        }
-        if self.caller.is_some() {
-            self.run_call(env);
-        } else if is_member {
-            self.turn(env);
-        } else {
-            self.run(env);
-        }
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let _off = self.client.rules().switch_off_checks();
-        self.begin_step(env);
+impl Consumer {
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
         if self.share.is_some() || matches!(command, NodeCommand::Share(_)) {
             let share =
                 self.share.get_or_insert_with(|| Box::new(share::ShareConsumer::new(&self.config, env)));
@@ -516,7 +462,7 @@ impl Node for Consumer {
             _ => false,
         };
         if self.member.is_some() || is_for_member {
-            return self.step_command_as_member(command, env);
+            return self.on_command_as_member(command, env);
         }
         match command {
             NodeCommand::Assign(partitions) => self.assign(partitions, env),
@@ -525,6 +471,43 @@ impl Node for Consumer {
             other => unreachable!("a consumer received a command that it does not support: {other:?}"),
         }
         self.run(env);
+    }
+}
+
+impl Node for Consumer {
+    fn step(&mut self, input: Input, env: &mut Env<'_>) {
+        let _off = self.client.rules().switch_off_checks();
+        self.begin_step(env);
+        if let Input::Command(command) = input {
+            return self.on_command(*command, env);
+        }
+        if let Some(share) = &mut self.share {
+            share
+                .on_input(input, &mut share::Context { client: &mut self.client, config: &self.config, env });
+            return self.wake_at = share.wake_at;
+        }
+        if !self.config.allow_auto_create_topics
+            && let Input::Channel { event: ChannelEvent::Connected { peer, .. }, .. } = &input
+            && ApiKey::Metadata.newest_version(peer.release) < Some(METADATA_WITH_CREATION_FLAG)
+        {
+            Simplification::TopicCreationFlag.report();
+        }
+        let is_member = self.member.is_some();
+        match self.client.handle(input, env) {
+            Some((call, response)) if is_member => self.on_member_response(call, response, env),
+            Some((call, response)) => self.on_response(call, response, env),
+            None => {}
+        }
+        if self.client.metadata.has_denied_topics() {
+            Simplification::DeniedMetadata.report();
+        }
+        if self.caller.is_some() {
+            self.run_call(env);
+        } else if is_member {
+            self.turn(env);
+        } else {
+            self.run(env);
+        }
     }
 
     fn deadline(&self) -> Option<Time> {

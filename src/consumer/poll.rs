@@ -31,7 +31,7 @@ use super::work::RecordRange;
 use crate::command::Delivery;
 use crate::command::StartAt;
 use crate::common::AfterException;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
@@ -227,12 +227,12 @@ impl Consumer {
             }
             member.throws_again_at = retry_at;
         }
-        self.throw(KafkaError::FencedInstanceId, env)
+        self.throw(ErrorCode::FENCED_INSTANCE_ID, env)
     }
 
     /// Lets the next `poll` throw `error`, if it is an authorization error. A real application would get one for each
     /// denied request. The simulated one gets at most one per `POLL_TIMEOUT`.
-    pub(super) fn throw_if_denied(&mut self, error: KafkaError) {
+    pub(super) fn throw_if_denied(&mut self, error: ErrorCode) {
         if let Some(member) = self.member.as_deref_mut().filter(|_| error.is_denial()) {
             member.denial = Some(error);
         }
@@ -240,7 +240,7 @@ impl Consumer {
 
     /// Throws an exception from `poll`. The result is that of [`Self::poll_once`].
     #[cold]
-    fn throw(&mut self, error: KafkaError, env: &mut Env<'_>) -> Option<Time> {
+    fn throw(&mut self, error: ErrorCode, env: &mut Env<'_>) -> Option<Time> {
         let application = &mut self.member_mut().application;
         match application.survives_exceptions() {
             true => application.poll(env.now),

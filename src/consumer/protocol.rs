@@ -80,9 +80,6 @@ pub(crate) fn read_known_subscription(bytes: &Bytes, era: &Era) -> Result<Subscr
 }
 
 /// Decodes only the owned partitions of a subscription, omitting topic names that this process has not interned.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 pub fn read_owned_partitions(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
     let newest = 1;
     Ok(read_subscription_with(bytes, newest, Topic::existing)?.owned)

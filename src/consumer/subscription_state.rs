@@ -18,7 +18,7 @@
 use crate::client::Leader;
 use crate::command::StartAt;
 use crate::config::OffsetReset;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, Offset, TopicPartition};
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
@@ -95,7 +95,7 @@ pub struct AssignedPartition {
     /// Whether the application has paused the partition (`pause`).
     pub is_paused: bool,
     /// The error of the partition's last fetch, if it failed. Used to report a repeated error only once.
-    pub refused: Option<KafkaError>,
+    pub refused: Option<ErrorCode>,
 }
 
 impl AssignedPartition {

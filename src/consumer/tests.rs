@@ -2,9 +2,9 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
-use crate::command::Command;
+use crate::command::NodeCommand;
 use crate::command::{MemberCommand, ProducerRecord};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::LeaderEpoch;
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::records;
@@ -31,7 +31,7 @@ fn consumer(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
 /// broker 2.
 fn reading(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
     let mut bench = consumer(release, settings);
-    bench.command(Command::Assign(vec![(orders(0), StartAt::Offset(Offset(3)))]));
+    bench.command(NodeCommand::Assign(vec![(orders(0), StartAt::Offset(Offset(3)))]));
     bench.answer_metadata(&[1, 2], &[(Some(1), 2)]);
     let sent = bench.take(ApiKey::Fetch);
     fetched(&mut bench, &sent, vec![batch(3, 2, 2)]);
@@ -85,7 +85,7 @@ fn fetched(bench: &mut ConsumerBench, sent: &Sent, records: Vec<RecordBatch>) {
 }
 
 /// Responds to a fetch with `error` for every partition.
-fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
+fn refused(bench: &mut ConsumerBench, sent: &Sent, error: ErrorCode) {
     let refusal = |asked: &FetchPartition| FetchedPartition {
         error: Some(error),
         high_watermark: Offset::NONE,
@@ -121,7 +121,7 @@ fn move_leader(bench: &mut ConsumerBench) {
     let refuse = |bench: &mut ConsumerBench| {
         let sent = bench.take(ApiKey::Fetch);
         assert_eq!(sent.to, NodeId(1));
-        refused(bench, &sent, KafkaError::NotLeaderOrFollower);
+        refused(bench, &sent, ErrorCode::NOT_LEADER_OR_FOLLOWER);
     };
     refuse(bench);
     // The test expects another fetch from the old leader, because the consumer cannot refresh its metadata until the
@@ -149,7 +149,7 @@ fn epoch_ended(bench: &mut ConsumerBench, epoch: i32, end_offset: i64) {
 #[test]
 fn without_a_position_the_reset_policy_decides() {
     let mut bench = consumer("2.8", &[]);
-    bench.command(Command::Assign(vec![(orders(0), StartAt::Reset)]));
+    bench.command(NodeCommand::Assign(vec![(orders(0), StartAt::Reset)]));
     bench.answer_metadata(&[1], &[(Some(1), 2)]);
     let sent = bench.take(ApiKey::ListOffsets);
     let Request::ListOffsets(request) = &sent.request else { panic!("{sent:?}") };
@@ -170,7 +170,7 @@ fn without_a_position_the_reset_policy_decides() {
 #[test]
 fn the_application_can_seek_to_any_position() {
     let mut bench = consumer("2.0", &[("auto.offset.reset", "none")]);
-    bench.command(Command::Assign(vec![(orders(0), StartAt::Earliest)]));
+    bench.command(NodeCommand::Assign(vec![(orders(0), StartAt::Earliest)]));
     bench.answer_metadata(&[1], &[(Some(1), 2)]);
     let sent = bench.take(ApiKey::ListOffsets);
     let Request::ListOffsets(request) = &sent.request else { panic!("{sent:?}") };
@@ -178,12 +178,12 @@ fn the_application_can_seek_to_any_position() {
     listed(&mut bench, &sent, 0);
     assert!(bench.delivered.is_empty(), "its own decision");
     let stale = bench.take(ApiKey::Fetch);
-    bench.command(Command::Seek(orders(0), StartAt::Offset(Offset(50))));
+    bench.command(NodeCommand::Seek(orders(0), StartAt::Offset(Offset(50))));
     fetched(&mut bench, &stale, vec![batch(0, 9, 2)]);
     assert!(bench.delivered.is_empty(), "records from a former position do not count");
     assert_eq!(offsets(&bench.take(ApiKey::Fetch)), [(0, 50)]);
-    bench.command(Command::Seek(orders(9), StartAt::Latest));
-    bench.command(Command::Seek(orders(0), StartAt::Reset));
+    bench.command(NodeCommand::Seek(orders(9), StartAt::Latest));
+    bench.command(NodeCommand::Seek(orders(0), StartAt::Reset));
     let none = Delivery::OffsetOutOfRange { partition: orders(0), position: Offset::NONE };
     assert_eq!(bench.delivered, [none]);
 }
@@ -248,7 +248,7 @@ fn the_position_moves_over_markers_and_aborted_records() {
 fn one_fetch_is_in_flight_for_each_broker() {
     let mut bench = consumer("2.8", &[]);
     let all = (0..4).map(|partition| (orders(partition), StartAt::Offset(Offset(0)))).collect();
-    bench.command(Command::Assign(all));
+    bench.command(NodeCommand::Assign(all));
     bench.answer_metadata(&[1, 2], &[(Some(1), 0), (Some(2), 0), (Some(1), 0), (Some(1), 0)]);
     assert_eq!(bench.waiting(ApiKey::Fetch), 2);
     let first = bench.take(ApiKey::Fetch);
@@ -265,7 +265,7 @@ fn one_fetch_is_in_flight_for_each_broker() {
 fn offset_out_of_range_applies_the_reset_policy() {
     let mut bench = reading("2.0", &[("auto.offset.reset", "earliest")]);
     let sent = bench.take(ApiKey::Fetch);
-    refused(&mut bench, &sent, KafkaError::OffsetOutOfRange);
+    refused(&mut bench, &sent, ErrorCode::OFFSET_OUT_OF_RANGE);
     let sent = bench.take(ApiKey::ListOffsets);
     listed(&mut bench, &sent, 1);
     let (partition, from, to) = (orders(0), Some(Offset(5)), Offset(1));
@@ -273,11 +273,11 @@ fn offset_out_of_range_applies_the_reset_policy() {
 
     let mut bench = reading("2.0", &[("auto.offset.reset", "none")]);
     let sent = bench.take(ApiKey::Fetch);
-    refused(&mut bench, &sent, KafkaError::OffsetOutOfRange);
+    refused(&mut bench, &sent, ErrorCode::OFFSET_OUT_OF_RANGE);
     assert_eq!(bench.delivered, [Delivery::OffsetOutOfRange { partition, position: Offset(5) }]);
     bench.advance(10_000);
     assert_eq!(bench.waiting(ApiKey::Fetch), 0, "it waits for the application");
-    bench.command(Command::Seek(partition, StartAt::Offset(Offset(2))));
+    bench.command(NodeCommand::Seek(partition, StartAt::Offset(Offset(2))));
     assert_eq!(offsets(&bench.take(ApiKey::Fetch)), [(0, 2)]);
 }
 
@@ -289,8 +289,8 @@ fn before_2_3_a_new_leader_is_read_at_the_same_offset() {
     let sent = bench.take(ApiKey::Fetch);
     assert_eq!((sent.to, offsets(&sent)), (NodeId(2), vec![(0, 5)]));
     assert_eq!(asked(&sent)[0].current_leader_epoch, None);
-    let (partition, offset, error) = (orders(0), Offset(5), KafkaError::NotLeaderOrFollower);
-    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error, code: error.into() }));
+    let (partition, offset, error) = (orders(0), Offset(5), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error }));
 }
 
 #[test]
@@ -365,7 +365,7 @@ fn validation_is_skipped_if_the_leader_is_too_old() {
 fn a_fetch_from_a_former_leader_is_accepted_if_its_offset_matches_the_position() {
     let mut bench = consumer("2.2", &[("metadata.max.age.ms", "1000")]);
     let both = (0..2).map(|partition| (orders(partition), StartAt::Offset(Offset(5)))).collect();
-    bench.command(Command::Assign(both));
+    bench.command(NodeCommand::Assign(both));
     bench.answer_metadata(&[1, 2], &[(Some(2), 0), (Some(1), 0)]);
     let former = bench.sent.iter().position(|sent| sent.to == NodeId(2)).expect("a fetch of partition 0");
     let former = bench.sent.remove(former).expect("found");
@@ -397,10 +397,10 @@ fn a_fetch_timeout_closes_the_connection() {
 #[test]
 fn a_failed_list_offsets_request_is_retried() {
     let mut bench = consumer("2.8", &[]);
-    bench.command(Command::Assign(vec![(orders(0), StartAt::Latest)]));
+    bench.command(NodeCommand::Assign(vec![(orders(0), StartAt::Latest)]));
     bench.answer_metadata(&[1], &[(Some(1), 2)]);
     let sent = bench.take(ApiKey::ListOffsets);
-    let refusal = vec![(orders(0), Err(KafkaError::OffsetNotAvailable))];
+    let refusal = vec![(orders(0), Err(ErrorCode::OFFSET_NOT_AVAILABLE))];
     bench.answer(&sent, ListOffsetsResponse { partitions: refusal });
     bench.advance(99);
     assert_eq!(bench.waiting(ApiKey::ListOffsets), 0);
@@ -423,7 +423,7 @@ fn the_preferred_read_replica_is_used_until_it_returns_an_error() {
     bench.answer(&sent, FetchResponse::of(vec![named]));
     let sent = bench.take(ApiKey::Fetch);
     assert_eq!(sent.to, NodeId(2));
-    refused(&mut bench, &sent, KafkaError::OffsetOutOfRange);
+    refused(&mut bench, &sent, ErrorCode::OFFSET_OUT_OF_RANGE);
     assert!(bench.delivered.is_empty(), "a follower may not have it yet");
     assert_eq!(bench.take(ApiKey::Fetch).to, NodeId(1));
 }
@@ -436,8 +436,8 @@ fn a_corrupt_batch_stops_the_partition() {
     corrupt.header.crc ^= 1;
     fetched(&mut bench, &sent, vec![batch(5, 1, 2), corrupt]);
     assert_eq!(polled(&mut bench), [(0, 5, 6)]);
-    let (partition, offset, error) = (orders(0), Offset(6), KafkaError::CorruptMessage);
-    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error, code: error.into() }));
+    let (partition, offset, error) = (orders(0), Offset(6), ErrorCode::CORRUPT_MESSAGE);
+    assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error }));
     assert_eq!(bench.waiting(ApiKey::Fetch), 0);
 }
 
@@ -445,7 +445,7 @@ fn a_corrupt_batch_stops_the_partition() {
 fn a_new_assignment_forgets_the_old_one() {
     let mut bench = reading("2.8", &[]);
     let stale = bench.take(ApiKey::Fetch);
-    bench.command(Command::Assign(vec![(orders(1), StartAt::Offset(Offset(0)))]));
+    bench.command(NodeCommand::Assign(vec![(orders(1), StartAt::Offset(Offset(0)))]));
     fetched(&mut bench, &stale, vec![batch(5, 1, 2)]);
     assert!(bench.delivered.is_empty());
     assert_eq!(bench.node.position(orders(0)), None);
@@ -481,7 +481,7 @@ fn up_to_1_1_the_request_timeout_must_exceed_the_session_timeout() {
 fn from_3_7_on_find_coordinator_backs_off_exponentially() {
     for (release, expected) in [("3.6", 9), ("3.7", 4)] {
         let mut bench = consumer(release, &[("group.id", "billing")]);
-        bench.command(Command::Member(MemberCommand::Subscribe(vec![orders(0).topic])));
+        bench.command(NodeCommand::Member(MemberCommand::Subscribe(vec![orders(0).topic])));
         bench.answer_metadata(&[1], &[(Some(1), 2)]);
         let mut asked = 0;
         for _ in 0..85 {
@@ -489,7 +489,7 @@ fn from_3_7_on_find_coordinator_backs_off_exponentially() {
                 let sent = bench.take(ApiKey::FindCoordinator);
                 bench.answer(
                     &sent,
-                    FindCoordinatorResponse { coordinator: Err(KafkaError::CoordinatorNotAvailable) },
+                    FindCoordinatorResponse { coordinator: Err(ErrorCode::COORDINATOR_NOT_AVAILABLE) },
                 );
                 asked += 1;
             }

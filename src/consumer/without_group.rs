@@ -22,9 +22,6 @@ pub(super) struct Kept {
 
 impl Consumer {
     /// Returns whether the application of a consumer without a group has stopped calling `poll`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_stopped_polling(&self) -> bool {
         self.has_stopped_polling
     }

@@ -128,9 +128,6 @@ impl Work {
     }
 }
 
-#[doc(hidden)]
-pub use crate::compat::names::Portion;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -17,11 +17,11 @@ use crate::admin::tool::listed;
 use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, TopicPartition};
-use crate::messages::complete_alter_partition_reassignments::CompleteAlterPartitionReassignmentsResponse;
-use crate::messages::complete_elect_leaders::{CompleteElectLeadersResponse, PartitionResults};
+use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsResponse;
+use crate::messages::elect_leaders::{ElectLeadersResponse, PartitionResults};
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
@@ -56,10 +56,10 @@ impl KafkaController {
     /// Runs the next step of an admin request.
     pub(super) fn admin(&mut self, step: AdminStep, w: &mut Work<'_, '_>) {
         match step {
-            AdminStep::Begin(Request::CompleteElectLeaders(request)) => {
+            AdminStep::Begin(Request::ElectLeaders(request)) => {
                 self.elect_leaders(request.partitions, request.unclean)
             }
-            AdminStep::Begin(Request::CompleteAlterPartitionReassignments(request)) => {
+            AdminStep::Begin(Request::AlterPartitionReassignments(request)) => {
                 self.alter_reassignments(request.partitions)
             }
             AdminStep::Begin(Request::ListPartitionReassignments(_)) => {
@@ -73,14 +73,14 @@ impl KafkaController {
                     .into_iter()
                     .map(|partition| (partition, self.election_result(partition, unclean)));
                 let partitions: PartitionResults = refused.into_iter().chain(elected).collect();
-                let answer = CompleteElectLeadersResponse { partitions }.into();
+                let answer = ElectLeadersResponse { error: None, partitions }.into();
                 self.next(vec![Step::Admin(AdminStep::Answer(answer))]);
             }
             AdminStep::Answer(response) => {
-                let Some(PendingResponse::Admin(reply_to, _, form)) = self.pending_response.take() else {
+                let Some(PendingResponse::Admin(reply_to, _)) = self.pending_response.take() else {
                     unreachable!("an admin request gets exactly one response")
                 };
-                w.env.reply(reply_to, response.in_form(form));
+                w.env.reply(reply_to, response);
             }
         }
     }
@@ -100,9 +100,9 @@ impl KafkaController {
         let (mut electable, mut refused) = (Vec::new(), Vec::new());
         for partition in named.unwrap_or_else(|| self.context.assignments.keys().copied().collect()) {
             let why_not = if !self.context.assignments.contains_key(&partition) {
-                OperatorError::new(KafkaError::UnknownTopicOrPartition, "The partition does not exist.")
+                OperatorError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The partition does not exist.")
             } else if self.context.is_queued_for_deletion(partition.topic) {
-                OperatorError::new(KafkaError::InvalidTopic, "The topic is being deleted")
+                OperatorError::new(ErrorCode::INVALID_TOPIC_EXCEPTION, "The topic is being deleted")
             } else if !self.has_wanted_leader(partition, unclean) {
                 electable.push(partition);
                 continue;
@@ -110,7 +110,7 @@ impl KafkaController {
                 continue;
             } else {
                 let message = "Leader election not needed for topic partition.";
-                OperatorError::new(KafkaError::ElectionNotNeeded, message)
+                OperatorError::new(ErrorCode::ELECTION_NOT_NEEDED, message)
             };
             refused.push((partition, Err(why_not)));
         }
@@ -130,9 +130,11 @@ impl KafkaController {
             return Ok(());
         }
         let (error, strategy) = match unclean {
-            true => (KafkaError::EligibleLeadersNotAvailable, "OfflinePartitionLeaderElectionStrategy(true)"),
+            true => {
+                (ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE, "OfflinePartitionLeaderElectionStrategy(true)")
+            }
             false => {
-                (KafkaError::PreferredLeaderNotAvailable, "PreferredReplicaPartitionLeaderElectionStrategy")
+                (ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE, "PreferredReplicaPartitionLeaderElectionStrategy")
             }
         };
         refuse(error, format!("Failed to elect leader for partition {partition} under strategy {strategy}"))
@@ -162,7 +164,7 @@ impl KafkaController {
             });
             results.push((partition, result));
         }
-        let response = CompleteAlterPartitionReassignmentsResponse { partitions: results };
+        let response = AlterPartitionReassignmentsResponse { error: None, partitions: results };
         steps.push(Step::Admin(AdminStep::Answer(response.into())));
         self.next(steps);
     }
@@ -186,7 +188,7 @@ impl KafkaController {
             current.adding.iter().filter(|replica| !target.contains(replica) && is_in_sync(replica))
         {
             if self.era.rules.abandoned_reassignment.is_refused() {
-                return refuse(KafkaError::InvalidReplicaAssignment, "An in-sync replica would be deleted.");
+                return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, "An in-sync replica would be deleted.");
             }
             flaw::mark(
                 "abandoned-reassignment",
@@ -202,14 +204,14 @@ impl KafkaController {
         let Some(moving) = assignment.filter(|_| self.context.being_reassigned.contains_key(&partition))
         else {
             let message = "No partition reassignment is in progress.";
-            return Err(OperatorError::new(KafkaError::NoReassignmentInProgress, message));
+            return Err(OperatorError::new(ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, message));
         };
         Ok(moving.replicas.iter().copied().filter(|replica| !moving.adding.contains(replica)).collect())
     }
 
     /// Validates the target replicas of a new reassignment (`validateReplicas`).
     fn validate_target(&self, partition: TopicPartition, target: &[BrokerId]) -> Result<(), OperatorError> {
-        let invalid = |message: String| refuse(KafkaError::InvalidReplicaAssignment, message);
+        let invalid = |message: String| refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
         let buffer = |replicas: &[BrokerId]| format!("ArrayBuffer({})", listed(replicas, ", "));
         if target.is_empty() {
             return invalid("Empty replica list specified in partition reassignment.".to_owned());
@@ -231,7 +233,7 @@ impl KafkaController {
             ));
         }
         if current.is_none() || self.context.is_queued_for_deletion(partition.topic) {
-            return refuse(KafkaError::UnknownTopicOrPartition, "The partition does not exist.");
+            return refuse(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "The partition does not exist.");
         }
         Ok(())
     }

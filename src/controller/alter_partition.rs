@@ -14,7 +14,7 @@
 
 use super::calls::Work;
 use super::{KafkaController, MetadataScope, PendingResponse, ReassignmentStep, Step};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
@@ -48,12 +48,12 @@ pub(super) type Answers = Vec<(TopicPartition, Option<Result<AlteredPartition, E
 
 /// Responds to an AlterPartition request with NOT_CONTROLLER.
 pub(super) fn refuse_not_controller(reply_to: ReplyTo, env: &mut Env<'_>) {
-    refuse(reply_to, KafkaError::NotController, env);
+    refuse(reply_to, ErrorCode::NOT_CONTROLLER, env);
 }
 
 /// Responds with UNKNOWN_SERVER_ERROR to an AlterPartition request whose controller event was aborted.
 pub(super) fn refuse_failed(reply_to: ReplyTo, env: &mut Env<'_>) {
-    refuse(reply_to, KafkaError::UnknownServerError, env);
+    refuse(reply_to, ErrorCode::UNKNOWN_SERVER_ERROR, env);
 }
 
 /// Responds to an AlterPartition request whose writes were interrupted by session expiry. Each partition that was being
@@ -65,13 +65,13 @@ pub(super) fn respond_to_interrupted_writes(reply_to: ReplyTo, answers: Answers,
     env.reply(reply_to, AlterPartitionResponse::of(results));
 }
 
-fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
+fn refuse(reply_to: ReplyTo, error: ErrorCode, env: &mut Env<'_>) {
     env.reply(reply_to, AlterPartitionResponse { error: Some(error), partitions: Vec::new() }.into());
 }
 
-fn decide(answers: &mut Answers, partition: TopicPartition, answer: Result<AlteredPartition, KafkaError>) {
+fn decide(answers: &mut Answers, partition: TopicPartition, answer: Result<AlteredPartition, ErrorCode>) {
     let open = answers.iter_mut().find(|(known, _)| *known == partition);
-    open.expect("every ISR change has an entry in the response").1 = Some(answer.map_err(ErrorCode::from));
+    open.expect("every ISR change has an entry in the response").1 = Some(answer);
 }
 
 fn altered(state: &PartitionState, zk_version: ZkVersion) -> AlteredPartition {
@@ -112,7 +112,7 @@ impl KafkaController {
         let registered = self.context.brokers.get(&request.broker);
         if registered.is_none_or(|live| live.epoch != request.broker_epoch) {
             if let Some(PendingResponse::AlterPartition(reply_to)) = self.pending_response.take() {
-                refuse(reply_to, KafkaError::StaleBrokerEpoch, w.env);
+                refuse(reply_to, ErrorCode::STALE_BROKER_EPOCH, w.env);
             }
             return;
         }
@@ -130,14 +130,14 @@ impl KafkaController {
                 false => rules.alter_partition_checks.judge(request.broker, &change, held, &live),
             };
             let verdict = match verdict {
-                Verdict::Refuse(KafkaError::IneligibleReplica) if rules.planted.admits_the_dead() => {
+                Verdict::Refuse(ErrorCode::INELIGIBLE_REPLICA) if rules.planted.admits_the_dead() => {
                     Verdict::Write
                 }
                 verdict => verdict,
             };
             let answer = match verdict {
                 Verdict::Refuse(_) if !is_current => Some(Err(ErrorCode::UNKNOWN_TOPIC_ID)),
-                Verdict::Refuse(error) => Some(Err(error.into())),
+                Verdict::Refuse(error) => Some(Err(error)),
                 Verdict::AlreadySo => held.map(|(state, version)| Ok(altered(state, version))),
                 Verdict::Write => None,
             };
@@ -192,8 +192,8 @@ impl KafkaController {
                             unsure.push(change.clone());
                             continue;
                         }
-                        ZkError::BadVersion => KafkaError::InvalidUpdateVersion,
-                        _ => KafkaError::UnknownServerError,
+                        ZkError::BadVersion => ErrorCode::INVALID_UPDATE_VERSION,
+                        _ => ErrorCode::UNKNOWN_SERVER_ERROR,
                     })
                 }
             };
@@ -210,10 +210,10 @@ impl KafkaController {
         &self,
         change: &IsrChange,
         leader: BrokerId,
-    ) -> Result<AlteredPartition, KafkaError> {
+    ) -> Result<AlteredPartition, ErrorCode> {
         let held = self.context.leadership.get(&change.partition);
         let same = held.filter(|held| held.state == self.proposed(change, leader));
-        same.map(|held| altered(&held.state, held.version)).ok_or(KafkaError::InvalidUpdateVersion)
+        same.map(|held| altered(&held.state, held.version)).ok_or(ErrorCode::INVALID_UPDATE_VERSION)
     }
 
     fn respond_to_leader(&mut self, answers: Answers, w: &mut Work<'_, '_>) {

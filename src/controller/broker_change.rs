@@ -27,7 +27,7 @@ use super::{
 };
 use crate::collections::{Collect, SortedMap};
 use crate::common::is_internal;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
 use crate::note::{ControllerNote, Note};
@@ -285,10 +285,10 @@ impl KafkaController {
         request: &Request,
         response: Response,
     ) -> Option<Event> {
-        match (request, response.into_parts().0) {
+        match (request, response) {
             (_, Response::LeaderAndIsr(response)) if response.error.is_none() => {
                 let failed =
-                    |(_, error): &(_, Option<KafkaError>)| *error == Some(KafkaError::KafkaStorageError);
+                    |(_, error): &(_, Option<ErrorCode>)| *error == Some(ErrorCode::KAFKA_STORAGE_ERROR);
                 let any_failed = response.partitions.iter().any(failed);
                 if !any_failed && !self.context.offline_dirs.contains_key(&broker) {
                     return None;

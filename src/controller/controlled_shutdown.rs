@@ -16,7 +16,7 @@ use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, PartitionStep, PendingResponse, ReplicaStep, Step};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::controlled_shutdown::{ControlledShutdownRequest, ControlledShutdownResponse};
 use crate::node::{Env, ReplyTo};
@@ -36,10 +36,10 @@ pub(super) enum ShutdownStep {
 
 /// Responds to a ControlledShutdown request with STALE_CONTROLLER_EPOCH: this broker is not the controller.
 pub(super) fn refuse_moved(reply_to: ReplyTo, env: &mut Env<'_>) {
-    refuse(reply_to, KafkaError::StaleControllerEpoch, env);
+    refuse(reply_to, ErrorCode::STALE_CONTROLLER_EPOCH, env);
 }
 
-fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
+fn refuse(reply_to: ReplyTo, error: ErrorCode, env: &mut Env<'_>) {
     env.reply(reply_to, ControlledShutdownResponse { error: Some(error), remaining: Vec::new() }.into());
 }
 
@@ -74,12 +74,12 @@ impl KafkaController {
         }
     }
 
-    fn validate_shutdown(&self, request: &ControlledShutdownRequest) -> Result<(), KafkaError> {
+    fn validate_shutdown(&self, request: &ControlledShutdownRequest) -> Result<(), ErrorCode> {
         match (self.context.brokers.get(&request.broker), request.broker_epoch) {
-            (None, None) => Err(KafkaError::BrokerNotAvailable),
+            (None, None) => Err(ErrorCode::BROKER_NOT_AVAILABLE),
             // If the requesting broker is not registered, Kafka throws an exception when it looks up the broker epoch.
             // The broker therefore gets UNKNOWN_SERVER_ERROR instead of BROKER_NOT_AVAILABLE (KIP-380).
-            (None, Some(_)) => Err(KafkaError::UnknownServerError),
+            (None, Some(_)) => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             (Some(live), asked) => {
                 broker_epoch::validate_shutdown(self.era.rules.broker_epoch, live.epoch, asked)
             }

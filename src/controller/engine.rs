@@ -185,8 +185,7 @@ impl KafkaController {
                 Step::AlterPartition(AlterPartitionStep::Begin(request))
             }
             Event::Admin { request, reply_to } => {
-                let (request, form) = request.into_complete();
-                self.pending_response = Some(PendingResponse::Admin(reply_to, request.api(), form));
+                self.pending_response = Some(PendingResponse::Admin(reply_to, request.api()));
                 Step::Admin(AdminStep::Begin(request))
             }
             Event::LeaderAndIsrResponseReceived { broker, offline, online } => {
@@ -268,7 +267,7 @@ impl KafkaController {
                 }
                 _ => alter_partition::refuse_failed(reply_to, env),
             },
-            Some(PendingResponse::Admin(reply_to, api, _)) => env.reply(reply_to, api.not_controller()),
+            Some(PendingResponse::Admin(reply_to, api)) => env.reply(reply_to, api.not_controller()),
             None => {}
         }
     }

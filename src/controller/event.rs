@@ -2,7 +2,7 @@
 //! events, and does the same work in listeners that run under the controller's lock.
 
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::alter_partition::AlterPartitionRequest;
 use crate::messages::controlled_shutdown::ControlledShutdownRequest;
@@ -83,7 +83,7 @@ pub(super) enum Event {
         broker: BrokerId,
         /// The partitions in the StopReplica response. A partition has an error if the broker could not delete its
         /// replica.
-        replicas: Vec<(TopicPartition, Option<KafkaError>)>,
+        replicas: Vec<(TopicPartition, Option<ErrorCode>)>,
     },
 }
 

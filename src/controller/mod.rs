@@ -70,7 +70,7 @@ use crate::ids::{BrokerEpoch, BrokerId, CallId, ControllerEpoch, NodeId, Topic};
 use crate::messages::alter_partition::AlterPartitionRequest;
 use crate::messages::controlled_shutdown::ControlledShutdownRequest;
 use crate::messages::zookeeper::WatchEvent;
-use crate::messages::{ApiKey, Form, Request, Response};
+use crate::messages::{ApiKey, Request, Response};
 use crate::node::{ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::{Periodic, Phase};
 use crate::rules::reassignment::Reassignment;
@@ -146,7 +146,7 @@ struct Settings {
 enum PendingResponse {
     ControlledShutdown(ReplyTo),
     AlterPartition(ReplyTo),
-    Admin(ReplyTo, ApiKey, Form),
+    Admin(ReplyTo, ApiKey),
 }
 
 /// One action that the controller takes while it handles an event, such as a ZooKeeper read or a state change. The

@@ -4,7 +4,7 @@
 use super::fake_zookeeper::Delivery;
 use super::rig::{Rig, ids, tp};
 use super::*;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, ConnectionId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, IsrChange};
 use crate::messages::controlled_shutdown::ControlledShutdownResponse;
@@ -205,7 +205,7 @@ fn a_controlled_shutdown_moves_leaders_and_takes_followers_out() {
         assert_eq!(rig.state("t-0"), "3 e1 [3] c1", "{era}");
     }
     let mut rig = Rig::new("2.8", 2).started();
-    assert_eq!(shut_down(&mut rig, 9).error, Some(KafkaError::BrokerNotAvailable));
+    assert_eq!(shut_down(&mut rig, 9).error, Some(ErrorCode::BROKER_NOT_AVAILABLE));
 }
 
 #[test]
@@ -527,28 +527,28 @@ fn alter_partition() {
         assert_eq!(apis(&rig, 3), ["UpdateMetadata"], "{era}");
 
         let stale = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
-        assert_eq!(stale, Err(KafkaError::InvalidUpdateVersion), "{era}");
+        assert_eq!(stale, Err(ErrorCode::INVALID_UPDATE_VERSION), "{era}");
         let again = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(again.map(|altered| altered.zk_version), Ok(ZkVersion(1)), "{era}: it is so already");
         let unknown = alter(&mut rig, 1, "u-0", 0, 0, &[1]).partitions[0].1.clone();
-        assert_eq!(unknown, Err(KafkaError::UnknownTopicOrPartition), "{era}");
-        assert_eq!(alter(&mut rig, 9, "t-0", 0, 1, &[1]).error, Some(KafkaError::StaleBrokerEpoch), "{era}");
+        assert_eq!(unknown, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), "{era}");
+        assert_eq!(alter(&mut rig, 9, "t-0", 0, 1, &[1]).error, Some(ErrorCode::STALE_BROKER_EPOCH), "{era}");
 
         rig.unregister(1);
         rig.run_until_idle();
         assert_eq!(rig.state("t-0"), "2 e1 [2] c1", "{era}");
         let fenced = alter(&mut rig, 2, "t-0", 0, 2, &[2, 3]).partitions[0].1.clone();
-        assert_eq!(fenced, Err(KafkaError::FencedLeaderEpoch), "{era}");
+        assert_eq!(fenced, Err(ErrorCode::FENCED_LEADER_EPOCH), "{era}");
 
         let mut other = Rig::new(era, 3);
-        assert_eq!(alter(&mut other, 1, "t-0", 0, 0, &[1]).error, Some(KafkaError::NotController), "{era}");
+        assert_eq!(alter(&mut other, 1, "t-0", 0, 0, &[1]).error, Some(ErrorCode::NOT_CONTROLLER), "{era}");
     }
 }
 
 #[test]
 fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
     for (value, expected) in
-        [("refused", Err(KafkaError::InvalidUpdateVersion)), ("recognised", Ok(ZkVersion(1)))]
+        [("refused", Err(ErrorCode::INVALID_UPDATE_VERSION)), ("recognised", Ok(ZkVersion(1)))]
     {
         let mut rig = Rig::new("3.9", 3);
         rig.assign("t", &[&[1, 2, 3]]);
@@ -567,7 +567,7 @@ fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
         // the hypothetical fix (`own-isr-write` set to `recognised`) accepts a stale version only if ZooKeeper already
         // has the proposed ISR.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
-        assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
+        assert_eq!(other, Err(ErrorCode::INVALID_UPDATE_VERSION), "{value}");
     }
 }
 
@@ -644,7 +644,7 @@ fn a_failed_log_directory_takes_its_replicas_offline() {
     rig.run_until_idle();
     let (_, call, request) = rig.sent.iter().find(|(to, _, _)| to.0 == 2).expect("it is asked").clone();
     let Request::LeaderAndIsr(request) = request else { panic!("{request:?}") };
-    let failed = Some(KafkaError::KafkaStorageError);
+    let failed = Some(ErrorCode::KAFKA_STORAGE_ERROR);
     let partitions = request.partitions.iter().map(|one| (one.partition, failed)).collect();
     let response = crate::messages::leader_and_isr::LeaderAndIsrResponse { error: None, partitions };
     rig.answer(call, Ok(response.into()));

@@ -21,7 +21,7 @@ use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
 use crate::collections::Collect;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
@@ -51,7 +51,7 @@ pub(super) enum DeletionStep {
         broker: BrokerId,
         /// The partitions in the StopReplica response. A partition has an error if the broker could not delete its
         /// replica.
-        replicas: Vec<(TopicPartition, Option<KafkaError>)>,
+        replicas: Vec<(TopicPartition, Option<ErrorCode>)>,
     },
     /// Start to delete these topics (`onTopicDeletion`).
     Begin(Vec<Topic>),
@@ -251,7 +251,7 @@ impl KafkaController {
         (!replicas.is_empty()).then_some(Event::TopicDeletionStopReplicaResponse { broker, replicas })
     }
 
-    fn replicas_deleted(&mut self, broker: BrokerId, replicas: Vec<(TopicPartition, Option<KafkaError>)>) {
+    fn replicas_deleted(&mut self, broker: BrokerId, replicas: Vec<(TopicPartition, Option<ErrorCode>)>) {
         let (deleted, failed): (Vec<_>, Vec<_>) =
             replicas.into_iter().partition(|(_, error)| error.is_none());
         let on_broker = |replicas: Vec<(TopicPartition, _)>| -> Vec<PartitionAndReplica> {

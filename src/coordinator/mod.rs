@@ -26,13 +26,12 @@ pub use crate::common::is_internal;
 pub(crate) use load::{BYTES_PER_STEP, Load, LoadSummary, NEXT_STEP, SMALL_PARTITION};
 pub(crate) use ownership::{LoadState, OwnedPartitions};
 pub(crate) use revisions::RevisedMap;
-#[doc(hidden)]
 pub use revisions::Revisions;
 pub(crate) use runtime::{Entry, Limits, Runtime, Write};
 pub(crate) use timers::Timers;
 pub(crate) use write_queue::WriteQueue;
 
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::produce::Acks;
@@ -60,13 +59,13 @@ pub(crate) fn is_valid_id(id: &str) -> bool {
 }
 
 /// Returns the error that a client gets for a write that has failed (`handleOperationException`).
-pub(crate) fn told(error: KafkaError) -> KafkaError {
+pub(crate) fn told(error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::UnknownTopicOrPartition | KafkaError::NotEnoughReplicas | KafkaError::RequestTimedOut => {
-            KafkaError::CoordinatorNotAvailable
-        }
-        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::UnknownServerError,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_ENOUGH_REPLICAS
+        | ErrorCode::REQUEST_TIMED_OUT => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => ErrorCode::NOT_COORDINATOR,
+        ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE => ErrorCode::UNKNOWN_SERVER_ERROR,
         other => other,
     }
 }
@@ -119,6 +118,3 @@ pub enum End {
     /// the broker retries the read forever (rule `load-buffer`).
     Never,
 }
-
-#[doc(hidden)]
-pub use crate::compat::names::Asker;

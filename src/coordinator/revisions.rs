@@ -8,9 +8,6 @@ use std::sync::Arc;
 
 /// The order in which the entries of a coordinator were last changed. Each change has a higher revision number than
 /// the one before, and the first has the number 1.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, Default, Debug)]
 pub struct Revisions {
     /// The revision of the latest change to each entry, including entries that were removed.

@@ -165,9 +165,6 @@ impl Fix {
     }
 
     /// Returns whether this change in brokers affects only groups with `group.protocol=consumer`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn needs_consumer_protocol(&self) -> bool {
         self.mark == "consumer-protocol"
     }

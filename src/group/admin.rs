@@ -18,7 +18,7 @@ use super::shards::Kind;
 use crate::collections::Collect;
 use crate::consumer::protocol::PROTOCOL_TYPE;
 use crate::coordinator::LoadState;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::messages::delete_groups::DeleteGroupsResponse;
 use crate::messages::describe_groups::{DescribeGroupsResponse, DescribedMember, REPORTS_UNKNOWN_GROUP};
@@ -34,8 +34,7 @@ use std::collections::BTreeSet;
 
 impl GroupCoordinator {
     pub(super) fn check_loaded(&self, name: &str) -> Result<(), ErrorCode> {
-        self.check_ownership(name, Asks::Other)
-            .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator).into())
+        self.check_ownership(name, Asks::Other).map_err(|error| error.unwrap_or(ErrorCode::NOT_COORDINATOR))
     }
 
     /// Returns a classic group as a request that only reads it sees it.
@@ -46,9 +45,6 @@ impl GroupCoordinator {
     }
 
     /// Handles DescribeGroups for one group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn describe(&self, name: &str, version: i16) -> DescribeGroupsResponse {
         let group = match self
             .check_loaded(name)
@@ -87,7 +83,7 @@ impl GroupCoordinator {
     pub(crate) fn list(&self, request: &ListGroupsRequest) -> ListGroupsResponse {
         let is_loading =
             self.owned.states().any(|state| matches!(state, LoadState::Loading | LoadState::Stuck));
-        let error = is_loading.then(|| KafkaError::CoordinatorLoadInProgress.into());
+        let error = is_loading.then_some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         if is_loading && self.is_new() {
             return ListGroupsResponse { error, groups: Vec::new() };
         }
@@ -118,9 +114,6 @@ impl GroupCoordinator {
     }
 
     /// Handles DeleteGroups for one group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_delete_group(&mut self, requester: Requester, name: &Name, env: &mut Env<'_>) {
         let error = match self.check_loaded(name).map(|()| self.groups.get(name)) {
             Err(error) => Some(error),

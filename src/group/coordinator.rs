@@ -14,7 +14,7 @@ use crate::collections::{SortedMap, SortedSet};
 use crate::config::BrokerConfig;
 use crate::coordinator::{LoadState, OwnedPartitions, Runtime, Write, WriteQueue, is_valid_id};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::Response;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
@@ -208,18 +208,12 @@ impl GroupCoordinator {
     }
 
     /// Returns the argument for a later call of [`GroupCoordinator::groups_changed_since`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn groups_version(&self) -> u64 {
         self.groups.version()
     }
 
     /// Returns the ids of the groups that may have been added, changed or removed since this version. Returns `None` if
     /// the coordinator no longer knows them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn groups_changed_since(&self, version: u64) -> Option<SortedSet<&Arc<str>>> {
         self.groups.changed_since(version)
     }
@@ -259,7 +253,7 @@ impl GroupCoordinator {
     ///
     /// Returns `Err(None)` for a Heartbeat that arrives during loading, from Kafka 2.0 on. The coordinator does not
     /// process that Heartbeat, but responds without an error.
-    pub(super) fn check_ownership(&self, group: &str, asks: Asks) -> Result<(), Option<KafkaError>> {
+    pub(super) fn check_ownership(&self, group: &str, asks: Asks) -> Result<(), Option<ErrorCode>> {
         self.check_ownership_with(
             group,
             asks,
@@ -273,25 +267,25 @@ impl GroupCoordinator {
         group: &str,
         asks: Asks,
         (while_loading, other_broker): (GroupCheck, GroupCheck),
-    ) -> Result<(), Option<KafkaError>> {
+    ) -> Result<(), Option<ErrorCode>> {
         match self.owned.state(self.partition_of(group)) {
             Some(LoadState::Loading | LoadState::Stuck) if while_loading.decides(true) => {
                 Err(self.era.rules.loading_group.error(asks))
             }
             Some(LoadState::Failed) if GroupCheck::RequestAfterFailedLoad.decides(true) => {
-                Err(Some(KafkaError::NotCoordinator))
+                Err(Some(ErrorCode::NOT_COORDINATOR))
             }
-            None if other_broker.decides(true) => Err(Some(KafkaError::NotCoordinator)),
+            None if other_broker.decides(true) => Err(Some(ErrorCode::NOT_COORDINATOR)),
             _ => Ok(()),
         }
     }
 
     /// Checks that the group id is valid, and that this broker is the group's coordinator and has loaded it.
-    pub(crate) fn check_status(&self, group: &str) -> Result<(), KafkaError> {
+    pub(crate) fn check_status(&self, group: &str) -> Result<(), ErrorCode> {
         if !is_valid_id(group) {
-            return Err(KafkaError::InvalidGroupId);
+            return Err(ErrorCode::INVALID_GROUP_ID);
         }
-        self.check_ownership(group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))
+        self.check_ownership(group, Asks::Other).map_err(|error| error.unwrap_or(ErrorCode::NOT_COORDINATOR))
     }
 
     /// Looks up a classic group. Returns the group together with the [`GroupContext`] that its request handlers and
@@ -333,7 +327,7 @@ impl GroupCoordinator {
     /// Handles Heartbeat.
     pub fn on_heartbeat(&mut self, requester: Requester, request: &HeartbeatRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
-            Err(Some(KafkaError::InvalidGroupId))
+            Err(Some(ErrorCode::INVALID_GROUP_ID))
         } else {
             self.check_ownership(&request.group, Asks::Heartbeat)
         };
@@ -345,11 +339,11 @@ impl GroupCoordinator {
         }
         let error = match self.group_with_context(&request.group, env) {
             Some((group, mut context)) => group.heartbeat(request, &mut context).err(),
-            None => Some(KafkaError::UnknownMemberId),
+            None => Some(ErrorCode::UNKNOWN_MEMBER_ID),
         };
         let response = HeartbeatResponse { error }.into();
         match error {
-            None | Some(KafkaError::RebalanceInProgress) => {
+            None | Some(ErrorCode::REBALANCE_IN_PROGRESS) => {
                 self.reply_after_writes(&request.group, requester, response, env)
             }
             Some(_) => env.reply(requester.to, response),
@@ -359,7 +353,7 @@ impl GroupCoordinator {
     /// Handles LeaveGroup.
     pub fn on_leave(&mut self, requester: Requester, request: LeaveGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
-            Err(Some(KafkaError::InvalidGroupId))
+            Err(Some(ErrorCode::INVALID_GROUP_ID))
         } else {
             self.check_ownership(&request.group, Asks::Other)
         };
@@ -374,7 +368,7 @@ impl GroupCoordinator {
         for leaving in request.members {
             let error = match self.group_with_context(&request.group, env) {
                 Some((group, mut context)) => group.leave(&leaving, &mut context).err(),
-                None => Some(KafkaError::UnknownMemberId),
+                None => Some(ErrorCode::UNKNOWN_MEMBER_ID),
             };
             members.push(LeftMember { member: leaving.member, instance: leaving.instance, error });
         }
@@ -392,7 +386,7 @@ impl GroupCoordinator {
     }
 
     /// Handles the result of an append to `__consumer_offsets`: the base offset of the batch, or an error.
-    pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
+    pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, ErrorCode>, env: &mut Env<'_>) {
         if self.is_new() {
             return self.on_batch_stored(ticket, stored, env);
         }
@@ -411,7 +405,7 @@ impl GroupCoordinator {
         &mut self,
         name: &str,
         on_append: OnAppend,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         // Do nothing if this coordinator no longer has the group. Another broker may have become the group's
@@ -481,7 +475,7 @@ impl GroupCoordinator {
                 Group::respond(
                     &mut context,
                     requester,
-                    SyncGroupResponse::refused(KafkaError::UnknownMemberId),
+                    SyncGroupResponse::refused(ErrorCode::UNKNOWN_MEMBER_ID),
                 );
             }
             group.remove_member(id, Reason::Silent, &mut context);
@@ -489,6 +483,3 @@ impl GroupCoordinator {
         }
     }
 }
-
-#[doc(hidden)]
-pub use crate::compat::names::Asker;

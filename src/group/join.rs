@@ -18,7 +18,7 @@ use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::rebalance::Reason;
 use super::shards::Change;
 use crate::coordinator::{fits_string_field, is_valid_id};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::hash_order::HashOrder;
 use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse, SKIPS_ASSIGNMENT};
 use crate::messages::sync_group::SyncGroupResponse;
@@ -70,7 +70,7 @@ impl GroupCoordinator {
             _ if ShareCheck::GroupOfOtherType.decides(self.share_group(&name).is_some()) => {
                 return env.reply(
                     requester.to,
-                    refused(&no_member(), KafkaError::InconsistentGroupProtocol).into(),
+                    refused(&no_member(), ErrorCode::INCONSISTENT_GROUP_PROTOCOL).into(),
                 );
             }
             _ if self.is_new() => self.prepare_classic_group(&name, is_new, env),
@@ -78,7 +78,7 @@ impl GroupCoordinator {
             _ => {}
         }
         let Some((group, mut context)) = self.group_with_context(&name, env) else {
-            return env.reply(requester.to, refused(&request.member, KafkaError::UnknownMemberId).into());
+            return env.reply(requester.to, refused(&request.member, ErrorCode::UNKNOWN_MEMBER_ID).into());
         };
         let joined = if is_new {
             group.join_new(requester, &request, &mut context)
@@ -87,7 +87,7 @@ impl GroupCoordinator {
         };
         if let Err(error) = joined {
             // Kafka's response to an unexpected exception has no member id.
-            let member = if error == KafkaError::UnknownServerError { no_member() } else { request.member };
+            let member = if error == ErrorCode::UNKNOWN_SERVER_ERROR { no_member() } else { request.member };
             context.env.reply(requester.to, refused(&member, error).into());
         }
         group.try_complete_join(&mut context);
@@ -115,13 +115,13 @@ impl GroupCoordinator {
 
     /// Returns the error with which a request is rejected before it reaches its group, and whether the response has the
     /// request's member id.
-    fn join_error(&self, request: &JoinGroupRequest) -> Option<(KafkaError, bool)> {
+    fn join_error(&self, request: &JoinGroupRequest) -> Option<(ErrorCode, bool)> {
         if !is_valid_id(&request.group) {
-            return Some((KafkaError::InvalidGroupId, true));
+            return Some((ErrorCode::INVALID_GROUP_ID, true));
         }
         let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;
         let of_timeout =
-            (!allowed.contains(&request.session_timeout)).then_some(KafkaError::InvalidSessionTimeout);
+            (!allowed.contains(&request.session_timeout)).then_some(ErrorCode::INVALID_SESSION_TIMEOUT);
         let prefix = request.instance.as_ref().unwrap_or(&request.client);
         let protocols = request.protocols.iter().map(|(name, _)| name);
         let mut names = [&request.client, &request.protocol_type].into_iter().chain(protocols);
@@ -130,7 +130,7 @@ impl GroupCoordinator {
         let fits =
             prefix.len() + MEMBER_ID_SUFFIX <= i16::MAX as usize && names.all(|name| fits_string_field(name));
         let error = self.era.rules.join_checks.error(self.check_status(&request.group).err(), of_timeout);
-        error.or((!fits).then_some((KafkaError::UnknownServerError, false)))
+        error.or((!fits).then_some((ErrorCode::UNKNOWN_SERVER_ERROR, false)))
     }
 }
 
@@ -152,17 +152,17 @@ impl Group {
         requester: Requester,
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         if GroupCheck::InconsistentProtocol
             .decides(!self.supports(&request.protocol_type, &request.protocols))
         {
-            return Err(KafkaError::InconsistentGroupProtocol);
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         let id = match &request.instance {
             Some(instance)
                 if context.env.decide(context.era.rules.static_member_id, |rule| rule.is_state_time()) =>
             {
-                let since = self.state_since.ok_or(KafkaError::UnknownServerError)?;
+                let since = self.state_since.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
                 format!("{instance}-{}", since.0).into()
             }
             _ => generate_member_id(request, context.env.entropy),
@@ -174,7 +174,7 @@ impl Group {
         let (understands, is_static) = (requester.version >= ID_FIRST, request.instance.is_some());
         if context.era.rules.new_member.asks_for_id(understands, is_static) {
             self.pending.insert(id.clone(), context.env.now + request.session_timeout);
-            let refused = JoinGroupResponse::refused(id, KafkaError::MemberIdRequired);
+            let refused = JoinGroupResponse::refused(id, ErrorCode::MEMBER_ID_REQUIRED);
             Group::respond(context, requester, refused.for_version(requester.version));
         } else {
             self.add_member(requester, id, request, context);
@@ -187,34 +187,34 @@ impl Group {
         requester: Requester,
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let id = &request.member;
         if GroupCheck::InconsistentProtocol
             .decides(!self.supports(&request.protocol_type, &request.protocols))
         {
-            return Err(KafkaError::InconsistentGroupProtocol);
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         if self.pending.contains_key(id) {
             if request.instance.is_some() {
                 // Only dynamic members get pending member ids. Kafka throws an exception if a static member joins with
                 // such an id.
-                return Err(KafkaError::UnknownServerError);
+                return Err(ErrorCode::UNKNOWN_SERVER_ERROR);
             }
             self.add_member(requester, id.clone(), request, context);
             return Ok(());
         }
         if GroupCheck::FencedInstance.decides(self.is_fenced(id, request.instance.as_ref())) {
-            return Err(KafkaError::FencedInstanceId);
+            return Err(ErrorCode::FENCED_INSTANCE_ID);
         }
         let unknown_instance =
             request.instance.is_some() && self.static_member(request.instance.as_ref()).is_none();
         let is_leader = self.is_leader(id);
         let Some(member) = self.member(id).filter(|_| !unknown_instance) else {
-            return Err(KafkaError::UnknownMemberId);
+            return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         };
         let same = member.protocols == request.protocols;
         let reason = match self.state {
-            GroupState::Empty => return Err(KafkaError::UnknownMemberId),
+            GroupState::Empty => return Err(ErrorCode::UNKNOWN_MEMBER_ID),
             GroupState::Stable if is_leader => Reason::LeaderRejoined,
             GroupState::Stable | GroupState::CompletingRebalance if same => {
                 self.send_join_response(requester, id, context);
@@ -311,7 +311,7 @@ impl Group {
     fn replace_static(&mut self, old: &Name, new: &Name, context: &mut GroupContext<'_, '_>) {
         let member =
             self.member_mut(old).expect("the caller has checked that the static member is in the group");
-        let fenced = KafkaError::FencedInstanceId;
+        let fenced = ErrorCode::FENCED_INSTANCE_ID;
         member.id = new.clone();
         if let Some(requester) = member.joins.take() {
             let refused = JoinGroupResponse::refused(old.clone(), fenced);
@@ -334,7 +334,7 @@ impl Group {
     pub(super) fn complete_static_rejoin(
         &mut self,
         rejoined: StaticRejoin,
-        stored: Result<(), KafkaError>,
+        stored: Result<(), ErrorCode>,
         context: &mut GroupContext<'_, '_>,
     ) {
         let StaticRejoin { old, new, former_leader, former_timeouts } = &rejoined;

@@ -33,7 +33,7 @@ use super::{Name, partition_for};
 use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::coordinator::{Load, LoadState, LoadSummary, NEXT_STEP};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::log::records::{ControlRecord, TRANSACTIONAL};
@@ -287,7 +287,7 @@ impl GroupCoordinator {
             if let Some((group, mut context)) =
                 self.group_with_context(&name, env).filter(|_| !is_interrupted)
             {
-                group.fail_waiting_requests(KafkaError::NotCoordinator, &mut context);
+                group.fail_waiting_requests(ErrorCode::NOT_COORDINATOR, &mut context);
             }
             self.groups.remove(&name);
             env.note(|| Note::Group(name, GroupNote::Unloaded));

@@ -14,7 +14,7 @@ use super::join::{NEW_MEMBER_JOIN_TIMEOUT, no_member};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
 use super::shards::refusal;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::leave_group::LeavingMember;
@@ -31,29 +31,29 @@ impl Group {
         instance: Option<&Name>,
         unknown: GroupCheck,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         if GroupCheck::FencedInstance.decides(self.is_fenced(id, instance)) {
-            return Err(KafkaError::FencedInstanceId);
+            return Err(ErrorCode::FENCED_INSTANCE_ID);
         }
         let is_unknown = !self.has(id)
             || instance.is_some()
                 && self.static_member(instance).is_none()
                 && context.env.decide(context.era.rules.unknown_instance, |rule| rule.is_refused());
-        if unknown.decides(is_unknown) { Err(KafkaError::UnknownMemberId) } else { Ok(()) }
+        if unknown.decides(is_unknown) { Err(ErrorCode::UNKNOWN_MEMBER_ID) } else { Ok(()) }
     }
 
     pub(super) fn heartbeat(
         &mut self,
         request: &HeartbeatRequest,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         self.validate_member(&request.member, request.instance.as_ref(), GroupCheck::UnknownMember, context)?;
         let syncing = self.state == GroupState::CompletingRebalance;
         let is_old = request.generation != self.generation;
         if GroupCheck::HeartbeatOfOldGeneration
             .decides(is_old && context.era.rules.heartbeat_generation.is_checked(syncing))
         {
-            return Err(KafkaError::IllegalGeneration);
+            return Err(ErrorCode::ILLEGAL_GENERATION);
         }
         match self.state {
             GroupState::CompletingRebalance => {
@@ -63,7 +63,7 @@ impl Group {
             }
             GroupState::PreparingRebalance if GroupCheck::HeartbeatDuringRebalance.decides(true) => {
                 self.restart_session(&request.member, context);
-                Err(KafkaError::RebalanceInProgress)
+                Err(ErrorCode::REBALANCE_IN_PROGRESS)
             }
             GroupState::PreparingRebalance | GroupState::Stable | GroupState::Empty => {
                 self.restart_session(&request.member, context);
@@ -76,7 +76,7 @@ impl Group {
         &mut self,
         leaving: &LeavingMember,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let LeavingMember { member, instance, .. } = leaving;
         let rebalances_now = !context.era.rules.leave_rebalance.is_per_request();
         if self.pending.remove(member).is_some() {
@@ -161,7 +161,7 @@ impl Group {
     }
 
     /// Responds with an error to all waiting JoinGroup and SyncGroup requests.
-    pub(super) fn fail_waiting_requests(&mut self, error: KafkaError, context: &mut GroupContext<'_, '_>) {
+    pub(super) fn fail_waiting_requests(&mut self, error: ErrorCode, context: &mut GroupContext<'_, '_>) {
         for member in &mut self.members {
             if let Some(requester) = member.joins.take() {
                 let id = if member.is_new && !context.era.rules.group_coordinator.is_new() {
@@ -185,7 +185,7 @@ impl Group {
     pub(super) fn fail_request(
         &mut self,
         requester: Requester,
-        error: KafkaError,
+        error: ErrorCode,
         context: &mut GroupContext<'_, '_>,
     ) {
         for member in &mut self.members {
@@ -193,7 +193,7 @@ impl Group {
                 [(&mut member.joins, ApiKey::JoinGroup), (&mut member.syncs, ApiKey::SyncGroup)]
             {
                 if waiting.take_if(|waiting| *waiting == requester).is_some() {
-                    Group::respond(context, requester, refusal(api, requester.version, error.into()));
+                    Group::respond(context, requester, refusal(api, requester.version, error));
                     member.expires_at.get_or_insert(context.env.now + member.session_timeout);
                 }
             }

@@ -148,9 +148,6 @@ pub struct Changes {
 
 impl Changes {
     /// Returns when the group last entered `PreparingRebalance`, and its generation at that time.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn last_rebalance(&self) -> Option<(Time, i32)> {
         self.last_rebalance
     }
@@ -354,12 +351,6 @@ impl Group {
         let known_to_all = |name: &str| self.members.iter().all(|member| supports_protocol(member, name));
         self.protocol_type.as_deref() == Some(protocol_type)
             && protocols.iter().any(|(name, _)| known_to_all(name))
-    }
-
-    /// Selects the assignor of the next generation, as the newest release does. Each member votes for its preferred
-    /// assignor among those that all members support.
-    pub fn select_protocol(&self) -> Name {
-        self.vote(HashOrder::Java)
     }
 
     /// Selects the assignor of the next generation. Kafka counts the votes in a hash map, so in a tie the first name in

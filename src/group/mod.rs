@@ -54,9 +54,7 @@
 //! Left out: `group.max.size` (KIP-389), authorization, quotas.
 
 mod admin;
-#[doc(hidden)]
 pub mod assignor;
-#[doc(hidden)]
 pub mod consumer;
 pub mod coordinator;
 pub mod expiry;
@@ -71,13 +69,11 @@ pub mod records;
 mod shard_deletion;
 mod shard_loading;
 mod shards;
-#[doc(hidden)]
 pub mod share;
 pub mod sync;
 mod table;
 #[cfg(test)]
 pub(crate) mod tests;
-#[doc(hidden)]
 pub mod topics;
 pub mod transactions;
 

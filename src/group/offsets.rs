@@ -22,9 +22,8 @@ use super::records::{Key, OffsetAndMetadata};
 use super::shards::Change;
 use crate::coordinator::{Write, fits_string_field};
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
-use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::messages::offset_commit::{
     HAS_MEMBER_EPOCH, HAS_TOPIC_IDS, OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse,
     REPORTS_UNKNOWN_GROUP,
@@ -89,16 +88,12 @@ impl Commit {
     /// Sends the response, which `response` builds from the error of each entry. The accepted offsets get `of_append`.
     pub fn respond<R: Into<Response>>(
         self,
-        of_append: Option<KafkaError>,
-        response: impl FnOnce(Vec<(TopicPartition, Option<KafkaError>)>) -> R,
+        of_append: Option<ErrorCode>,
+        response: impl FnOnce(Vec<(TopicPartition, Option<ErrorCode>)>) -> R,
         env: &mut Env<'_>,
     ) {
-        let mut codes = ErrorCodes::NONE;
-        let errors = self.entries.into_iter().map(|(partition, error)| {
-            (partition, error.map(|code| codes.store(partition, code)).or(of_append))
-        });
-        let response = response(errors.collect());
-        env.reply(self.requester.to, Response::with_codes(response, codes));
+        let errors = self.entries.into_iter().map(|(partition, error)| (partition, error.or(of_append)));
+        env.reply(self.requester.to, response(errors.collect()).into());
     }
 }
 
@@ -118,7 +113,7 @@ impl GroupCoordinator {
         &mut self,
         requester: Requester,
         request: OffsetCommitRequest,
-        unknown: Vec<(TopicPartition, KafkaError)>,
+        unknown: Vec<(TopicPartition, ErrorCode)>,
         env: &mut Env<'_>,
     ) {
         // Kafka validates neither the group nor the member of a request without existing partitions.
@@ -145,7 +140,7 @@ impl GroupCoordinator {
         &self,
         requester: Requester,
         partitions: Vec<OffsetCommitPartition>,
-        unknown: Vec<(TopicPartition, KafkaError)>,
+        unknown: Vec<(TopicPartition, ErrorCode)>,
         accepted: Result<(), ErrorCode>,
         (now, retention): (Timestamp, Option<Micros>),
     ) -> Commit {
@@ -160,7 +155,7 @@ impl GroupCoordinator {
                 offsets.push((partition, self.to_offset_and_metadata(committed, retention, now)));
             }
         }
-        entries.extend(unknown.into_iter().map(|(partition, error)| (partition, Some(error.into()))));
+        entries.extend(unknown.into_iter().map(|(partition, error)| (partition, Some(error))));
         Commit { requester, offsets, entries }
     }
 
@@ -201,7 +196,7 @@ impl GroupCoordinator {
             return Err(ErrorCode::INVALID_GROUP_ID);
         }
         self.check_ownership(&request.group, Asks::Other)
-            .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
+            .map_err(|error| error.unwrap_or(ErrorCode::NOT_COORDINATOR))?;
         if self.share_group(&request.group).is_some() {
             return Err(ErrorCode::GROUP_ID_NOT_FOUND);
         }
@@ -228,20 +223,20 @@ impl GroupCoordinator {
         }
         let (member, instance) = (&request.member, request.instance.as_ref());
         let not_a_member = if request.generation < 0 && member.is_empty() && instance.is_none() {
-            GroupCheck::StandaloneCommitToActiveGroup.decides(true).then_some(KafkaError::UnknownMemberId)
+            GroupCheck::StandaloneCommitToActiveGroup.decides(true).then_some(ErrorCode::UNKNOWN_MEMBER_ID)
         } else {
             match group.validate_member(member, instance, GroupCheck::CommitOfUnknownMember, &mut context) {
-                Err(KafkaError::FencedInstanceId) => return Err(ErrorCode::FENCED_INSTANCE_ID),
+                Err(ErrorCode::FENCED_INSTANCE_ID) => return Err(ErrorCode::FENCED_INSTANCE_ID),
                 Err(error) => Some(error),
                 Ok(()) => GroupCheck::CommitOfOldGeneration
                     .decides(request.generation != group.generation)
-                    .then_some(KafkaError::IllegalGeneration),
+                    .then_some(ErrorCode::ILLEGAL_GENERATION),
             }
         };
         if group.state == GroupState::CompletingRebalance
             && (not_a_member.is_some() || GroupCheck::CommitBeforeAssignment.decides(true))
         {
-            return Err(context.era.rules.commit_while_syncing.error(not_a_member).into());
+            return Err(context.era.rules.commit_while_syncing.error(not_a_member));
         }
         not_a_member.map_or(Ok(()), Err)?;
         group.restart_session(&request.member, &context);
@@ -253,7 +248,7 @@ impl GroupCoordinator {
         &mut self,
         group: &Name,
         commit: Commit,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         if let Some(group) = self.groups.get_mut(group) {
@@ -286,7 +281,7 @@ impl GroupCoordinator {
                 let is_written =
                     |partition| *group == request.group && offsets.iter().any(|(own, _)| *own == partition);
                 let pending = response.partitions.iter_mut().filter(|(partition, _)| is_written(*partition));
-                pending.for_each(|(_, result)| *result = Err(KafkaError::UnstableOffsetCommit));
+                pending.for_each(|(_, result)| *result = Err(ErrorCode::UNSTABLE_OFFSET_COMMIT));
             }
             response
         });
@@ -294,9 +289,6 @@ impl GroupCoordinator {
     }
 
     /// Handles OffsetFetch as the broker's release does.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn fetch_offsets(&mut self, requester: Requester, request: OffsetFetchRequest, env: &mut Env<'_>) {
         match self.validate_fetch(&request) {
             Ok(exists) if request.require_stable && self.is_new() => {
@@ -316,13 +308,13 @@ impl GroupCoordinator {
     pub(super) fn respond_to_stable_fetch(
         &self,
         fetch: StableFetch,
-        error: Option<KafkaError>,
+        error: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let response = match error {
             // Older clients do not retry this request after COORDINATOR_NOT_AVAILABLE.
-            Some(KafkaError::CoordinatorNotAvailable) => Err(ErrorCode::NOT_COORDINATOR),
-            Some(error) => Err(error.into()),
+            Some(ErrorCode::COORDINATOR_NOT_AVAILABLE) => Err(ErrorCode::NOT_COORDINATOR),
+            Some(error) => Err(error),
             None => Ok(self.committed_offsets(&fetch.request, fetch.exists)),
         };
         respond_to_fetch(fetch.requester, response, env);
@@ -332,7 +324,7 @@ impl GroupCoordinator {
     fn validate_fetch(&self, request: &OffsetFetchRequest) -> Result<bool, ErrorCode> {
         let checks = (GroupCheck::OffsetFetchWhileLoading, GroupCheck::OffsetFetchFromOtherBroker);
         self.check_ownership_with(&request.group, Asks::Other, checks)
-            .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
+            .map_err(|error| error.unwrap_or(ErrorCode::NOT_COORDINATOR))?;
         let groups = if request.require_stable { &self.shards.newest } else { &self.shards.committed };
         if let Some((group, member)) = groups.consumer_group(&request.group).zip(request.member.as_ref())
             && let Err(error) = group.validate_fetch(member)
@@ -350,7 +342,7 @@ impl GroupCoordinator {
         let committed = |partition| match request.require_stable
             && GroupCheck::UnstableOffset.decides(group.is_some_and(|group| group.is_pending(partition)))
         {
-            true => (partition, Err(KafkaError::UnstableOffsetCommit)),
+            true => (partition, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT)),
             false => (partition, Ok(committed_offset(group, partition))),
         };
         OffsetFetchResponse { error: None, partitions: asked.into_iter().map(committed).collect() }
@@ -362,12 +354,9 @@ fn respond_to_fetch(
     response: Result<OffsetFetchResponse, ErrorCode>,
     env: &mut Env<'_>,
 ) {
-    let mut codes = ErrorCodes::NONE;
-    let response = response.unwrap_or_else(|code| OffsetFetchResponse {
-        error: Some(codes.store(ErrorField::TopLevel, code)),
-        partitions: Vec::new(),
-    });
-    env.reply(requester.to, Response::with_codes(response.for_version(requester.version), codes));
+    let response =
+        response.unwrap_or_else(|code| OffsetFetchResponse { error: Some(code), partitions: Vec::new() });
+    env.reply(requester.to, response.for_version(requester.version).into());
 }
 
 fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> CommittedOffset {
@@ -382,13 +371,15 @@ fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> Committ
 }
 
 /// Maps the error of appending an offset commit to the error that the client receives, up to Kafka 3.9.
-pub(super) fn commit_error(error: KafkaError) -> KafkaError {
+pub(super) fn commit_error(error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::UnknownTopicOrPartition
-        | KafkaError::NotEnoughReplicas
-        | KafkaError::NotEnoughReplicasAfterAppend => KafkaError::CoordinatorNotAvailable,
-        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::InvalidCommitOffsetSize,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_ENOUGH_REPLICAS
+        | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => ErrorCode::NOT_COORDINATOR,
+        ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE => {
+            ErrorCode::INVALID_COMMIT_OFFSET_SIZE
+        }
         other => other,
     }
 }

@@ -15,7 +15,7 @@ use super::coordinator::{GroupContext, OnAppend, Requester};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
 pub use crate::common::{EpochReason, Reason};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::note::GroupNote;
@@ -35,7 +35,7 @@ impl Group {
     /// Starts a rebalance: moves the group to PreparingRebalance.
     pub(super) fn prepare_rebalance(&mut self, reason: Reason, context: &mut GroupContext<'_, '_>) {
         if self.state == GroupState::CompletingRebalance {
-            self.fail_sync_requests(KafkaError::RebalanceInProgress, context);
+            self.fail_sync_requests(ErrorCode::REBALANCE_IN_PROGRESS, context);
         }
         self.clear_pending_sync();
         let timeout = self.rebalance_timeout();
@@ -178,7 +178,7 @@ impl Group {
     pub(super) fn remove_member(&mut self, id: &Name, reason: Reason, context: &mut GroupContext<'_, '_>) {
         let Some(removed) = self.remove(id) else { return };
         if let Some(requester) = removed.joins {
-            let refused = JoinGroupResponse::refused(join::no_member(), KafkaError::UnknownMemberId);
+            let refused = JoinGroupResponse::refused(join::no_member(), ErrorCode::UNKNOWN_MEMBER_ID);
             Group::respond(context, requester, refused.for_version(requester.version));
         }
         let left = reason == Reason::Left;
@@ -199,7 +199,7 @@ impl Group {
 
     /// Clears all assignments, and fails the waiting SyncGroup requests with `error`
     /// (`resetAndPropagateAssignmentError`).
-    pub(super) fn fail_sync_requests(&mut self, error: KafkaError, context: &mut GroupContext<'_, '_>) {
+    pub(super) fn fail_sync_requests(&mut self, error: ErrorCode, context: &mut GroupContext<'_, '_>) {
         self.changes.shares += 1;
         for index in 0..self.members.len() {
             let member = &mut self.members[index];

@@ -20,7 +20,7 @@ use super::{Name, partition_for};
 use crate::collections::{SortedMap, SortedSet};
 use crate::config::{BrokerConfig, StoredSettings};
 use crate::coordinator::{Entry, Limits, Requester, Runtime, Timers, Write, told};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsResponse;
@@ -193,7 +193,7 @@ pub(super) struct Shards {
     /// The partitions with a record that did not fit its group when they were loaded.
     pub inconsistencies: SortedMap<i32, Inconsistent>,
     /// The results of the transaction markers that have been committed or have failed, by the broker's id for each.
-    pub marker_results: Vec<(u64, Result<Offset, KafkaError>)>,
+    pub marker_results: Vec<(u64, Result<Offset, ErrorCode>)>,
     pub topics: Arc<Topics>,
     /// The settings of the groups that have any.
     pub settings: SortedMap<Name, StoredSettings>,
@@ -233,21 +233,20 @@ impl Shards {
 }
 
 /// Returns the response that refuses a whole request.
-pub(crate) fn refusal(api: ApiKey, version: i16, code: ErrorCode) -> Response {
-    let error = code.closest();
+pub(crate) fn refusal(api: ApiKey, version: i16, error: ErrorCode) -> Response {
     match api {
         ApiKey::JoinGroup => JoinGroupResponse::refused(no_member(), error).for_version(version).into(),
         ApiKey::SyncGroup => SyncGroupResponse::refused(error).into(),
         ApiKey::Heartbeat => HeartbeatResponse { error: Some(error) }.into(),
         ApiKey::LeaveGroup => LeaveGroupResponse { error: Some(error), members: Vec::new() }.into(),
-        ApiKey::ConsumerGroupHeartbeat => ConsumerGroupHeartbeatResponse::refused(code).into(),
+        ApiKey::ConsumerGroupHeartbeat => ConsumerGroupHeartbeatResponse::refused(error).into(),
         ApiKey::ShareGroupHeartbeat => {
-            ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into()
+            ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(error)).into()
         }
-        ApiKey::AlterShareGroupOffsets => AlterShareGroupOffsetsResponse { partitions: Err(code) }.into(),
-        ApiKey::DeleteShareGroupOffsets => DeleteShareGroupOffsetsResponse { topics: Err(code) }.into(),
-        ApiKey::DeleteGroups => DeleteGroupsResponse { error: Some(code) }.into(),
-        ApiKey::OffsetDelete => OffsetDeleteResponse { error: Some(code), partitions: Vec::new() }.into(),
+        ApiKey::AlterShareGroupOffsets => AlterShareGroupOffsetsResponse { partitions: Err(error) }.into(),
+        ApiKey::DeleteShareGroupOffsets => DeleteShareGroupOffsetsResponse { topics: Err(error) }.into(),
+        ApiKey::DeleteGroups => DeleteGroupsResponse { error: Some(error) }.into(),
+        ApiKey::OffsetDelete => OffsetDeleteResponse { error: Some(error), partitions: Vec::new() }.into(),
         other => unreachable!("a response to {other:?} has an error for each partition"),
     }
 }
@@ -269,57 +268,36 @@ impl GroupCoordinator {
 
     /// Returns a consumer group, with the changes that are not committed yet. [`GroupCoordinator::group`] has its
     /// offsets.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn consumer_group(&self, name: &str) -> Option<&ConsumerGroup> {
         self.shards.newest.consumer_group(name)
     }
 
     /// Returns a consumer group as of the high watermark.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_consumer_group(&self, name: &str) -> Option<&ConsumerGroup> {
         self.shards.committed.consumer_group(name)
     }
 
     /// Returns how many removals of a group this coordinator has committed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_removals(&self) -> u64 {
         self.shards.removals
     }
 
     /// Returns whether a heartbeat has compared a consumer group's subscribed topics with the current ones.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_compared_topics(&self, name: &str) -> bool {
         self.shards.compared_at.get(name) == Some(&self.shards.topics.changed_at)
     }
 
     /// Returns why the records of a partition could not be replayed, if that is why the coordinator does not serve it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn inconsistency(&self, partition: i32) -> Option<&'static str> {
         self.shards.inconsistencies.get(&partition).map(|inconsistent| inconsistent.0)
     }
 
     /// Returns the topics as the coordinator knows them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn topics(&self) -> &Topics {
         &self.shards.topics
     }
 
     /// Tells the coordinator the topics that exist at an offset of the metadata log.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_topics(&mut self, all: Vec<TopicInfo>, offset: i64) {
         Arc::make_mut(&mut self.shards.topics).update(all, offset);
     }
@@ -350,17 +328,11 @@ impl GroupCoordinator {
 
     /// Returns whether everything that the coordinator has loaded from a partition is below the high watermark, and so
     /// is in [`GroupCoordinator::group`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_committed_its_load(&self, partition: i32) -> bool {
         self.coordinates(partition) && !self.shards.last_loaded.contains_key(&partition)
     }
 
     /// Returns whether a partition has writes that the high watermark has not passed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_uncommitted_writes(&self, partition: i32) -> bool {
         !self.shards.runtime.is_committed(partition)
     }
@@ -422,7 +394,7 @@ impl GroupCoordinator {
     pub(super) fn on_batch_stored(
         &mut self,
         ticket: u64,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let runtime = &mut self.shards.runtime;
@@ -457,7 +429,7 @@ impl GroupCoordinator {
     fn revert(
         &mut self,
         entries: Vec<Entry<Change, (Name, OnAppend)>>,
-        failure: Result<Offset, KafkaError>,
+        failure: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let mut changed = SortedMap::<Name, bool>::new();
@@ -494,7 +466,7 @@ impl GroupCoordinator {
     fn fail_events(
         &mut self,
         entries: Vec<Entry<Change, (Name, OnAppend)>>,
-        failure: Result<Offset, KafkaError>,
+        failure: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         for entry in entries {
@@ -575,19 +547,21 @@ impl GroupCoordinator {
         &mut self,
         name: &Name,
         event: OnAppend,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let error = stored.err().map(told);
         match event {
             OnAppend::Reply(requester, response) => match error.zip(response.api()) {
                 Some((error, api)) => {
-                    let is_too_large =
-                        matches!(stored, Err(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge));
+                    let is_too_large = matches!(
+                        stored,
+                        Err(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
+                    );
                     if is_too_large && api == ApiKey::ConsumerGroupHeartbeat {
                         flaw::mark("oversized-group-record", Subject::cluster().with_group(name));
                     }
-                    env.reply(requester.to, refusal(api, requester.version, error.into()))
+                    env.reply(requester.to, refusal(api, requester.version, error))
                 }
                 None => env.reply(requester.to, *response),
             },
@@ -598,10 +572,10 @@ impl GroupCoordinator {
                 commit.respond(error, |partitions| TxnOffsetCommitResponse { partitions }, env)
             }
             OnAppend::Fetch(fetch) => self.respond_to_stable_fetch(*fetch, error, env),
-            OnAppend::Classic(reply) => self.send_classic_reply(name, *reply, error.map(Into::into), env),
-            OnAppend::Share(work) => self.on_intent_stored(*work, error.map(Into::into), env),
+            OnAppend::Classic(reply) => self.send_classic_reply(name, *reply, error, env),
+            OnAppend::Share(work) => self.on_intent_stored(*work, error, env),
             OnAppend::Marker(id) => self.shards.marker_results.push((id, stored)),
-            OnAppend::Timer(timer) if error.is_some_and(|error| error != KafkaError::NotCoordinator) => {
+            OnAppend::Timer(timer) if error.is_some_and(|error| error != ErrorCode::NOT_COORDINATOR) => {
                 self.retry_task(timer.0, timer.1, env.now);
             }
             OnAppend::Timer(_) | OnAppend::Nothing => {}
@@ -617,7 +591,7 @@ impl GroupCoordinator {
             if !matches!(event, OnAppend::Marker(_) | OnAppend::Waiting(_)) {
                 env.note(|| Note::Group(name.clone(), GroupNote::WriteTimedOut));
             }
-            self.complete(&name, event, Err(KafkaError::RequestTimedOut), env);
+            self.complete(&name, event, Err(ErrorCode::REQUEST_TIMED_OUT), env);
         }
         while let Some((key, task)) = self.shards.timers.pop_due(env.now) {
             self.run_task(key, task, env);
@@ -633,9 +607,6 @@ impl GroupCoordinator {
 
     /// Adds a transaction marker that the broker has appended. Returns the ticket for [`GroupCoordinator::on_stored`].
     /// `id` identifies the marker's result, which is an error if it is not committed by `fails_at`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_marker_appended(
         &mut self,
         partition: i32,
@@ -652,7 +623,7 @@ impl GroupCoordinator {
     }
 
     /// Takes the results of the transaction markers that have been committed or have failed.
-    pub(crate) fn take_marker_results(&mut self) -> Vec<(u64, Result<Offset, KafkaError>)> {
+    pub(crate) fn take_marker_results(&mut self) -> Vec<(u64, Result<Offset, ErrorCode>)> {
         std::mem::take(&mut self.shards.marker_results)
     }
 
@@ -663,7 +634,7 @@ impl GroupCoordinator {
     /// Fails the waiting events of a partition that the broker no longer leads.
     pub(super) fn fail_shard(&mut self, shard: i32, env: &mut Env<'_>) {
         let entries = self.shards.runtime.unload(shard);
-        self.fail_events(entries, Err(KafkaError::NotCoordinator), env);
+        self.fail_events(entries, Err(ErrorCode::NOT_COORDINATOR), env);
     }
 
     /// Drops the groups and the timers of a partition, except for the entries of the table.

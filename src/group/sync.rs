@@ -15,7 +15,7 @@ use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::rebalance::Reason;
 use crate::collections::Collect;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use crate::node::Env;
@@ -29,19 +29,19 @@ impl GroupCoordinator {
     /// Handles SyncGroup. The response is sent at once, or when the leader's assignment is committed.
     pub fn on_sync(&mut self, requester: Requester, request: SyncGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
-            Err(Some(KafkaError::InvalidGroupId))
+            Err(Some(ErrorCode::INVALID_GROUP_ID))
         } else {
             self.check_ownership(&request.group, Asks::Sync)
         };
         let name = request.group.clone();
         let synced = match refused {
-            Err(error) => Err(error.unwrap_or(KafkaError::RebalanceInProgress)),
+            Err(error) => Err(error.unwrap_or(ErrorCode::REBALANCE_IN_PROGRESS)),
             Ok(()) if self.consumer_group(&name).is_some() => {
                 return self.sync_consumer_group(requester, &request, env);
             }
             Ok(()) => match self.group_with_context(&request.group, env) {
                 Some((group, mut context)) => group.sync(requester, request, &mut context),
-                None => Err(KafkaError::UnknownMemberId),
+                None => Err(ErrorCode::UNKNOWN_MEMBER_ID),
             },
         };
         match synced {
@@ -52,14 +52,14 @@ impl GroupCoordinator {
 }
 
 /// Maps the error of appending a group metadata record to the error that the members receive.
-pub(super) fn group_write_error(error: KafkaError) -> KafkaError {
+pub(super) fn group_write_error(error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::UnknownTopicOrPartition
-        | KafkaError::NotEnoughReplicas
-        | KafkaError::NotEnoughReplicasAfterAppend => KafkaError::CoordinatorNotAvailable,
-        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
-        KafkaError::RequestTimedOut => KafkaError::RebalanceInProgress,
-        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge => KafkaError::UnknownServerError,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_ENOUGH_REPLICAS
+        | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => ErrorCode::NOT_COORDINATOR,
+        ErrorCode::REQUEST_TIMED_OUT => ErrorCode::REBALANCE_IN_PROGRESS,
+        ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE => ErrorCode::UNKNOWN_SERVER_ERROR,
         other => other,
     }
 }
@@ -70,18 +70,18 @@ impl Group {
         requester: Requester,
         request: SyncGroupRequest,
         context: &mut GroupContext<'_, '_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let id = request.member;
         let other = |named: &Option<Name>, own: &Option<Name>| named.is_some() && named != own;
         self.validate_member(&id, request.instance.as_ref(), GroupCheck::UnknownMember, context)?;
         if GroupCheck::SyncOfOldGeneration.decides(request.generation != self.generation) {
-            return Err(KafkaError::IllegalGeneration);
+            return Err(ErrorCode::ILLEGAL_GENERATION);
         } else if GroupCheck::InconsistentProtocol.decides(
             other(&request.protocol_type, &self.protocol_type) || other(&request.protocol, &self.protocol),
         ) {
-            return Err(KafkaError::InconsistentGroupProtocol);
+            return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         } else if GroupCheck::SyncDuringRebalance.decides(self.state == GroupState::PreparingRebalance) {
-            return Err(KafkaError::RebalanceInProgress);
+            return Err(ErrorCode::REBALANCE_IN_PROGRESS);
         }
         self.pending_sync.remove(&id);
         if self.pending_sync.is_empty() {
@@ -123,7 +123,7 @@ impl Group {
         &mut self,
         generation: i32,
         mut assignments: BTreeMap<Name, Bytes>,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         context: &mut GroupContext<'_, '_>,
     ) {
         let is_outdated = self.state != GroupState::CompletingRebalance || self.generation != generation;

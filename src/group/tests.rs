@@ -18,7 +18,7 @@ use super::records::Key;
 use crate::command::ProducerRecord;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnectionId, Offset, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::messages::Response;
@@ -173,7 +173,7 @@ impl Bench {
 
     /// Completes the coordinator's pending appends to `__consumer_offsets`. They all succeed, or all fail with the
     /// error `refused` if it is given.
-    pub(crate) fn complete_stores(&mut self, refused: Option<KafkaError>) {
+    pub(crate) fn complete_stores(&mut self, refused: Option<ErrorCode>) {
         for store in std::mem::take(&mut self.stores) {
             let offset = self.log.last().map_or(Offset(0), |last| last.header.next_offset());
             let result = refused.map_or(Ok(offset), Err);
@@ -195,7 +195,7 @@ impl Bench {
     fn join_new(&mut self, client: &str) -> Option<Arc<str>> {
         self.ask(join("", client));
         let refused =
-            self.joined().into_iter().find(|answer| answer.error == Some(KafkaError::MemberIdRequired));
+            self.joined().into_iter().find(|answer| answer.error == Some(ErrorCode::MEMBER_ID_REQUIRED));
         let id = refused.map(|answer| answer.member);
         if let Some(id) = &id {
             self.ask(join(id, client));
@@ -252,7 +252,7 @@ impl Bench {
         self.coordinator.group(GROUP).expect("a group").generation
     }
 
-    fn heartbeat(&mut self, id: &Arc<str>, generation: i32) -> Option<KafkaError> {
+    fn heartbeat(&mut self, id: &Arc<str>, generation: i32) -> Option<ErrorCode> {
         self.ask(HeartbeatRequest { group: GROUP.into(), generation, member: id.clone(), instance: None });
         match self.answers().pop() {
             Some((_, Response::Heartbeat(answer))) => answer.error,
@@ -260,7 +260,7 @@ impl Bench {
         }
     }
 
-    fn commit(&mut self, id: &str, generation: i32, offset: i64) -> Option<KafkaError> {
+    fn commit(&mut self, id: &str, generation: i32, offset: i64) -> Option<ErrorCode> {
         self.ask(commit(id, generation, offset));
         self.complete_stores(None);
         match self.answers().pop() {
@@ -269,7 +269,7 @@ impl Bench {
         }
     }
 
-    fn fetch(&mut self) -> Result<i64, Option<KafkaError>> {
+    fn fetch(&mut self) -> Result<i64, Option<ErrorCode>> {
         let partitions = Some(vec![TopicPartition::new("t", 0)]);
         self.ask(OffsetFetchRequest { member: None, group: GROUP.into(), partitions, require_stable: false });
         match self.answers().pop() {
@@ -378,8 +378,8 @@ fn join_and_sync_in_every_release() {
         assert_eq!(synced, [Bytes::new(), Bytes::from_static(b"all")], "{release}");
         assert_eq!(bench.state(), GroupState::Stable);
         assert_eq!(bench.heartbeat(&members[0], generation), None);
-        assert_eq!(bench.heartbeat(&members[0], generation - 1), Some(KafkaError::IllegalGeneration));
-        assert_eq!(bench.heartbeat(&"stranger".into(), generation), Some(KafkaError::UnknownMemberId));
+        assert_eq!(bench.heartbeat(&members[0], generation - 1), Some(ErrorCode::ILLEGAL_GENERATION));
+        assert_eq!(bench.heartbeat(&"stranger".into(), generation), Some(ErrorCode::UNKNOWN_MEMBER_ID));
     }
 }
 
@@ -418,8 +418,8 @@ fn a_member_without_heartbeats_is_removed_and_the_group_rebalances() {
     assert_eq!(bench.heartbeat(&members[0], generation), None);
     bench.wait(2);
     assert_eq!(bench.state(), GroupState::PreparingRebalance);
-    assert_eq!(bench.heartbeat(&members[0], generation), Some(KafkaError::RebalanceInProgress));
-    assert_eq!(bench.heartbeat(&members[1], generation), Some(KafkaError::UnknownMemberId));
+    assert_eq!(bench.heartbeat(&members[0], generation), Some(ErrorCode::REBALANCE_IN_PROGRESS));
+    assert_eq!(bench.heartbeat(&members[1], generation), Some(ErrorCode::UNKNOWN_MEMBER_ID));
     bench.ask(join(&members[0], "a"));
     let joined = bench.joined();
     assert_eq!(
@@ -437,11 +437,11 @@ fn a_member_that_does_not_rejoin_in_time_is_removed_despite_heartbeats() {
     bench.ask(join(&members[0], "a"));
     for _ in 0..(REBALANCE / 5_000) {
         assert!(bench.joined().is_empty(), "b is waited for");
-        assert_eq!(bench.heartbeat(&members[1], generation), Some(KafkaError::RebalanceInProgress));
+        assert_eq!(bench.heartbeat(&members[1], generation), Some(ErrorCode::REBALANCE_IN_PROGRESS));
         bench.wait(5_000);
     }
     assert_eq!(bench.joined().len(), 1);
-    assert_eq!(bench.heartbeat(&members[1], generation + 1), Some(KafkaError::UnknownMemberId));
+    assert_eq!(bench.heartbeat(&members[1], generation + 1), Some(ErrorCode::UNKNOWN_MEMBER_ID));
 }
 
 #[test]
@@ -460,13 +460,13 @@ fn the_result_of_a_join_depends_on_the_member_and_the_group() {
     }
     let mut bench = Bench::of("2.8");
     assert_eq!(bench.ask(join("stranger", "a")), 1);
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::UnknownMemberId), "there is no such group");
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::UNKNOWN_MEMBER_ID), "there is no such group");
     bench.ask(JoinGroupRequest { session_timeout: Micros(1), ..join("", "a") });
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::InvalidSessionTimeout));
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::INVALID_SESSION_TIMEOUT));
     bench.stable(&["a"]);
     bench.answers();
     bench.ask(JoinGroupRequest { protocols: vec![("sticky".into(), Bytes::new())], ..join("", "x") });
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::InconsistentGroupProtocol));
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::INCONSISTENT_GROUP_PROTOCOL));
 }
 
 #[test]
@@ -521,7 +521,7 @@ fn an_abandoned_join_delays_a_rebalance_until_it_expires() {
 #[test]
 fn heartbeats_in_completing_rebalance() {
     for (release, error, alive) in [
-        ("2.6.0", Some(KafkaError::RebalanceInProgress), false),
+        ("2.6.0", Some(ErrorCode::REBALANCE_IN_PROGRESS), false),
         ("2.6.1", None, true),
         ("2.8.0", None, true),
     ] {
@@ -570,7 +570,7 @@ fn a_member_that_never_syncs_is_removed_from_2_8_1_on() {
         }
         assert_eq!((bench.members().len(), bench.state()), (members, state), "{release}");
         let returned: Vec<_> = bench.synced().into_iter().map(|answer| answer.error).collect();
-        let rebalance = Some(KafkaError::RebalanceInProgress);
+        let rebalance = Some(ErrorCode::REBALANCE_IN_PROGRESS);
         assert_eq!(returned, if members == 1 { vec![rebalance] } else { vec![] }, "{release}");
     }
 }
@@ -593,8 +593,8 @@ fn a_failed_write_of_the_assignment_starts_a_rebalance() {
     bench.answers();
     let id = bench.members()[0].clone();
     bench.ask(sync(&id, 1, Vec::new()));
-    bench.complete_stores(Some(KafkaError::RequestTimedOut));
-    assert_eq!(bench.synced()[0].error, Some(KafkaError::RebalanceInProgress));
+    bench.complete_stores(Some(ErrorCode::REQUEST_TIMED_OUT));
+    assert_eq!(bench.synced()[0].error, Some(ErrorCode::REBALANCE_IN_PROGRESS));
     assert_eq!(bench.state(), GroupState::PreparingRebalance);
 }
 

@@ -1,6 +1,4 @@
 //! What a group coordinator knows about the cluster's topics (`CoordinatorMetadataImage`).
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::Name;
 use crate::collections::{Collect, SharedSort, SortedMap};

@@ -18,7 +18,7 @@ use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::offsets::{Commit, commit_error};
 use super::records::OffsetAndMetadata;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::txn_offset_commit::{
@@ -37,7 +37,7 @@ impl GroupCoordinator {
         &mut self,
         requester: Requester,
         request: TxnOffsetCommitRequest,
-        refused: Option<KafkaError>,
+        refused: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) {
         self.commit_txn_offsets(requester, request, Vec::new(), refused, env);
@@ -50,18 +50,17 @@ impl GroupCoordinator {
         &mut self,
         requester: Requester,
         request: TxnOffsetCommitRequest,
-        unknown: Vec<(TopicPartition, KafkaError)>,
-        unverified: Option<KafkaError>,
+        unknown: Vec<(TopicPartition, ErrorCode)>,
+        unverified: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let accepted = match request.partitions.is_empty() {
             true => Ok(()),
             false => self.accept_txn_commit(requester, &request, unverified, env),
         };
-        let accepted = accepted.map_err(|code| {
+        let accepted = accepted.map_err(|error| {
             let rule = self.era.rules.offsets_while_loading;
-            code.known()
-                .map_or(code, |error| env.decide(rule, |rule| rule.told(error, requester.version)).into())
+            env.decide(rule, |rule| rule.told(error, requester.version))
         });
         let commit =
             self.validate_offsets(requester, request.partitions, unknown, accepted, (env.wall, None));
@@ -103,7 +102,7 @@ impl GroupCoordinator {
         &mut self,
         requester: Requester,
         request: &TxnOffsetCommitRequest,
-        unverified: Option<KafkaError>,
+        unverified: Option<ErrorCode>,
         env: &mut Env<'_>,
     ) -> Result<(), ErrorCode> {
         let (consumer, unknown_group) = (&request.group, self.era.rules.unknown_group);
@@ -169,7 +168,7 @@ impl GroupCoordinator {
         name: &Name,
         producer_id: i64,
         commit: Commit,
-        stored: Result<Offset, KafkaError>,
+        stored: Result<Offset, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         let waits_for_append = self.era.rules.replaced_pending_offset.waits_for_append();

@@ -298,7 +298,7 @@ impl PartitionLog {
         let config = &*self.config;
         let limit = config.segment_jitter.min(config.segment_ms).millis();
         let jitter = self.lifecycle.jitter.and_then(|(_, random)| random.checked_rem(limit)).unwrap_or(0);
-        if !self.active.must_roll_with_jitter(added, config, jitter, now) {
+        if !self.active.must_roll(added, config, jitter, now) {
             return Ok(());
         }
         self.lifecycle.last_roll = Some(self.active.roll_reason(added, config, jitter, now));

@@ -30,7 +30,7 @@ use super::{conversion, message_set};
 use crate::command::ProducerRecord;
 use crate::disk::{Extent, HEADER_LENGTH};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::rules::truncation;
 use crate::time::Timestamp;
@@ -120,7 +120,7 @@ enum Validity {
     /// This CRC is known to be correct for the batch.
     Crc(u32),
     /// The batch replaces records that the broker must reject with this error ([`RecordSet::refused`]).
-    Refused(KafkaError, RejectedBy),
+    Refused(ErrorCode, RejectedBy),
     /// The batch replaces a compressed batch whose records did not have consecutive offsets.
     Renumbered,
 }
@@ -329,13 +329,13 @@ impl RecordBatch {
     }
 
     /// If the batch is a placeholder for rejected records ([`RecordSet::refused`]), returns the error.
-    pub fn refusal(&self) -> Option<KafkaError> {
+    pub fn refusal(&self) -> Option<ErrorCode> {
         self.rejection().map(|(error, _)| error)
     }
 
     /// If the batch is a placeholder for rejected records, returns the error and the check that finds it.
     #[inline]
-    pub(crate) fn rejection(&self) -> Option<(KafkaError, RejectedBy)> {
+    pub(crate) fn rejection(&self) -> Option<(ErrorCode, RejectedBy)> {
         if let Validity::Refused(error, by) = self.fits.0 { Some((error, by)) } else { None }
     }
 
@@ -386,12 +386,12 @@ impl RecordSet {
     /// Returns a batch without records that the partition's leader rejects with `error`. It replaces the invalid
     /// records of a real client, so that no other code has to handle malformed batches. A broker that does not lead the
     /// partition returns its usual error.
-    pub fn refused(error: KafkaError) -> RecordSet {
+    pub fn refused(error: ErrorCode) -> RecordSet {
         RecordSet::rejected(error, RejectedBy::Leader)
     }
 
     /// Like [`RecordSet::refused`], for an error that the check `by` finds.
-    pub(crate) fn rejected(error: KafkaError, by: RejectedBy) -> RecordSet {
+    pub(crate) fn rejected(error: ErrorCode, by: RejectedBy) -> RecordSet {
         let empty = seal(BatchHeader { records_count: 0, ..BatchHeader::PLAIN }, Bytes::new());
         RecordSet::Batch(RecordBatch { fits: KnownCrc(Validity::Refused(error, by)), ..empty })
     }

@@ -26,7 +26,7 @@ use super::records::{self, COMPRESSION, CONTROL, LOG_APPEND_TIME, Record, TRANSA
 use super::{message_set, varint};
 use crate::command::ProducerRecord;
 use crate::era::Release;
-use crate::error::KafkaError::{self, CorruptMessage, InvalidRecord, MessageTooLarge, UnknownServerError};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerIdAndEpoch};
 use crate::messages::ApiKey;
 use crate::messages::produce::{CARRIES_V2, CARRIES_ZSTD};
@@ -61,18 +61,18 @@ impl ClientRecords {
     ///
     /// # Errors
     /// If a size or magic byte is invalid, or if the version does not allow the number, format or codec of the batches.
-    pub fn parse(bytes: &Bytes, version: i16, release: Release) -> Result<ClientRecords, KafkaError> {
+    pub fn parse(bytes: &Bytes, version: i16, release: Release) -> Result<ClientRecords, ErrorCode> {
         let (entries, rule) = (split(bytes)?.0, CompactedTopic::of(release));
         let Some(first) = entries.first().map(|first| first.header) else { return Err(invalid_record(rule)) };
         if first.magic == 2 && ApiKey::Produce.newest_version(release) < Some(CARRIES_V2) {
-            return Err(CorruptMessage);
+            return Err(ErrorCode::CORRUPT_MESSAGE);
         }
         let is_v2 = entries.iter().any(|entry| entry.header.magic == 2);
         if is_v2 && entries.len() > 1 || !is_v2 && version >= CARRIES_V2 {
             return Err(invalid_record(rule));
         }
         if version < CARRIES_ZSTD && CompressionType::of(first.attributes) == Some(CompressionType::Zstd) {
-            return Err(KafkaError::UnsupportedCompressionType);
+            return Err(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE);
         }
         Ok(ClientRecords { entries, rule })
     }
@@ -91,20 +91,19 @@ impl ClientRecords {
     ///
     /// # Errors
     /// The error with which the leader must reject the records.
-    pub fn validate(self, decompressed: &mut usize) -> Result<RecordSet, KafkaError> {
+    pub fn validate(self, decompressed: &mut usize) -> Result<RecordSet, ErrorCode> {
         let validated = match &self.entries[..] {
-            _ if self.has_base_offset() => Err(InvalidRecord),
-            entries if !entries.iter().all(RecordBatch::is_valid) => Err(CorruptMessage),
+            _ if self.has_base_offset() => Err(ErrorCode::INVALID_RECORD),
+            entries if !entries.iter().all(RecordBatch::is_valid) => Err(ErrorCode::CORRUPT_MESSAGE),
             [batch] if batch.header.magic == 2 => validate_batch(batch, decompressed).map(RecordSet::Batch),
             entries => validate_messages(entries, decompressed),
         };
-        validated.map_err(|error| if error == InvalidRecord { invalid_record(self.rule) } else { error })
+        validated.map_err(
+            |error| if error == ErrorCode::INVALID_RECORD { invalid_record(self.rule) } else { error },
+        )
     }
 
     /// Like [`ClientRecords::validate`], but replaces invalid records with a placeholder that the leader rejects.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn into_record_set(self, decompressed: &mut usize) -> RecordSet {
         let largest = self.entries.iter().map(RecordBatch::size).max().unwrap_or(0);
         let by = match self.has_base_offset() {
@@ -123,27 +122,28 @@ impl ClientRecords {
 
 /// Returns the error for an invalid record: INVALID_RECORD, or CORRUPT_MESSAGE in older releases. It does not depend on
 /// the Produce version.
-fn invalid_record(rule: CompactedTopic) -> KafkaError {
+fn invalid_record(rule: CompactedTopic) -> ErrorCode {
     rule.refusal(i16::MAX)
 }
 
 /// Splits bytes into batches of any format (`ByteBufferLogInputStream`). Also returns whether no bytes are left over.
-fn split(bytes: &Bytes) -> Result<(Vec<RecordBatch>, bool), KafkaError> {
+fn split(bytes: &Bytes) -> Result<(Vec<RecordBatch>, bool), ErrorCode> {
     let (mut entries, mut at) = (Vec::new(), 0);
     while let Some([.., a, b, c, d]) = bytes[at..].first_chunk::<LOG_OVERHEAD>() {
-        let length = u64::try_from(i32::from_be_bytes([*a, *b, *c, *d])).map_err(|_| CorruptMessage)?;
+        let length =
+            u64::try_from(i32::from_be_bytes([*a, *b, *c, *d])).map_err(|_| ErrorCode::CORRUPT_MESSAGE)?;
         let size = LOG_OVERHEAD as u64 + length;
         if size < SMALLEST_ENTRY || bytes.get(at + 16).is_some_and(|magic| *magic > 2) {
-            return Err(CorruptMessage);
+            return Err(ErrorCode::CORRUPT_MESSAGE);
         }
         if size > (bytes.len() - at) as u64 {
             break;
         }
         if entries.len() == ClientRecords::MOST_RECORDS {
-            return Err(MessageTooLarge);
+            return Err(ErrorCode::MESSAGE_TOO_LARGE);
         }
         let end = at + size as usize;
-        let header = BatchHeader::decode(&bytes[at..end]).ok_or(CorruptMessage)?;
+        let header = BatchHeader::decode(&bytes[at..end]).ok_or(ErrorCode::CORRUPT_MESSAGE)?;
         entries.push(RecordBatch::with_known_range(header, bytes.slice(at + header.length()..end)));
         at = end;
     }
@@ -154,38 +154,38 @@ fn decompress(
     compression: CompressionType,
     bytes: &[u8],
     decompressed: &mut usize,
-) -> Result<Bytes, KafkaError> {
+) -> Result<Bytes, ErrorCode> {
     let limit =
         ClientRecords::MOST_REQUEST_BYTES.saturating_sub(*decompressed).min(ClientRecords::MOST_BYTES);
     if limit == 0 {
-        return Err(MessageTooLarge);
+        return Err(ErrorCode::MESSAGE_TOO_LARGE);
     }
     let result = compression.decompress_within(bytes, limit);
     // A failed decompression counts as `limit` bytes, because it may have produced that many.
     *decompressed += result.as_ref().map_or(limit, Vec::len);
     match result {
         Ok(plain) => Ok(plain.into()),
-        Err(DecompressError::TooLarge) => Err(MessageTooLarge),
-        Err(DecompressError::Corrupt) => Err(UnknownServerError),
+        Err(DecompressError::TooLarge) => Err(ErrorCode::MESSAGE_TOO_LARGE),
+        Err(DecompressError::Corrupt) => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
     }
 }
 
 /// Validates a batch of format v2 whose CRC is correct, and returns a corrected copy.
-fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<RecordBatch, KafkaError> {
+fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<RecordBatch, ErrorCode> {
     let header = &batch.header;
-    let compression = CompressionType::of(header.attributes).ok_or(UnknownServerError)?;
+    let compression = CompressionType::of(header.attributes).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
     let has_count = header.records_count > 0 && header.last_offset_delta == header.records_count - 1;
     let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
     if !has_count || lacks_sequence || header.attributes & CONTROL != 0 {
-        return Err(InvalidRecord);
+        return Err(ErrorCode::INVALID_RECORD);
     }
     let plain = match compression {
         CompressionType::None => batch.records.clone(),
         _ => decompress(compression, &batch.records, decompressed)?,
     };
-    let summary = summarize(header, &plain).ok_or(InvalidRecord)?;
+    let summary = summarize(header, &plain).ok_or(ErrorCode::INVALID_RECORD)?;
     if summary.records_and_headers > ClientRecords::MOST_RECORDS {
-        return Err(MessageTooLarge);
+        return Err(ErrorCode::MESSAGE_TOO_LARGE);
     }
     // With the timestamp type `LogAppendTime`, every record has the timestamp of the header.
     let max_timestamp =
@@ -195,7 +195,8 @@ fn validate_batch(batch: &RecordBatch, decompressed: &mut usize) -> Result<Recor
         let uncompressed = BatchHeader { attributes: header.attributes & !COMPRESSION, ..*header };
         let mut bytes = Vec::with_capacity(plain.len());
         for (index, record) in (0..).zip(RecordBatch::with_known_range(uncompressed, plain).records()) {
-            let Record { timestamp, key, value, headers, .. } = record.map_err(|_| InvalidRecord)?;
+            let Record { timestamp, key, value, headers, .. } =
+                record.map_err(|_| ErrorCode::INVALID_RECORD)?;
             let delta = timestamp.0.wrapping_sub(header.base_timestamp.0);
             records::encode(&mut bytes, delta, index, key.as_deref(), value.as_deref(), &headers);
         }
@@ -249,25 +250,28 @@ fn take_sized<'a>(input: &mut &'a [u8]) -> Option<Option<&'a [u8]>> {
 }
 
 /// Validates a message set of magic 0 or 1 whose outer CRCs are correct, and encodes it again with magic 1.
-fn validate_messages(entries: &[RecordBatch], decompressed: &mut usize) -> Result<RecordSet, KafkaError> {
+fn validate_messages(entries: &[RecordBatch], decompressed: &mut usize) -> Result<RecordSet, ErrorCode> {
     let outer = entries[0].header;
-    let compression = CompressionType::of(outer.attributes).ok_or(UnknownServerError)?;
+    let compression = CompressionType::of(outer.attributes).ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?;
     let inner;
     let messages = match entries {
         _ if compression == CompressionType::None => entries,
         [wrapper] => {
-            let plain =
-                decompress(compression, &message_set::packed(wrapper).ok_or(InvalidRecord)?, decompressed)?;
+            let plain = decompress(
+                compression,
+                &message_set::packed(wrapper).ok_or(ErrorCode::INVALID_RECORD)?,
+                decompressed,
+            )?;
             inner = split(&plain)?;
             if !inner.1 || !inner.0.iter().all(RecordBatch::is_valid) {
-                return Err(CorruptMessage);
+                return Err(ErrorCode::CORRUPT_MESSAGE);
             }
             &inner.0[..]
         }
-        _ => return Err(InvalidRecord),
+        _ => return Err(ErrorCode::INVALID_RECORD),
     };
     if entries.iter().any(|entry| entry.header.magic == 1 && entry.header.attributes & LOG_APPEND_TIME != 0) {
-        return Err(KafkaError::InvalidTimestamp);
+        return Err(ErrorCode::INVALID_TIMESTAMP);
     }
     let record = |message: &RecordBatch| {
         let is_plain = message.header.magic == outer.magic && message.header.attributes & COMPRESSION == 0;
@@ -276,7 +280,7 @@ fn validate_messages(entries: &[RecordBatch], decompressed: &mut usize) -> Resul
         Some((timestamp, ProducerRecord { key, value, headers }))
     };
     let records: Option<Vec<_>> = messages.iter().map(record).collect();
-    let records = records.filter(|records| !records.is_empty()).ok_or(InvalidRecord)?;
+    let records = records.filter(|records| !records.is_empty()).ok_or(ErrorCode::INVALID_RECORD)?;
     Ok(RecordSet::build(MessageFormat::V1, &records).compressed(compression))
 }
 
@@ -297,7 +301,7 @@ mod tests {
         entries.iter().flat_map(bytes).collect()
     }
 
-    fn validated(bytes: &Bytes, version: i16, release: Release) -> Result<RecordSet, KafkaError> {
+    fn validated(bytes: &Bytes, version: i16, release: Release) -> Result<RecordSet, ErrorCode> {
         ClientRecords::parse(bytes, version, release)?.validate(&mut 0)
     }
 
@@ -323,21 +327,24 @@ mod tests {
     #[test]
     fn invalid_headers_get_the_error_of_the_release() {
         type Change = fn(&mut BatchHeader);
-        let cases: [(Change, KafkaError); 9] = [
-            (|it| it.base_offset = Offset(i64::MAX), InvalidRecord),
-            (|it| it.records_count = i32::MIN, InvalidRecord),
-            (|it| it.last_offset_delta = i32::MAX, InvalidRecord),
-            (|it| (it.records_count, it.last_offset_delta) = (2, 1), InvalidRecord),
-            (|it| (it.records_count, it.last_offset_delta) = (i32::MAX, i32::MAX - 1), InvalidRecord),
-            (|it| it.producer_id = 5, InvalidRecord),
-            (|it| it.attributes |= CONTROL, InvalidRecord),
-            (|it| it.attributes |= 5, UnknownServerError),
-            (|it| it.attributes |= 1, UnknownServerError),
+        let cases: [(Change, ErrorCode); 9] = [
+            (|it| it.base_offset = Offset(i64::MAX), ErrorCode::INVALID_RECORD),
+            (|it| it.records_count = i32::MIN, ErrorCode::INVALID_RECORD),
+            (|it| it.last_offset_delta = i32::MAX, ErrorCode::INVALID_RECORD),
+            (|it| (it.records_count, it.last_offset_delta) = (2, 1), ErrorCode::INVALID_RECORD),
+            (
+                |it| (it.records_count, it.last_offset_delta) = (i32::MAX, i32::MAX - 1),
+                ErrorCode::INVALID_RECORD,
+            ),
+            (|it| it.producer_id = 5, ErrorCode::INVALID_RECORD),
+            (|it| it.attributes |= CONTROL, ErrorCode::INVALID_RECORD),
+            (|it| it.attributes |= 5, ErrorCode::UNKNOWN_SERVER_ERROR),
+            (|it| it.attributes |= 1, ErrorCode::UNKNOWN_SERVER_ERROR),
         ];
         for (number, (change, error)) in cases.into_iter().enumerate() {
             let bytes = bytes_of(&[changed(CompressionType::None, change)]);
             assert_eq!(validated(&bytes, 7, NEWEST), Err(error), "case {number}");
-            let old = if error == InvalidRecord { CorruptMessage } else { error };
+            let old = if error == ErrorCode::INVALID_RECORD { ErrorCode::CORRUPT_MESSAGE } else { error };
             assert_eq!(validated(&bytes, 7, Release::new(2, 3, 1)), Err(old), "case {number}");
         }
     }
@@ -346,14 +353,17 @@ mod tests {
     fn the_produce_version_limits_the_number_format_and_codec_of_batches() {
         let (batch, zstd) = (changed(CompressionType::None, |_| ()), changed(CompressionType::Zstd, |_| ()));
         for (entries, version, error) in [
-            (vec![], 9, InvalidRecord),
-            (vec![batch.clone(), batch.clone()], 9, InvalidRecord),
-            (message_set::build(&given()), 3, InvalidRecord),
-            (vec![zstd], 6, KafkaError::UnsupportedCompressionType),
+            (vec![], 9, ErrorCode::INVALID_RECORD),
+            (vec![batch.clone(), batch.clone()], 9, ErrorCode::INVALID_RECORD),
+            (message_set::build(&given()), 3, ErrorCode::INVALID_RECORD),
+            (vec![zstd], 6, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
         ] {
             assert_eq!(validated(&bytes_of(&entries), version, NEWEST), Err(error));
         }
-        assert_eq!(validated(&bytes_of(&[batch]), 2, Release::new_0(10, 2, 2)), Err(CorruptMessage));
+        assert_eq!(
+            validated(&bytes_of(&[batch]), 2, Release::new_0(10, 2, 2)),
+            Err(ErrorCode::CORRUPT_MESSAGE)
+        );
     }
 
     #[test]
@@ -389,7 +399,7 @@ mod tests {
                 let mut bytes = good.records.to_vec();
                 bytes[position] ^= flip;
                 let stale_crc = RecordBatch::new(good.header, bytes.clone().into());
-                assert_eq!(validated(&bytes_of(&[stale_crc]), 2, NEWEST), Err(CorruptMessage));
+                assert_eq!(validated(&bytes_of(&[stale_crc]), 2, NEWEST), Err(ErrorCode::CORRUPT_MESSAGE));
                 if let Ok(set) = validated(&bytes_of(&[seal(good.header, bytes.into())]), 2, NEWEST) {
                     let offsets = set.entries()[0].records().map(|record| record.unwrap().offset.0);
                     assert!(offsets.eq(0..i64::from(good.header.records_count)));
@@ -406,13 +416,13 @@ mod tests {
         let mut decompressed = ClientRecords::MOST_REQUEST_BYTES - records::build(&given()).records.len();
         let mut validate =
             || ClientRecords::parse(&bytes, 9, NEWEST).unwrap().validate(&mut decompressed).err();
-        assert_eq!([validate(), validate()], [None, Some(MessageTooLarge)]);
+        assert_eq!([validate(), validate()], [None, Some(ErrorCode::MESSAGE_TOO_LARGE)]);
     }
 
     #[test]
     fn records_beyond_the_size_limit_are_too_large() {
         let megabyte = CompressionType::Zstd.compress(&vec![0; 1 << 20]);
         let sent = seal(changed(CompressionType::Zstd, |_| ()).header, megabyte.repeat(65).into());
-        assert_eq!(validated(&bytes_of(&[sent]), 9, NEWEST), Err(MessageTooLarge));
+        assert_eq!(validated(&bytes_of(&[sent]), 9, NEWEST), Err(ErrorCode::MESSAGE_TOO_LARGE));
     }
 }

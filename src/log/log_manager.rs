@@ -77,9 +77,6 @@ const LOG_START_CHECKPOINT: &[(Release, bool)] = &[(Release::FIRST, false), (Rel
 const TOPIC_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 8, 0), true)];
 
 /// Returns whether a release has topic ids.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 pub fn has_topic_ids(release: Release) -> bool {
     release.look_up(TOPIC_IDS) == Some(&true)
 }

@@ -61,6 +61,5 @@ pub use retention::{DeletedSegments, RetentionLimit};
 pub use validation::InvalidRecords;
 #[cfg(feature = "wire")]
 pub(crate) use validation::RecordDefect;
-#[doc(hidden)]
 pub use validation::RecordRequirements;
 pub(crate) use validation::Rejection;

@@ -37,7 +37,7 @@ use super::transaction_index::TransactionIndex;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError};
 use crate::era::{Era, Release};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::subject::Subject;
@@ -75,7 +75,7 @@ pub enum LogError {
     },
     /// A batch failed the checks against the producer state: its sequence number is out of order, or the epoch of its
     /// producer or coordinator is stale. Also the error of a placeholder for invalid records (`RecordSet::refused`).
-    Sequence(KafkaError),
+    Sequence(ErrorCode),
     /// The disk failed.
     Disk(DiskError),
 }

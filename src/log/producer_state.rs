@@ -34,7 +34,7 @@ use super::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use super::segment;
 use crate::collections::Collect;
 use crate::disk::{Disk, DiskError, Extent};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::rules::marker_memory::MarkerMemory;
 use crate::safety::LogCheck;
@@ -113,9 +113,6 @@ impl ProducerEntry {
     }
 
     /// Returns the retained batch of which this batch is a duplicate (`findDuplicateBatch`).
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn original_of(&self, header: &BatchHeader) -> Option<&Remembered> {
         let batch = Remembered::of(header);
         let same = |old: &&Remembered| {
@@ -215,7 +212,7 @@ impl ProducerStates {
             return known.map_or(Ok(()), |known| check_marker(batch, known)).or_else(refuse);
         }
         let check_first = || match of_coordinator {
-            _ if header.producer_epoch < NO_EPOCH => refuse(KafkaError::InvalidProducerEpoch),
+            _ if header.producer_epoch < NO_EPOCH => refuse(ErrorCode::INVALID_PRODUCER_EPOCH),
             true => Ok(()),
             false => rules.first_sequence.check(header.base_sequence).or_else(refuse),
         };
@@ -231,7 +228,7 @@ impl ProducerStates {
             return check_first();
         }
         if LogCheck::StaleProducerEpoch.decides(header.producer_epoch < known.epoch) {
-            return refuse(KafkaError::InvalidProducerEpoch);
+            return refuse(ErrorCode::INVALID_PRODUCER_EPOCH);
         }
         let last = known.batches.back().filter(|_| header.producer_epoch == known.epoch);
         let expected = last.map_or(0, |last| sequence_after(last.last_sequence, 1));
@@ -240,17 +237,17 @@ impl ProducerStates {
         if check.decides(!of_coordinator && header.base_sequence != expected) {
             let oldest = last.and(known.batches.front()).map(|old| old.last_sequence - old.offset_delta);
             if oldest.is_some_and(|oldest| rules.forgotten_batch.is_duplicate(batch.last_sequence, oldest)) {
-                return refuse(KafkaError::DuplicateSequenceNumber);
+                return refuse(ErrorCode::DUPLICATE_SEQUENCE_NUMBER);
             }
             let only_fenced = header.producer_epoch == known.epoch && last.is_none();
             return refuse(match only_fenced {
                 true => rules.marker_only.error(),
-                false => KafkaError::OutOfOrderSequenceNumber,
+                false => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
             });
         }
         let is_plain = header.attributes & TRANSACTIONAL == 0;
         if LogCheck::PlainBatchInTransaction.decides(known.transaction.is_some() && is_plain) {
-            return refuse(KafkaError::InvalidTxnState);
+            return refuse(ErrorCode::INVALID_TXN_STATE);
         }
         Ok(())
     }
@@ -463,15 +460,15 @@ impl ProducerStates {
 
 /// Checks that a marker's producer and coordinator epochs are not stale (`checkProducerEpoch`,
 /// `checkCoordinatorEpoch`).
-fn check_marker(batch: &RecordBatch, known: &ProducerEntry) -> Result<(), KafkaError> {
+fn check_marker(batch: &RecordBatch, known: &ProducerEntry) -> Result<(), ErrorCode> {
     if LogCheck::StaleMarkerEpoch.decides(batch.header.producer_epoch < known.epoch) {
-        return Err(KafkaError::InvalidProducerEpoch);
+        return Err(ErrorCode::INVALID_PRODUCER_EPOCH);
     }
     match marker(batch) {
         Some((_, coordinator_epoch))
             if LogCheck::StaleCoordinatorEpoch.decides(coordinator_epoch < known.coordinator_epoch) =>
         {
-            Err(KafkaError::TransactionCoordinatorFenced)
+            Err(ErrorCode::TRANSACTION_COORDINATOR_FENCED)
         }
         _ => Ok(()),
     }

@@ -21,7 +21,6 @@ use std::sync::Arc;
 
 /// The reason why log retention deletes segments: the log start offset, `retention.bytes` or `retention.ms`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RetentionLimit {
     /// Retention deletes the segments because they are below the log start offset.
     LogStartOffset,
@@ -34,7 +33,6 @@ pub enum RetentionLimit {
 
 /// A summary of the segments that retention deleted for one reason: the log start offset, size or age.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DeletedSegments {
     /// The retention limit that caused the segments to be deleted.
     pub limit: RetentionLimit,

@@ -114,7 +114,6 @@ pub fn base_offset(name: &str, suffix: &str) -> Option<Offset> {
 
 /// The reason why a log rolled its active segment.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RollReason {
     /// The log was rolled because the append would have made the segment larger than `segment.bytes`. Holds the value
     /// of that setting.
@@ -221,20 +220,9 @@ impl Segment {
         })
     }
 
-    /// Returns whether the segment must be rolled before the append that `added` describes.
-    pub fn must_roll(&self, added: &Added, config: &TopicConfig, now: Time) -> bool {
-        self.must_roll_with_jitter(added, config, 0, now)
-    }
-
-    /// Returns whether the segment must be rolled before an append, like [`Segment::must_roll`], but with the segment's
-    /// maximum age reduced by `jitter` milliseconds.
-    pub(super) fn must_roll_with_jitter(
-        &self,
-        added: &Added,
-        config: &TopicConfig,
-        jitter: u64,
-        now: Time,
-    ) -> bool {
+    /// Returns whether the segment must be rolled before the append that `added` describes. Its maximum age is
+    /// reduced by `jitter` milliseconds.
+    pub(super) fn must_roll(&self, added: &Added, config: &TopicConfig, jitter: u64, now: Time) -> bool {
         let max_age = config.max_segment_age().millis() as i64 - jitter as i64;
         // Kafka's size check is `size > segment.bytes - messagesSize`. It is written as an addition here, because
         // subtracting unsigned numbers could underflow.
@@ -246,7 +234,7 @@ impl Segment {
     }
 
     /// Returns why the segment must be rolled before an append: the first reason, if several apply. Call it only if
-    /// [`Segment::must_roll_with_jitter`] returned true.
+    /// [`Segment::must_roll`] returned true.
     #[cold]
     pub(super) fn roll_reason(
         &self,

@@ -17,12 +17,11 @@ use super::message_set;
 use super::partition_log::{LogError, PartitionLog};
 use super::records::{self, COMPRESSION, CONTROL, LOG_APPEND_TIME, Record};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::time::{Micros, Timestamp};
 
 /// Why a leader rejects the records of a Produce request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum InvalidRecords {
     /// A timestamp is too far from the leader's clock.
     Timestamp,
@@ -31,9 +30,6 @@ pub enum InvalidRecords {
 }
 
 /// What a leader requires of each record of a Produce request.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RecordRequirements {
     pub(crate) needs_key: bool,
@@ -105,13 +101,13 @@ impl RecordRequirements {
 /// Why a leader rejects records before it appends them.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Rejection {
-    pub error: KafkaError,
+    pub error: ErrorCode,
     /// The requirements that some of the records do not meet, if that is the reason.
     pub unmet: Option<RecordRequirements>,
 }
 
-impl From<KafkaError> for Rejection {
-    fn from(error: KafkaError) -> Rejection {
+impl From<ErrorCode> for Rejection {
+    fn from(error: ErrorCode) -> Rejection {
         Rejection { error, unmet: None }
     }
 }
@@ -153,10 +149,10 @@ impl PartitionLog {
         for batch in set.entries() {
             match batch.rejection() {
                 Some((_, RejectedBy::LeaderIfFitting(size))) if u64::from(size) > limit => {
-                    return Err(KafkaError::MessageTooLarge.into());
+                    return Err(ErrorCode::MESSAGE_TOO_LARGE.into());
                 }
                 Some((error, _)) => return Err(error.into()),
-                None if batch.size() > limit => return Err(KafkaError::MessageTooLarge.into()),
+                None if batch.size() > limit => return Err(ErrorCode::MESSAGE_TOO_LARGE.into()),
                 None => {
                     is_irregular |= batch.header.attributes & LOG_APPEND_TIME != 0 || batch.is_renumbered()
                 }
@@ -167,7 +163,7 @@ impl PartitionLog {
         let requirements = RecordRequirements { accepts_log_append_time, ..self.requirements(wall) };
         requirements.check(&set).map_err(|invalid| {
             let error = match invalid {
-                InvalidRecords::Timestamp => KafkaError::InvalidTimestamp,
+                InvalidRecords::Timestamp => ErrorCode::INVALID_TIMESTAMP,
                 InvalidRecords::MissingKey => era.rules.compacted_topic.error(),
             };
             Rejection { error, unmet: Some(requirements) }
@@ -180,7 +176,7 @@ impl PartitionLog {
 
     /// Returns the batch to append for one that has the timestamp type `LogAppendTime`, or whose records were
     /// renumbered.
-    fn correct(&self, batch: RecordBatch, era: &Era) -> Result<RecordBatch, KafkaError> {
+    fn correct(&self, batch: RecordBatch, era: &Era) -> Result<RecordBatch, ErrorCode> {
         let keeps_codec = self.other_compression(&batch.header).is_none();
         if batch.is_renumbered()
             && let Some(error) = era.rules.offset_gaps.error(keeps_codec)
@@ -199,7 +195,7 @@ impl PartitionLog {
         let attributes = header.attributes & !COMPRESSION;
         let header = BatchHeader { attributes, base_timestamp: header.max_timestamp, ..header };
         let rebuilt = records::seal(header, plain.into());
-        self.recompress_batch(rebuilt).map_err(|_| KafkaError::MessageTooLarge)
+        self.recompress_batch(rebuilt).map_err(|_| ErrorCode::MESSAGE_TOO_LARGE)
     }
 
     /// Returns the topic's compression type if the leader must recompress this batch to that type. Returns `None` if

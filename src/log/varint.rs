@@ -24,9 +24,6 @@ pub fn write(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag(value));
 }
 
-#[doc(hidden)]
-pub use crate::compat::names::Gathered;
-
 /// Returns the number of bytes that [`write()`] produces for `value`.
 #[inline]
 pub fn size(value: i64) -> usize {

@@ -4,7 +4,7 @@
 //! With `transaction.version` 2 producers do not send this request: the group coordinator adds the partition itself.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ pub struct AddOffsetsToTxnRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddOffsetsToTxnResponse {
     /// The error, if the group's partition of `__consumer_offsets` could not be added to the transaction.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl AddOffsetsToTxnRequest {

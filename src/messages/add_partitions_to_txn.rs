@@ -8,7 +8,7 @@
 //! Left out: several transactions in one request. Kafka's leaders batch them; here each has its own request.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use std::sync::Arc;
 
@@ -43,7 +43,7 @@ pub struct AddPartitionsToTxnRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddPartitionsToTxnResponse {
     /// The error of each partition, if any.
-    pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
 impl AddPartitionsToTxnRequest {

@@ -1,7 +1,7 @@
 //! AllocateProducerIds (API key 67, KIP-730): a broker requests a block of producer ids from the active controller.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId};
 use std::ops::Range;
 
@@ -22,7 +22,7 @@ pub struct AllocateProducerIdsRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AllocateProducerIdsResponse {
     /// The allocated range of producer ids, or an error.
-    pub block: Result<Range<i64>, KafkaError>,
+    pub block: Result<Range<i64>, ErrorCode>,
 }
 
 impl AllocateProducerIdsRequest {
@@ -42,11 +42,11 @@ impl AllocateProducerIdsResponse {
 same_in_all_versions!(AllocateProducerIdsRequest);
 
 impl super::ControllerResponse for AllocateProducerIdsResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         AllocateProducerIdsResponse { block: Err(error) }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.block.as_ref().err().copied()
     }
 }

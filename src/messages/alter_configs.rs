@@ -16,7 +16,6 @@ pub const VERSIONS: &[(Release, i16)] =
 
 /// An AlterConfigs request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct AlterConfigsRequest {
     /// The topic or broker to reconfigure.
     pub resource: ConfigResource,
@@ -28,7 +27,6 @@ pub struct AlterConfigsRequest {
 
 /// An AlterConfigs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct AlterConfigsResponse {
     /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,

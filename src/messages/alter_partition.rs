@@ -6,9 +6,8 @@
 //! Left out: leader recovery state (version 1).
 
 use super::Response;
-use super::error_codes::ErrorCodes;
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 
 /// Pairs of a Kafka release and the newest AlterPartition version that it supports. That version also applies to later
@@ -54,9 +53,9 @@ pub struct IsrChange {
 #[derive(Clone, PartialEq, Debug)]
 pub struct AlterPartitionResponse {
     /// The error of the whole request, if any: NOT_CONTROLLER or STALE_BROKER_EPOCH.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The new state or the error of each partition.
-    pub partitions: Vec<(TopicPartition, Result<AlteredPartition, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<AlteredPartition, ErrorCode>)>,
 }
 
 /// A partition's state after an AlterPartition request.
@@ -95,12 +94,7 @@ impl AlterPartitionResponse {
     pub(crate) fn of(
         results: impl IntoIterator<Item = (TopicPartition, Result<AlteredPartition, ErrorCode>)>,
     ) -> Response {
-        let mut codes = ErrorCodes::NONE;
-        let results = results.into_iter();
-        let partitions = results
-            .map(|(partition, result)| (partition, result.map_err(|code| codes.store(partition, code))))
-            .collect();
-        Response::with_codes(AlterPartitionResponse { error: None, partitions }, codes)
+        AlterPartitionResponse { error: None, partitions: results.into_iter().collect() }.into()
     }
 
     /// Returns the approximate size of the message on the wire, in bytes.
@@ -110,11 +104,11 @@ impl AlterPartitionResponse {
 }
 
 impl super::ControllerResponse for AlterPartitionResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         AlterPartitionResponse { error: Some(error), partitions: Vec::new() }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.error
     }
 }

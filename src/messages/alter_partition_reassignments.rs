@@ -1,6 +1,7 @@
 //! AlterPartitionReassignments (API key 45, KIP-455): an operator reassigns partitions to other brokers. Any broker
 //! accepts the request and forwards it to the active controller.
 
+use super::elect_leaders::PartitionResults;
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, TopicPartition};
@@ -15,16 +16,28 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 4, 0), 0), (Release::
 pub struct AlterPartitionReassignmentsRequest {
     /// The target replicas of each partition. `None` cancels the partition's reassignment.
     pub partitions: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
+    /// Whether a reassignment may change the number of replicas. Always true in version 0 (KIP-860).
+    pub allow_replication_factor_change: bool,
 }
 
 /// An AlterPartitionReassignments response.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct AlterPartitionReassignmentsResponse {
-    /// Success, or the error with which the request was rejected.
-    pub outcome: Result<(), OperatorError>,
+    /// The error, if the whole request is rejected. The response then has no other results.
+    pub error: Option<OperatorError>,
+    /// The result for each partition of the request.
+    pub partitions: PartitionResults,
 }
 
 impl AlterPartitionReassignmentsRequest {
+    /// Creates a request that starts or cancels the reassignments of `partitions`.
+    pub fn new(
+        partitions: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
+        allow_replication_factor_change: bool,
+    ) -> Self {
+        AlterPartitionReassignmentsRequest { partitions, allow_replication_factor_change }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + 48 * self.partitions.len() as u64
@@ -39,4 +52,4 @@ impl AlterPartitionReassignmentsResponse {
 }
 
 same_in_all_versions!(AlterPartitionReassignmentsRequest);
-admin_response!(AlterPartitionReassignmentsResponse);
+admin_response!(AlterPartitionReassignmentsResponse, error);

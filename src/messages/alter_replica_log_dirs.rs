@@ -4,11 +4,10 @@
 //! The API exists from 1.0 on, but brokers move existing replicas only from 1.1 on. Versions 1 (2.0) and 2 (2.8) have
 //! the same fields as version 0.
 //!
-//! A request has one replica. A directory that the broker does not have gets INVALID_REQUEST, which real clients
-//! receive as LOG_DIR_NOT_FOUND.
+//! A request has one replica. A directory that the broker does not have gets LOG_DIR_NOT_FOUND.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use std::sync::Arc;
 
@@ -43,7 +42,7 @@ pub struct AlterReplicaLogDirsRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AlterReplicaLogDirsResponse {
     /// The error, if the broker could not start to move the replica to the requested log directory.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl AlterReplicaLogDirsRequest {

@@ -1,6 +1,4 @@
 //! AlterUserScramCredentials (API key 51, KIP-554): an operator adds, replaces and deletes SCRAM credentials.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::api_error::ApiError;
 use crate::command::OperatorError;

@@ -1,10 +1,9 @@
 //! The error of one resource in the response to an admin request (`ApiError`).
 
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 
 /// An error code with its message.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ApiError {
     /// Kafka's error code.
     pub code: ErrorCode,
@@ -14,8 +13,8 @@ pub struct ApiError {
 
 impl ApiError {
     /// Creates an error with this code and message.
-    pub fn new(code: impl Into<ErrorCode>, message: impl Into<String>) -> ApiError {
-        ApiError { code: code.into(), message: Some(message.into()) }
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> ApiError {
+        ApiError { code, message: Some(message.into()) }
     }
 
     /// Returns the error for a DeleteTopics request when `delete.topic.enable` is false.
@@ -27,11 +26,5 @@ impl ApiError {
 impl From<ErrorCode> for ApiError {
     fn from(code: ErrorCode) -> ApiError {
         ApiError { code, message: None }
-    }
-}
-
-impl From<KafkaError> for ApiError {
-    fn from(error: KafkaError) -> ApiError {
-        ErrorCode::from(error).into()
     }
 }

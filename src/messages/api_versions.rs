@@ -6,6 +6,7 @@
 //! Left out: the check of the cluster id and node id in version 5.
 
 use crate::era::Release;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -24,7 +25,6 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// An ApiVersions request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ApiVersionsRequest {
     /// The API of a client's request that needs no state of the broker, if this request is sent in its place.
     pub(crate) stands_for: Option<super::ApiKey>,
@@ -32,8 +32,9 @@ pub struct ApiVersionsRequest {
 
 /// An ApiVersions response. A broker in ZooKeeper mode has no features.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct ApiVersionsResponse {
+    /// The error, if the broker refuses the request.
+    pub error: Option<ErrorCode>,
     /// The levels of each feature that the broker's release supports.
     pub supported_features: BTreeMap<Arc<str>, RangeInclusive<i16>>,
     /// The cluster's level of each feature, as far as the broker has read the metadata log.

@@ -4,7 +4,7 @@
 //! Left out: several directories in one request. A simulated broker sends one request for each directory.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
 
 /// Pairs of a Kafka release and the newest AssignReplicasToDirs version that it supports. That version also applies to
@@ -28,7 +28,7 @@ pub struct AssignReplicasToDirsRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AssignReplicasToDirsResponse {
     /// The error of each partition, if any, in request order; or the error of the whole request.
-    pub partitions: Result<Vec<Option<KafkaError>>, KafkaError>,
+    pub partitions: Result<Vec<Option<ErrorCode>>, ErrorCode>,
 }
 
 impl AssignReplicasToDirsRequest {
@@ -48,11 +48,11 @@ impl AssignReplicasToDirsResponse {
 same_in_all_versions!(AssignReplicasToDirsRequest);
 
 impl super::ControllerResponse for AssignReplicasToDirsResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         AssignReplicasToDirsResponse { partitions: Err(error) }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.partitions.as_ref().err().copied()
     }
 }

@@ -3,7 +3,7 @@
 //! Left out: the cluster id, directory ids and endpoints (version 1, KIP-853).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch};
 
 /// Pairs of a Kafka release and the newest BeginQuorumEpoch version that it supports. That version also applies to
@@ -23,7 +23,7 @@ pub struct BeginQuorumEpochRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BeginQuorumEpochResponse {
     /// The error, if the voter rejects the new leader.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The leader that the voter knows, if any.
     pub leader: Option<BrokerId>,
     /// The voter's current epoch.

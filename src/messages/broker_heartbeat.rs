@@ -2,7 +2,7 @@
 //! It also says whether it wants to be fenced or to shut down.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, Offset};
 
 /// Pairs of a Kafka release and the newest BrokerHeartbeat version that it supports. That version also applies to later
@@ -34,7 +34,7 @@ pub struct BrokerHeartbeatRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerHeartbeatResponse {
     /// The broker's state according to the controller, or an error.
-    pub state: Result<BrokerState, KafkaError>,
+    pub state: Result<BrokerState, ErrorCode>,
 }
 
 /// The state of a broker, as the controller reports it in a heartbeat response.
@@ -65,11 +65,11 @@ impl BrokerHeartbeatResponse {
 same_in_all_versions!(BrokerHeartbeatRequest);
 
 impl super::ControllerResponse for BrokerHeartbeatResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         BrokerHeartbeatResponse { state: Err(error) }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.state.as_ref().err().copied()
     }
 }

@@ -8,7 +8,7 @@
 //! Left out: the cluster id, and the migration from ZooKeeper (version 1).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, NodeId};
 use crate::metadata::records::BrokerFeature;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub struct BrokerRegistrationRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistrationResponse {
     /// The new broker epoch, or an error.
-    pub epoch: Result<BrokerEpoch, KafkaError>,
+    pub epoch: Result<BrokerEpoch, ErrorCode>,
 }
 
 impl BrokerRegistrationRequest {
@@ -74,11 +74,11 @@ impl BrokerRegistrationResponse {
 }
 
 impl super::ControllerResponse for BrokerRegistrationResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         BrokerRegistrationResponse { epoch: Err(error) }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.epoch.as_ref().err().copied()
     }
 }

@@ -16,7 +16,6 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 8, 0), 0), (Release::
 
 /// A ConsumerGroupDescribe request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ConsumerGroupDescribeRequest {
     /// The id of the group to describe.
     pub group: Arc<str>,
@@ -24,7 +23,6 @@ pub struct ConsumerGroupDescribeRequest {
 
 /// A ConsumerGroupDescribe response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ConsumerGroupDescribeResponse {
     /// The reason why the group is not described. Its code is 0 if the group is described.
     pub error: ErrorCode,
@@ -39,7 +37,6 @@ pub type NamedPartitions = Vec<(TopicId, Topic, Vec<i32>)>;
 
 /// A consumer group in a ConsumerGroupDescribe response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedConsumerGroup {
     /// The name of the group's state.
     pub state: &'static str,
@@ -57,7 +54,6 @@ pub struct DescribedConsumerGroup {
 
 /// A member in a ConsumerGroupDescribe response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedConsumer {
     /// The member id.
     pub member: Arc<str>,

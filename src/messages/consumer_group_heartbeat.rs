@@ -29,7 +29,6 @@ pub type TopicPartitions = Vec<(TopicId, Vec<i32>)>;
 
 /// A ConsumerGroupHeartbeat request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ConsumerGroupHeartbeatRequest {
     /// The `group.id`.
     pub group: Arc<str>,
@@ -57,7 +56,6 @@ pub struct ConsumerGroupHeartbeatRequest {
 
 /// A ConsumerGroupHeartbeat response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ConsumerGroupHeartbeatResponse {
     /// The error, if the request was refused.
     pub error: Option<ErrorCode>,

@@ -6,7 +6,7 @@
 //! | broker_epoch                | 2 (KIP-380)   | a retry from an earlier incarnation is rejected              |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, TopicPartition};
 
 /// Pairs of a Kafka release and the newest ControlledShutdown version that it supports. That version also applies to
@@ -27,7 +27,7 @@ pub struct ControlledShutdownRequest {
 #[derive(Clone, PartialEq, Debug)]
 pub struct ControlledShutdownResponse {
     /// The error, if the controller rejected the request.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The partitions that the broker still leads. The broker retries until there are none.
     pub remaining: Vec<TopicPartition>,
 }

@@ -4,7 +4,7 @@
 //! Left out: listeners, and the migration from ZooKeeper.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, IncarnationId};
 use crate::metadata::records::ControllerFeature;
 
@@ -27,7 +27,7 @@ pub struct ControllerRegistrationRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistrationResponse {
     /// The error, if the registration was rejected.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl ControllerRegistrationRequest {
@@ -47,11 +47,11 @@ impl ControllerRegistrationResponse {
 same_in_all_versions!(ControllerRegistrationRequest);
 
 impl super::ControllerResponse for ControllerRegistrationResponse {
-    fn refused(error: KafkaError, _message: &str) -> Self {
+    fn refused(error: ErrorCode, _message: &str) -> Self {
         ControllerRegistrationResponse { error: Some(error) }
     }
 
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         self.error
     }
 }

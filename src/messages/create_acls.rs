@@ -1,6 +1,4 @@
 //! CreateAcls (API key 30, KIP-140): an operator adds ACLs.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::api_error::ApiError;
 use crate::command::OperatorError;

@@ -1,11 +1,12 @@
-//! CreatePartitions (API key 37): an operator adds partitions to a topic. Any broker accepts the request and forwards
+//! CreatePartitions (API key 37): an operator adds partitions to topics. Any broker accepts the request and forwards
 //! it to the active controller.
-//!
-//! The form for real clients is in [`complete_create_partitions`](super::complete_create_partitions).
 
+use super::api_error::ApiError;
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, Topic};
+use crate::time::Micros;
+use std::collections::BTreeMap;
 
 /// Pairs of a Kafka release and the newest CreatePartitions version that it supports. That version also applies to
 /// later releases, until the next listed release.
@@ -16,9 +17,9 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 7, 0), 3),
 ];
 
-/// A CreatePartitions request.
+/// The partitions to add to one topic (`CreatePartitionsTopic`).
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CreatePartitionsRequest {
+pub struct NewPartitions {
     /// The topic to add partitions to.
     pub topic: Topic,
     /// The new total number of partitions.
@@ -27,26 +28,44 @@ pub struct CreatePartitionsRequest {
     pub assignment: Option<Vec<Vec<BrokerId>>>,
 }
 
+/// A CreatePartitions request.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct CreatePartitionsRequest {
+    /// The partitions to add, by the name of their topic.
+    pub topics: BTreeMap<Topic, NewPartitions>,
+    /// How long a controller in ZooKeeper mode waits for the leaders of the new partitions.
+    pub timeout: Micros,
+    /// Whether the controller only validates the request.
+    pub validate_only: bool,
+}
+
 /// A CreatePartitions response.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct CreatePartitionsResponse {
-    /// Success, or the error with which the request was rejected.
-    pub outcome: Result<(), OperatorError>,
+    /// The error, if the whole request is rejected. The response then has no other results.
+    pub error: Option<OperatorError>,
+    /// The result for each topic of the request.
+    pub topics: BTreeMap<Topic, Result<(), ApiError>>,
 }
 
 impl CreatePartitionsRequest {
+    /// Creates a request for one topic.
+    pub fn of_one(added: NewPartitions) -> Self {
+        CreatePartitionsRequest { topics: [(added.topic, added)].into(), ..Self::default() }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        56
+        24 + 32 * self.topics.len() as u64
     }
 }
 
 impl CreatePartitionsResponse {
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        48
+        16 + 32 * self.topics.len().max(1) as u64
     }
 }
 
 same_in_all_versions!(CreatePartitionsRequest);
-admin_response!(CreatePartitionsResponse);
+admin_response!(CreatePartitionsResponse, error);

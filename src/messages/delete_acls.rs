@@ -1,6 +1,4 @@
 //! DeleteAcls (API key 31, KIP-140): an operator removes the ACLs that filters select.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::command::OperatorError;
 use crate::common::acl::{Acl, AclFilter};

@@ -17,7 +17,6 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// A DeleteGroups request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DeleteGroupsRequest {
     /// The id of the group to delete.
     pub group: Arc<str>,
@@ -25,7 +24,6 @@ pub struct DeleteGroupsRequest {
 
 /// A DeleteGroups response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DeleteGroupsResponse {
     /// The error, if the deletion was rejected or its tombstones could not be written.
     pub error: Option<ErrorCode>,

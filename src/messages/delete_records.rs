@@ -7,7 +7,7 @@
 //! Versions 1 (2.0) and 2 (2.6) have the same fields as version 0.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 
@@ -33,7 +33,7 @@ pub struct DeleteRecordsRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeleteRecordsResponse {
     /// For each partition, the low watermark (the smallest log start offset of the live replicas), or an error.
-    pub partitions: Vec<(TopicPartition, Result<Offset, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<Offset, ErrorCode>)>,
 }
 
 impl DeleteRecordsRequest {

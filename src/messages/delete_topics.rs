@@ -1,11 +1,12 @@
-//! DeleteTopics (API key 20): an operator deletes a topic. Any broker accepts the request and forwards it to the active
+//! DeleteTopics (API key 20): an operator deletes topics. Any broker accepts the request and forwards it to the active
 //! controller.
-//!
-//! The form for real clients is in [`complete_delete_topics`](super::complete_delete_topics).
 
+use super::api_error::ApiError;
 use crate::command::OperatorError;
 use crate::era::Release;
-use crate::ids::Topic;
+use crate::ids::{Topic, TopicId};
+use crate::time::Micros;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Pairs of a Kafka release and the newest DeleteTopics version that it supports. That version also applies to later
 /// releases, until the next listed release.
@@ -19,33 +20,53 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 8, 0), 6),
 ];
 
+/// The name or the id by which a request identifies a topic.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum TopicKey {
+    /// The topic's id (from version 6 on).
+    Id(TopicId),
+    /// The topic's name.
+    Name(Topic),
+}
+
 /// A DeleteTopics request.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct DeleteTopicsRequest {
-    /// The topic to delete.
-    pub topic: Topic,
+    /// The topics to delete.
+    pub topics: BTreeSet<TopicKey>,
+    /// How long a controller in ZooKeeper mode waits for the deletion.
+    pub timeout: Micros,
 }
 
 /// A DeleteTopics response.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct DeleteTopicsResponse {
-    /// Success, or the error with which the request was rejected.
-    pub outcome: Result<(), OperatorError>,
+    /// The error, if the whole request is rejected. The response then has no other results.
+    pub error: Option<OperatorError>,
+    /// For each topic of the request, the name and the id of the deleted topic, or the error.
+    pub topics: BTreeMap<TopicKey, Result<(Topic, Option<TopicId>), ApiError>>,
+    /// The names of the topics that the client may describe, but not delete.
+    pub(crate) denied_names: BTreeMap<TopicKey, Topic>,
 }
 
 impl DeleteTopicsRequest {
+    /// Creates a request for the topic with this name.
+    pub fn of_one(topic: Topic) -> Self {
+        DeleteTopicsRequest { topics: [TopicKey::Name(topic)].into(), ..Self::default() }
+    }
+
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        48
+        24 + 24 * self.topics.len() as u64
     }
 }
 
 impl DeleteTopicsResponse {
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        48
+        16 + 32 * self.topics.len().max(1) as u64
     }
 }
 
 same_in_all_versions!(DeleteTopicsRequest);
-admin_response!(DeleteTopicsResponse);
+admin_response!(DeleteTopicsResponse, error);

@@ -15,7 +15,6 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// A DescribeAcls request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DescribeAclsRequest {
     /// Which ACLs to list.
     pub(crate) filter: AclFilter,
@@ -23,7 +22,6 @@ pub struct DescribeAclsRequest {
 
 /// A DescribeAcls response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribeAclsResponse {
     /// The error with which the broker rejects the request, or the code 0.
     pub error: ErrorCode,

@@ -1,6 +1,4 @@
 //! DescribeClientQuotas (API key 48, KIP-546): an operator lists the quotas of the entities that a filter selects.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::command::OperatorError;
 use crate::common::entity::QuotaEntity;

@@ -13,7 +13,6 @@ pub const VERSIONS: &[(Release, i16)] =
 
 /// A DescribeCluster request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct DescribeClusterRequest {
     /// Whether the response also lists fenced brokers (from version 2 on, KIP-1073).
     pub include_fenced_brokers: bool,
@@ -21,7 +20,6 @@ pub struct DescribeClusterRequest {
 
 /// A DescribeCluster response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribeClusterResponse {
     /// The id of the cluster.
     pub cluster_id: &'static str,
@@ -35,7 +33,6 @@ pub struct DescribeClusterResponse {
 
 /// A broker in a DescribeCluster response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedBroker {
     /// The broker's id.
     pub id: BrokerId,

@@ -20,7 +20,6 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// A DescribeConfigs request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DescribeConfigsRequest {
     /// The topics and brokers to describe, each with the names of the requested settings. An empty list requests all
     /// settings.
@@ -31,7 +30,6 @@ pub struct DescribeConfigsRequest {
 
 /// Where the value of a setting comes from (`ConfigSource`). The discriminants are those of the protocol.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ConfigSource {
     /// The topic overrides the setting.
     Topic = 1,
@@ -49,7 +47,6 @@ pub enum ConfigSource {
 
 /// The type of a setting (`ConfigType`). The discriminants are those of the protocol.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum ConfigType {
     /// The type is unknown, because none of Kafka's config definitions (`ConfigDef`) has the setting.
     Unknown = 0,
@@ -82,7 +79,6 @@ impl ConfigType {
 
 /// One of the values that could apply to a setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ConfigSynonym {
     /// The name of the setting that has this value, such as `log.retention.hours` for `retention.ms`.
     pub name: String,
@@ -94,7 +90,6 @@ pub struct ConfigSynonym {
 
 /// One setting of a topic or a broker.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct ConfigEntry {
     /// The name of the setting.
     pub name: String,
@@ -112,7 +107,6 @@ pub struct ConfigEntry {
 
 /// A DescribeConfigs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribeConfigsResponse {
     /// For each resource, in the order of the request: its settings sorted by name, or an error.
     pub results: Vec<Result<Vec<ConfigEntry>, OperatorError>>,

@@ -26,7 +26,6 @@ pub(crate) const REPORTS_UNKNOWN_GROUP: i16 = 6;
 
 /// A DescribeGroups request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribeGroupsRequest {
     /// The id of the group to describe.
     pub group: Arc<str>,
@@ -34,7 +33,6 @@ pub struct DescribeGroupsRequest {
 
 /// A DescribeGroups response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DescribeGroupsResponse {
     /// The error, if the group could not be described.
     pub error: Option<ErrorCode>,
@@ -52,7 +50,6 @@ pub struct DescribeGroupsResponse {
 
 /// A group member in a DescribeGroups response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DescribedMember {
     /// The member id.
     pub member: Arc<str>,

@@ -3,7 +3,7 @@
 
 use crate::disk::Space;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,7 +21,6 @@ pub const VERSIONS: &[(Release, i16)] = &[
 
 /// A DescribeLogDirs request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct DescribeLogDirsRequest {
     /// The partitions whose logs are requested, or `None` for all partitions.
     pub partitions: Option<BTreeSet<TopicPartition>>,
@@ -29,7 +28,6 @@ pub struct DescribeLogDirsRequest {
 
 /// One log in a log directory.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedLog {
     /// The partition that the log belongs to.
     pub partition: TopicPartition,
@@ -43,24 +41,19 @@ pub struct DescribedLog {
 
 /// One log directory of a broker.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedLogDir {
     /// The absolute path of the directory.
     pub path: Arc<str>,
     /// The requested logs in the directory, or KAFKA_STORAGE_ERROR if the directory is offline.
-    pub logs: Result<Vec<DescribedLog>, KafkaError>,
+    pub logs: Result<Vec<DescribedLog>, ErrorCode>,
     /// Whether the directory gets no new replicas (`cordoned.log.dirs`).
     pub is_cordoned: bool,
     /// The size of the directory's volume, unless the directory is offline.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub space: Option<Space>,
 }
 
 /// A DescribeLogDirs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribeLogDirsResponse {
     /// The broker's log directories, in the order of `log.dirs`.
     pub directories: Vec<DescribedLogDir>,

@@ -2,19 +2,14 @@
 //! transactions, from its leader.
 
 use crate::era::Release;
-use crate::error::KafkaError;
-use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
+use crate::error::ErrorCode;
+use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
+use crate::time::Timestamp;
+use std::collections::BTreeSet;
 
 /// Pairs of a Kafka release and the newest DescribeProducers version that it supports. That version also applies to
 /// later releases, until the next listed release.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0)];
-
-/// A DescribeProducers request.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DescribeProducersRequest {
-    /// The partitions whose producers are requested.
-    pub partitions: Vec<TopicPartition>,
-}
 
 /// The state of a producer in one partition, according to the partition's leader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -29,11 +24,23 @@ pub struct ProducerState {
     pub transaction: Option<Offset>,
 }
 
+/// The active producers of a partition, each with the timestamp of its last batch or transaction marker.
+pub type ActiveProducers = Vec<(ProducerState, Timestamp)>;
+
+/// A DescribeProducers request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DescribeProducersRequest {
+    /// The partitions whose producers are requested.
+    pub partitions: Vec<TopicPartition>,
+}
+
 /// A DescribeProducers response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeProducersResponse {
     /// For each partition, the active producers, or an error.
-    pub partitions: Vec<(TopicPartition, Result<Vec<ProducerState>, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<ActiveProducers, ErrorCode>)>,
+    /// The topics of the request that the broker does not know. Their errors have a message.
+    pub unknown_topics: BTreeSet<Topic>,
 }
 
 impl DescribeProducersRequest {
@@ -46,9 +53,8 @@ impl DescribeProducersRequest {
 impl DescribeProducersResponse {
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        let producers =
-            |(_, result): &(_, Result<Vec<ProducerState>, _>)| result.as_ref().map_or(0, Vec::len) as u64;
-        16 + self.partitions.iter().map(|result| 16 + 32 * producers(result)).sum::<u64>()
+        let producers = self.partitions.iter().flat_map(|(_, result)| result).flatten().count();
+        16 + 16 * self.partitions.len() as u64 + 32 * producers as u64
     }
 }
 

@@ -1,7 +1,5 @@
 //! DescribeQuorum (API key 55, KIP-595): an operator asks the leader of the metadata quorum how far each replica has
 //! read.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::command::OperatorError;
 use crate::era::Release;

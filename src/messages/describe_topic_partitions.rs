@@ -4,7 +4,7 @@
 //! Topics are named by text, because illegal names also have a place in the order of the pages.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, TopicId};
 use std::collections::BTreeSet;
 
@@ -17,7 +17,6 @@ pub type Cursor = (String, i32);
 
 /// A DescribeTopicPartitions request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct DescribeTopicPartitionsRequest {
     /// The names of the requested topics. An empty set means all topics.
     pub topics: BTreeSet<String>,
@@ -29,31 +28,28 @@ pub struct DescribeTopicPartitionsRequest {
 
 /// A DescribeTopicPartitions response.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[non_exhaustive]
 pub struct DescribeTopicPartitionsResponse {
     /// The topics of this page, in order of name.
     pub topics: Vec<DescribedTopic>,
     /// The start of the next page, if there is one.
     pub next_cursor: Option<Cursor>,
     /// The error of the whole request. The response then has no topics.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 /// A topic in a DescribeTopicPartitions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedTopic {
     /// The topic's name.
     pub name: String,
     /// The topic's id and its partitions on this page, or the error.
-    pub result: Result<(TopicId, Vec<DescribedPartition>), KafkaError>,
+    pub result: Result<(TopicId, Vec<DescribedPartition>), ErrorCode>,
     /// The operations that the client may not perform on the topic, as one bit for the code of each.
     pub(crate) denied_operations: i32,
 }
 
 /// A partition in a DescribeTopicPartitions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DescribedPartition {
     /// The partition number.
     pub partition: i32,

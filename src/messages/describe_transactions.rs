@@ -5,7 +5,7 @@
 
 use crate::common::TransactionState;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
@@ -40,7 +40,7 @@ pub struct TransactionDescription {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeTransactionsResponse {
     /// The description of the transactional id, or an error.
-    pub transaction: Result<Box<TransactionDescription>, KafkaError>,
+    pub transaction: Result<Box<TransactionDescription>, ErrorCode>,
 }
 
 impl DescribeTransactionsRequest {

@@ -1,6 +1,4 @@
 //! DescribeUserScramCredentials (API key 50, KIP-554): an operator lists the mechanisms and iterations of users.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::api_error::ApiError;
 use crate::command::OperatorError;

@@ -1,7 +1,5 @@
 //! The APIs of features that Trial lacks: delegation tokens (keys 38 to 41) and streams groups (keys 88, 89 and 93). A
 //! broker offers them, and rejects each request as Kafka does if the feature is switched off.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::{ApiKey, Request, Response};
 use crate::era::Release;

@@ -3,7 +3,7 @@
 //! Left out: the cluster id, directory ids and endpoints (version 1, KIP-853).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch};
 
 /// Pairs of a Kafka release and the newest EndQuorumEpoch version that it supports. That version also applies to later
@@ -25,7 +25,7 @@ pub struct EndQuorumEpochRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndQuorumEpochResponse {
     /// The error, if the receiving voter rejected the EndQuorumEpoch request.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The current quorum leader, if the responding voter knows one.
     pub leader: Option<BrokerId>,
     /// The current quorum epoch, as the responding voter knows it.

@@ -4,7 +4,7 @@
 //! transaction.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ pub struct EndTxnRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndTxnResponse {
     /// The producer id and epoch for the next transaction (from version 5 on), or an error.
-    pub result: Result<Option<ProducerIdAndEpoch>, KafkaError>,
+    pub result: Result<Option<ProducerIdAndEpoch>, ErrorCode>,
 }
 
 impl EndTxnRequest {

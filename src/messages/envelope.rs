@@ -1,7 +1,5 @@
 //! Envelope (KIP-590): a KRaft broker forwards a client's admin request to the controller together with the client's
 //! user, so that the controller authorizes it. In a cluster without an authorizer, requests are forwarded unwrapped.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::Request;
 use std::sync::Arc;
@@ -17,9 +15,6 @@ pub struct Envelope {
 
 impl Request {
     /// Returns the request inside an envelope, or this request if it is not one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn unwrapped(&self) -> &Request {
         if let Request::Envelope(envelope) = self { &envelope.request } else { self }
     }

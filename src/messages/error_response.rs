@@ -1,13 +1,10 @@
 //! Builds the response with which a broker refuses a whole request of a producer or consumer
 //! (`AbstractRequest.getErrorResponse`), and finds the error in such a client's response.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use super::add_partitions_to_txn::AddPartitionsToTxnResponse;
 use super::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use super::end_txn::EndTxnResponse;
-use super::error_codes::{ErrorCodes, ErrorField};
 use super::fetch::{FetchRequest, FetchResponse, FetchedPartition};
 use super::find_coordinator::FindCoordinatorResponse;
 use super::heartbeat::HeartbeatResponse;
@@ -25,7 +22,7 @@ use super::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use super::sync_group::SyncGroupResponse;
 use super::txn_offset_commit::TxnOffsetCommitResponse;
 use super::{ApiKey, Request, Response};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;
 
@@ -58,9 +55,6 @@ const GROUP_ERROR_SINCE: i16 = 2;
 
 impl Request {
     /// Returns the partitions that a request of a producer or consumer lists.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn listed_partitions(&self) -> Vec<TopicPartition> {
         match self {
             Request::Produce(it) => it.partitions.iter().map(|(partition, _)| *partition).collect(),
@@ -76,34 +70,26 @@ impl Request {
 
     /// Returns the response that has the error `code` for every part of this request. Returns `None` if the API is not
     /// in [`REFUSABLE`], or if the request has no response or no part that could have the error.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn error_response(&self, code: ErrorCode, version: i16) -> Option<Response> {
-        let mut codes = ErrorCodes::NONE;
-        let closest = codes.store(ErrorField::Every, code);
-        let error = Some(closest);
+        let error = Some(code);
         let listed = self.listed_partitions().into_iter();
         let each_with_error = || listed.clone().map(|partition| (partition, error)).collect();
         let share_session = || ShareAcknowledgeResponse { error: Some(code), ..Default::default() };
-        let response: Response = match self {
+        Some(match self {
             Request::Produce(produce) if produce.acks != Acks::None => ProduceResponse {
-                partitions: listed.map(|partition| refused_write(partition, closest)).collect(),
+                partitions: listed.map(|partition| refused_write(partition, code)).collect(),
                 throttle_time: Micros::ZERO,
-                codes: ErrorCodes::NONE,
                 unmet: Vec::new(),
             }
             .into(),
-            Request::Fetch(_) | Request::CompleteFetch(_) => refused_fetch(self.as_fetch()?, closest)?.into(),
-            Request::ListOffsets(_) => ListOffsetsResponse {
-                partitions: listed.map(|partition| (partition, Err(closest))).collect(),
+            Request::Fetch(fetch) => refused_fetch(fetch, code)?.into(),
+            Request::ListOffsets(_) => {
+                ListOffsetsResponse { partitions: listed.map(|partition| (partition, Err(code))).collect() }
+                    .into()
             }
-            .into(),
-            Request::FindCoordinator(_) => FindCoordinatorResponse { coordinator: Err(closest) }.into(),
-            Request::JoinGroup(_) => {
-                JoinGroupResponse::refused("".into(), closest).for_version(version).into()
-            }
-            Request::SyncGroup(_) => SyncGroupResponse::refused(closest).into(),
+            Request::FindCoordinator(_) => FindCoordinatorResponse { coordinator: Err(code) }.into(),
+            Request::JoinGroup(_) => JoinGroupResponse::refused("".into(), code).for_version(version).into(),
+            Request::SyncGroup(_) => SyncGroupResponse::refused(code).into(),
             Request::Heartbeat(_) => HeartbeatResponse { error }.into(),
             Request::LeaveGroup(_) => LeaveGroupResponse { error, members: Vec::new() }.into(),
             Request::OffsetCommit(_) => OffsetCommitResponse { partitions: each_with_error() }.into(),
@@ -111,42 +97,34 @@ impl Request {
                 OffsetFetchResponse { error, partitions: Vec::new() }.into()
             }
             Request::OffsetFetch(_) => {
-                let partitions = listed.map(|partition| (partition, Err(closest))).collect();
+                let partitions = listed.map(|partition| (partition, Err(code))).collect();
                 OffsetFetchResponse { error: None, partitions }.into()
             }
-            Request::InitProducerId(_) => InitProducerIdResponse { producer: Err(closest) }.into(),
+            Request::InitProducerId(_) => InitProducerIdResponse { producer: Err(code) }.into(),
             Request::AddPartitionsToTxn(_) => {
                 AddPartitionsToTxnResponse { partitions: each_with_error() }.into()
             }
             Request::AddOffsetsToTxn(_) => AddOffsetsToTxnResponse { error }.into(),
             Request::TxnOffsetCommit(_) => TxnOffsetCommitResponse { partitions: each_with_error() }.into(),
-            Request::EndTxn(_) => EndTxnResponse { result: Err(closest) }.into(),
+            Request::EndTxn(_) => EndTxnResponse { result: Err(code) }.into(),
             Request::OffsetsForLeaderEpoch(_) => OffsetsForLeaderEpochResponse {
-                partitions: listed.map(|partition| (partition, Err(closest))).collect(),
+                partitions: listed.map(|partition| (partition, Err(code))).collect(),
             }
             .into(),
-            // The error fields of these responses can hold every code.
-            Request::ConsumerGroupHeartbeat(_) => {
-                return Some(ConsumerGroupHeartbeatResponse::refused(code).into());
-            }
+            Request::ConsumerGroupHeartbeat(_) => ConsumerGroupHeartbeatResponse::refused(code).into(),
             Request::ShareGroupHeartbeat(_) => {
-                return Some(
-                    ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into(),
-                );
+                ShareGroupHeartbeatResponse(ConsumerGroupHeartbeatResponse::refused(code)).into()
             }
             Request::ShareFetch(_) => {
-                return Some(
-                    ShareFetchResponse { session: Box::new(share_session()), fetched: [].into() }.into(),
-                );
+                ShareFetchResponse { session: Box::new(share_session()), fetched: [].into() }.into()
             }
-            Request::ShareAcknowledge(_) => return Some(share_session().into()),
+            Request::ShareAcknowledge(_) => share_session().into(),
             _ => return None,
-        };
-        Some(Response::with_codes(response, codes))
+        })
     }
 }
 
-pub(super) fn refused_write(partition: TopicPartition, error: KafkaError) -> ProduceOutcome {
+pub(super) fn refused_write(partition: TopicPartition, error: ErrorCode) -> ProduceOutcome {
     ProduceOutcome {
         partition,
         result: Err(error),
@@ -156,7 +134,7 @@ pub(super) fn refused_write(partition: TopicPartition, error: KafkaError) -> Pro
     }
 }
 
-pub(super) fn refused_read(partition: TopicPartition, error: KafkaError) -> FetchedPartition {
+pub(super) fn refused_read(partition: TopicPartition, error: ErrorCode) -> FetchedPartition {
     FetchedPartition {
         partition,
         error: Some(error),
@@ -173,9 +151,9 @@ pub(super) fn refused_read(partition: TopicPartition, error: KafkaError) -> Fetc
 }
 
 /// Returns a Fetch response with `error`. It has no session id, so the consumer starts a new fetch session.
-fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchResponse> {
+fn refused_fetch(request: &FetchRequest, error: ErrorCode) -> Option<FetchResponse> {
     let is_of_session =
-        matches!(error, KafkaError::FetchSessionIdNotFound | KafkaError::InvalidFetchSessionEpoch);
+        matches!(error, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH);
     let refused =
         request.partitions.iter().filter(|_| !is_of_session).map(|one| refused_read(one.partition, error));
     let response = FetchResponse {
@@ -184,7 +162,6 @@ fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchRespo
         partitions: refused.collect(),
         cut_off: 0,
         throttle_time: Micros::ZERO,
-        codes: ErrorCodes::NONE,
         withheld: Vec::new(),
         incomplete_batches: Vec::new(),
     };
@@ -194,42 +171,38 @@ fn refused_fetch(request: &FetchRequest, error: KafkaError) -> Option<FetchRespo
 impl Response {
     /// Returns the first error in a response of an API in [`REFUSABLE`]. With `of`, the errors of other partitions are
     /// left out.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn first_error(&self, of: Option<TopicPartition>) -> Option<ErrorCode> {
-        let (response, codes) = self.parts();
-        let whole = |error: Option<KafkaError>| Some(codes.code(ErrorField::TopLevel, error?));
-        let part = |partition: TopicPartition, error: Option<KafkaError>| {
-            Some(codes.code(partition, error.filter(|_| of.is_none_or(|of| of == partition))?))
+        let part = |partition: TopicPartition, error: Option<ErrorCode>| {
+            error.filter(|_| of.is_none_or(|of| of == partition))
         };
-        let parts = |all: &[(TopicPartition, Option<KafkaError>)]| all.iter().find_map(|it| part(it.0, it.1));
-        match response {
+        let parts = |all: &[(TopicPartition, Option<ErrorCode>)]| all.iter().find_map(|it| part(it.0, it.1));
+        match self {
             Response::Produce(it) => {
                 it.partitions.iter().find_map(|one| part(one.partition, one.result.err()))
             }
-            Response::Fetch(it) => whole(it.error)
-                .or_else(|| it.partitions.iter().find_map(|one| part(one.partition, one.error))),
+            Response::Fetch(it) => {
+                it.error.or_else(|| it.partitions.iter().find_map(|one| part(one.partition, one.error)))
+            }
             Response::ListOffsets(it) => it
                 .partitions
                 .iter()
                 .find_map(|(partition, result)| part(*partition, result.as_ref().err().copied())),
-            Response::FindCoordinator(it) => whole(it.coordinator.err()),
-            Response::JoinGroup(it) => whole(it.error),
-            Response::SyncGroup(it) => whole(it.error),
-            Response::Heartbeat(it) => whole(it.error),
-            Response::LeaveGroup(it) => whole(it.error),
+            Response::FindCoordinator(it) => it.coordinator.err(),
+            Response::JoinGroup(it) => it.error,
+            Response::SyncGroup(it) => it.error,
+            Response::Heartbeat(it) => it.error,
+            Response::LeaveGroup(it) => it.error,
             Response::OffsetCommit(it) => parts(&it.partitions),
-            Response::OffsetFetch(it) => whole(it.error).or_else(|| {
+            Response::OffsetFetch(it) => it.error.or_else(|| {
                 it.partitions
                     .iter()
                     .find_map(|(partition, result)| part(*partition, result.as_ref().err().copied()))
             }),
-            Response::InitProducerId(it) => whole(it.producer.err()),
+            Response::InitProducerId(it) => it.producer.err(),
             Response::AddPartitionsToTxn(it) => parts(&it.partitions),
-            Response::AddOffsetsToTxn(it) => whole(it.error),
+            Response::AddOffsetsToTxn(it) => it.error,
             Response::TxnOffsetCommit(it) => parts(&it.partitions),
-            Response::EndTxn(it) => whole(it.result.err()),
+            Response::EndTxn(it) => it.result.err(),
             Response::OffsetsForLeaderEpoch(it) => {
                 it.partitions.iter().find_map(|(partition, result)| part(*partition, result.err()))
             }

@@ -26,10 +26,9 @@
 //! | rack_id                     | 11 (KIP-392) | lets the leader redirect a consumer to a nearer replica        |
 //! | response.preferred_replica  | 11 (KIP-392) | the nearer replica                                             |
 
-use super::error_codes::{ErrorCodes, ErrorField};
 use crate::common::OffsetAndEpoch;
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::time::Micros;
@@ -81,6 +80,8 @@ pub struct AbortedTransaction {
 /// A fetch request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FetchRequest {
+    /// The sender's cluster id, in a fetch of the metadata log (KIP-595). A Raft client omits it if it is the quorum's.
+    pub cluster_id: Option<&'static str>,
     /// The consumer's isolation level.
     pub isolation: IsolationLevel,
     /// The broker epoch of the follower that sends the Fetch request (KIP-903). Followers set it only in KRaft
@@ -140,7 +141,7 @@ pub struct FetchPartition {
 #[derive(Clone, PartialEq, Debug)]
 pub struct FetchResponse {
     /// The top-level error, if the broker does not know the fetch session or the request has the wrong session epoch.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The fetch session id that the next Fetch request should use, or [`FetchMetadata::NO_SESSION`] if there is no
     /// session.
     pub session: i32,
@@ -151,22 +152,11 @@ pub struct FetchResponse {
     /// batches but adds their bytes to the size of the response.
     pub cut_off: u64,
     /// The share of each partition in `cut_off`, for the replication throttles. It is empty for a consumer.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub incomplete_batches: Vec<(TopicPartition, u64)>,
     /// How long the broker delays the consumer because it is above a quota.
     pub throttle_time: Micros,
-    /// The error codes that the fields `error` of the response and of its partitions cannot hold.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub codes: ErrorCodes,
     /// For a consumer with `read_committed`, the partitions whose first batch did not fit into the response. They
     /// have no list of aborted transactions.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub withheld: Vec<TopicPartition>,
 }
 
@@ -176,7 +166,7 @@ pub struct FetchedPartition {
     /// The partition that was read.
     pub partition: TopicPartition,
     /// The error, if the partition could not be read.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The leader's high watermark, or [`Offset::NONE`] if the response has an error for this partition.
     pub high_watermark: Offset,
     /// The last stable offset: all transactions below it are committed or aborted. Set for consumers.
@@ -264,6 +254,9 @@ impl FetchRequest {
         if version < 11 {
             self.rack = None;
         }
+        if version < 12 {
+            self.cluster_id = None;
+        }
         if version < 15 {
             self.replica_epoch = None;
         }
@@ -306,7 +299,6 @@ impl FetchResponse {
             partitions,
             cut_off: 0,
             throttle_time: Micros::ZERO,
-            codes: ErrorCodes::NONE,
             withheld: Vec::new(),
             incomplete_batches: Vec::new(),
         }
@@ -314,32 +306,12 @@ impl FetchResponse {
 
     /// Creates a fetch response that rejects the whole request.
     pub(crate) fn refused(code: ErrorCode) -> FetchResponse {
-        let mut response = FetchResponse::of(Vec::new());
-        response.error = Some(response.codes.store(ErrorField::TopLevel, code));
-        response
-    }
-
-    /// Returns the top-level error.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    #[inline]
-    pub fn error_code(&self) -> Option<ErrorCode> {
-        self.error.map(|error| self.codes.code(ErrorField::TopLevel, error))
+        FetchResponse { error: Some(code), ..FetchResponse::of(Vec::new()) }
     }
 
     /// Returns the size of the incomplete batch that follows a partition's records in a response to a follower.
     pub(crate) fn incomplete_bytes(&self, partition: TopicPartition) -> u64 {
         self.incomplete_batches.iter().find(|(own, _)| *own == partition).map_or(0, |(_, bytes)| *bytes)
-    }
-
-    /// Returns the error of one of this response's partitions.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    #[inline]
-    pub fn error_of(&self, fetched: &FetchedPartition) -> Option<ErrorCode> {
-        fetched.error.map(|error| self.codes.code(fetched.partition, error))
     }
 
     /// Drops the fields that this version of the API does not have.

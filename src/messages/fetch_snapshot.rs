@@ -12,7 +12,7 @@
 use super::fetch::CurrentLeader;
 use crate::common::OffsetAndEpoch;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 use bytes::Bytes;
 
@@ -41,7 +41,7 @@ pub struct FetchSnapshotRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchSnapshotResponse {
     /// The error, if the FetchSnapshot request failed.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The quorum leader and its epoch.
     pub current_leader: CurrentLeader,
     /// The id of the snapshot.

@@ -8,7 +8,7 @@
 //! KIP-699).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId};
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ pub struct FindCoordinatorRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FindCoordinatorResponse {
     /// The coordinator's broker id and address, or an error.
-    pub coordinator: Result<(BrokerId, NodeId), KafkaError>,
+    pub coordinator: Result<(BrokerId, NodeId), ErrorCode>,
 }
 
 impl FindCoordinatorRequest {

@@ -1,10 +1,8 @@
 //! The settings of a group, in DescribeConfigs and in the two APIs that alter configs. Brokers have them from Kafka 4.0
 //! on (KIP-848). Only real clients send these requests.
-//!
-//! Internal: not covered by the compatibility promise.
 
-use super::complete_incremental_alter_configs::ConfigOperation;
 use super::describe_configs::ConfigEntry;
+use super::incremental_alter_configs::ConfigOperation;
 use crate::command::OperatorError;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! REBALANCE_IN_PROGRESS means that the member must rejoin. Version 3 (KIP-345) adds `instance`.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest Heartbeat version that it supports. That version also applies to later
@@ -33,7 +33,7 @@ pub struct HeartbeatRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HeartbeatResponse {
     /// The error, if the heartbeat was rejected or the member must rejoin.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl HeartbeatRequest {

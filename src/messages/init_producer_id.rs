@@ -14,7 +14,7 @@
 //! | response.producer | 0           | the producer id and epoch that every batch carries                    |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::ProducerIdAndEpoch;
 use crate::time::Micros;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub struct InitProducerIdRequest {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct InitProducerIdResponse {
     /// The producer id and epoch that are assigned to the producer, or an error.
-    pub producer: Result<ProducerIdAndEpoch, KafkaError>,
+    pub producer: Result<ProducerIdAndEpoch, ErrorCode>,
 }
 
 impl InitProducerIdRequest {

@@ -23,7 +23,7 @@
 //! Left out: version 0, which has no rebalance timeout.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::time::Micros;
 use bytes::Bytes;
 use std::sync::Arc;
@@ -82,7 +82,7 @@ pub struct JoinGroupRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinGroupResponse {
     /// The error, if the join was rejected.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The id of the new generation.
     pub generation: i32,
     /// The group's protocol type, such as `consumer` (from version 7 on).
@@ -135,7 +135,7 @@ impl JoinGroupRequest {
 
 impl JoinGroupResponse {
     /// Creates an error response.
-    pub fn refused(member: Arc<str>, error: KafkaError) -> JoinGroupResponse {
+    pub fn refused(member: Arc<str>, error: ErrorCode) -> JoinGroupResponse {
         JoinGroupResponse {
             error: Some(error),
             generation: NO_GENERATION,

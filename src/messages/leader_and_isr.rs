@@ -15,7 +15,7 @@
 //! this request by a KRaft controller.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
@@ -79,9 +79,9 @@ pub struct LeaderAndIsrPartition {
 #[derive(Clone, PartialEq, Debug)]
 pub struct LeaderAndIsrResponse {
     /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The error of each partition, if any.
-    pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
 impl LeaderAndIsrRequest {

@@ -5,7 +5,7 @@
 //! send it. In earlier versions the response has a single error. Version 5 (KIP-800) adds the reason for leaving.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest LeaveGroup version that it supports. That version also applies to later
@@ -46,7 +46,7 @@ pub struct LeavingMember {
 pub struct LeaveGroupResponse {
     /// The top-level error of the LeaveGroup response. Up to version 2, a request removes only one member, and this
     /// field also reports that member's error.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The result for each member (from version 3 on).
     pub members: Vec<LeftMember>,
 }
@@ -59,7 +59,7 @@ pub struct LeftMember {
     /// The `group.instance.id` of a static member.
     pub instance: Option<Arc<str>>,
     /// The error, if the member could not be removed.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl LeaveGroupRequest {

@@ -1,7 +1,5 @@
 //! ListConfigResources (API key 74, KIP-1142): an operator lists the resources that have settings. Before 4.1 the API
 //! is ListClientMetricsResources.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::command::OperatorError;
 use crate::era::Release;

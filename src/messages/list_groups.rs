@@ -24,7 +24,6 @@ pub(crate) const CONSUMER: &str = "consumer";
 
 /// A ListGroups request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ListGroupsRequest {
     /// The names of the group states to list (from version 4 on). An empty list means all states.
     pub states: Vec<Arc<str>>,
@@ -34,7 +33,6 @@ pub struct ListGroupsRequest {
 
 /// A ListGroups response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ListGroupsResponse {
     /// The error, if the coordinator is still loading a partition of `__consumer_offsets`.
     pub error: Option<ErrorCode>,
@@ -44,7 +42,6 @@ pub struct ListGroupsResponse {
 
 /// A group in a ListGroups response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct ListedGroup {
     /// The group id.
     pub group: Arc<str>,

@@ -16,7 +16,7 @@
 //! returns several offsets, and has its own messages ([`super::segment_offsets`]).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
 use crate::time::Timestamp;
@@ -48,15 +48,9 @@ pub enum OffsetQuery {
     /// Looks up the offset of the first record whose timestamp is greater than or equal to the given timestamp.
     AtOrAfter(Timestamp),
     /// Looks up the first record with the largest timestamp (timestamp -3 in ListOffsets, KIP-734).
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     MaxTimestamp,
     /// Looks up the last offset in tiered storage (timestamp -5 in ListOffsets, KIP-1005). Simulated brokers have no
     /// tiered storage, so there is no such offset.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     LatestTiered,
 }
 
@@ -75,7 +69,7 @@ pub struct ListOffsetsRequest {
 #[derive(Clone, PartialEq, Debug)]
 pub struct ListOffsetsResponse {
     /// For each partition, the offset that was looked up, or an error.
-    pub partitions: Vec<(TopicPartition, Result<ListedOffset, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<ListedOffset, ErrorCode>)>,
 }
 
 /// An offset in a ListOffsets response.

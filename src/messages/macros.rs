@@ -12,12 +12,22 @@ macro_rules! same_in_all_versions {
     };
 }
 
-/// Implements [`ControllerResponse`] for a response to an admin request. The response type must have a single field,
-/// `outcome`, which holds the result or the error.
+/// Implements [`ControllerResponse`] for a response to an admin request. The error goes into the field
+/// `outcome`, which is a `Result`, or with the argument `error`, into that optional field.
 macro_rules! admin_response {
+    ($response:ident, error) => {
+        impl super::ControllerResponse for $response {
+            fn refused(error: crate::error::ErrorCode, message: &str) -> Self {
+                $response {
+                    error: Some(crate::command::OperatorError::new(error, message)),
+                    ..Self::default()
+                }
+            }
+        }
+    };
     ($response:ident) => {
         impl super::ControllerResponse for $response {
-            fn refused(error: crate::error::KafkaError, message: &str) -> Self {
+            fn refused(error: crate::error::ErrorCode, message: &str) -> Self {
                 $response { outcome: crate::command::refuse(error, message) }
             }
         }

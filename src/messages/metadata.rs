@@ -6,13 +6,11 @@
 //! |---------------------------|--------------|---------------------------------------------------------------|
 //! | response.leader_epoch     | 7 (KIP-320)  | lets a client detect stale metadata                           |
 //! | response.topic_id         | 10 (KIP-516) | distinguishes a topic from an earlier one of the same name    |
-//!
-//! The form for real clients, with the cluster id, offline replicas and automatic topic creation, is in
-//! [`complete_metadata`](super::complete_metadata).
 
 use crate::era::Release;
-use crate::error::KafkaError;
-use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId};
+use crate::error::ErrorCode;
+use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest Metadata version that it supports. That version also applies to later
@@ -31,16 +29,23 @@ pub const VERSIONS: &[(Release, i16)] = &[
 ];
 
 /// A metadata request.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct MetadataRequest {
     /// The requested topics. `None` means all topics.
     pub topics: Option<Vec<Topic>>,
-    /// Whether a simulated client allows the broker to create the named topics that do not exist.
+    /// The topics that are requested by id (from version 12 on). If there are any, the broker ignores the names.
+    pub by_id: Vec<TopicId>,
+    /// Whether the client allows the broker to create the named topics that do not exist.
     pub allow_auto_topic_creation: bool,
+    /// Whether the client reads the [`MetadataDetails`], and needs a broker to which it can send admin requests. Real
+    /// clients do. Simulated ones do not, which saves the broker that work.
+    pub wants_details: bool,
+    /// Whether the client asks which operations it may perform.
+    pub wants_operations: bool,
 }
 
 /// A metadata response.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct MetadataResponse {
     /// The live brokers, with their addresses.
     pub brokers: Vec<(BrokerId, NodeId)>,
@@ -50,6 +55,26 @@ pub struct MetadataResponse {
     pub controller: Option<BrokerId>,
     /// The metadata of each topic.
     pub topics: Vec<TopicMetadata>,
+    /// The rest of the response, if the request wants it.
+    pub details: Option<Box<MetadataDetails>>,
+}
+
+/// The parts of a metadata response that only real clients read.
+#[derive(Clone, PartialEq, Debug)]
+pub struct MetadataDetails {
+    /// The requested ids that belong to no topic.
+    pub unknown_ids: Vec<TopicId>,
+    /// The replicas whose broker or log directory is offline, for each partition that has such replicas.
+    pub offline_replicas: BTreeMap<TopicPartition, Vec<BrokerId>>,
+    /// The error to report for each illegal topic name. The wire translation adds those topics to the response, because
+    /// [`MetadataRequest`] cannot hold their names.
+    pub illegal_name_error: ErrorCode,
+    /// The requested ids of topics that the client may not describe.
+    pub(crate) denied_ids: Vec<TopicId>,
+    /// The operations that the client may not perform on each topic, if it has asked, as one bit for the code of each.
+    pub(crate) denied_on_topics: BTreeMap<Topic, i32>,
+    /// The operations that the client may not perform on the cluster, as one bit for the code of each.
+    pub(crate) denied_operations: i32,
 }
 
 /// The metadata of one topic.
@@ -60,7 +85,7 @@ pub struct TopicMetadata {
     /// The topic id, if it is known (from version 10 on).
     pub topic_id: Option<TopicId>,
     /// The metadata of the topic's partitions, or the topic's error.
-    pub partitions: Result<Vec<PartitionMetadata>, KafkaError>,
+    pub partitions: Result<Vec<PartitionMetadata>, ErrorCode>,
 }
 
 /// The metadata of one partition.
@@ -71,7 +96,7 @@ pub struct PartitionMetadata {
     /// The error of a partition that has no live leader. It is LEADER_NOT_AVAILABLE, except that brokers from 2.0 to
     /// 2.6 return LISTENER_NOT_FOUND from Metadata version 6 on. The simulator calls this difference between releases
     /// `leaderless-error`.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The partition's leader, if it has one.
     pub leader: Option<BrokerId>,
     /// The leader's epoch (from version 7 on).
@@ -85,12 +110,13 @@ pub struct PartitionMetadata {
 impl MetadataRequest {
     /// Creates a request that does not allow automatic topic creation.
     pub fn of(topics: Option<Vec<Topic>>) -> MetadataRequest {
-        MetadataRequest { topics, allow_auto_topic_creation: false }
+        MetadataRequest { topics, ..MetadataRequest::default() }
     }
 
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        24 + self.topics.iter().flatten().map(|topic| 2 + topic.name().len() as u64).sum::<u64>()
+        let names: u64 = self.topics.iter().flatten().map(|topic| 2 + topic.name().len() as u64).sum();
+        24 + names + 18 * self.by_id.len() as u64
     }
 }
 
@@ -116,7 +142,8 @@ impl MetadataResponse {
             12 + topic.topic.name().len() as u64
                 + topic.partitions.iter().flatten().map(partition).sum::<u64>()
         };
-        24 + 32 * self.brokers.len() as u64 + self.topics.iter().map(topic).sum::<u64>()
+        let details = self.details.as_ref().map_or(0, |details| 24 + 24 * details.unknown_ids.len() as u64);
+        24 + details + 32 * self.brokers.len() as u64 + self.topics.iter().map(topic).sum::<u64>()
     }
 }
 

@@ -19,9 +19,7 @@ pub mod alter_configs;
 pub mod alter_partition;
 pub mod alter_partition_reassignments;
 pub mod alter_replica_log_dirs;
-#[doc(hidden)]
 pub mod alter_share_group_offsets;
-#[doc(hidden)]
 pub mod alter_user_scram_credentials;
 pub mod api_error;
 pub mod api_versions;
@@ -29,68 +27,40 @@ pub mod assign_replicas_to_dirs;
 pub mod begin_quorum_epoch;
 pub mod broker_heartbeat;
 pub mod broker_registration;
-#[doc(hidden)]
-pub mod complete_alter_client_quotas;
-pub mod complete_alter_partition_reassignments;
-pub mod complete_create_partitions;
-pub mod complete_create_topics;
-pub mod complete_delete_topics;
-pub mod complete_describe_producers;
-pub mod complete_elect_leaders;
-#[doc(hidden)]
-pub mod complete_fetch;
-pub mod complete_incremental_alter_configs;
-pub mod complete_list_transactions;
-pub mod complete_metadata;
-#[doc(hidden)]
-pub mod complete_update_features;
 pub mod consumer_group_describe;
 pub mod consumer_group_heartbeat;
 pub mod controlled_shutdown;
 pub mod controller_registration;
-#[doc(hidden)]
 pub mod create_acls;
 pub mod create_partitions;
 pub mod create_topics;
-#[doc(hidden)]
 pub mod delete_acls;
 pub mod delete_groups;
 pub mod delete_records;
-#[doc(hidden)]
 pub mod delete_share_group_offsets;
 pub mod delete_topics;
 pub mod describe_acls;
-#[doc(hidden)]
 pub mod describe_client_quotas;
 pub mod describe_cluster;
 pub mod describe_configs;
 pub mod describe_groups;
 pub mod describe_log_dirs;
 pub mod describe_producers;
-#[doc(hidden)]
 pub mod describe_quorum;
-#[doc(hidden)]
 pub mod describe_share_group_offsets;
 pub mod describe_topic_partitions;
 pub mod describe_transactions;
-#[doc(hidden)]
 pub mod describe_user_scram_credentials;
-#[doc(hidden)]
 pub mod disabled;
 pub mod elect_leaders;
 pub mod end_quorum_epoch;
 pub mod end_txn;
-#[doc(hidden)]
 pub mod envelope;
-#[doc(hidden)]
-pub mod error_codes;
-#[doc(hidden)]
 pub mod error_response;
 pub mod fetch;
 pub mod fetch_snapshot;
 pub mod find_coordinator;
 pub(crate) mod flexible;
-#[doc(hidden)]
 pub mod group_configs;
 pub mod heartbeat;
 pub mod incremental_alter_configs;
@@ -98,7 +68,6 @@ pub mod init_producer_id;
 pub mod join_group;
 pub mod leader_and_isr;
 pub mod leave_group;
-#[doc(hidden)]
 pub mod list_config_resources;
 pub mod list_groups;
 pub mod list_offsets;
@@ -109,30 +78,22 @@ pub mod offset_commit;
 pub mod offset_delete;
 pub mod offset_fetch;
 pub mod offsets_for_leader_epoch;
-#[doc(hidden)]
 pub mod partition_errors;
 pub mod produce;
 pub mod remove_raft_voter;
-#[doc(hidden)]
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
 pub mod schema;
 pub mod segment_offsets;
-#[doc(hidden)]
 pub mod share_acknowledge;
-#[doc(hidden)]
 pub mod share_fetch;
-#[doc(hidden)]
 pub mod share_group_describe;
-#[doc(hidden)]
 pub mod share_group_heartbeat;
-#[doc(hidden)]
 pub mod share_state;
 pub mod stop_replica;
 pub mod sync_group;
 pub mod txn_offset_commit;
 pub mod unregister_broker;
-#[doc(hidden)]
 pub mod unregister_controller;
 pub mod update_features;
 pub mod update_metadata;
@@ -141,7 +102,7 @@ pub mod write_txn_markers;
 pub mod zookeeper;
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use disabled::{
     create_delegation_token, describe_delegation_token, expire_delegation_token, renew_delegation_token,
     streams_group_describe, streams_group_heartbeat, streams_topology_update,
@@ -170,25 +131,16 @@ pub(crate) enum Route {
     RaftAdmin,
 }
 
-/// The form in which a node received a request, and therefore sends the response.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Form {
-    /// The request is the complete form of its API, or the only one.
-    Complete,
-    /// The request is the short form of its API, which simulated tools and brokers send.
-    Short,
-}
-
 /// A response type of an API that the KRaft controller handles. The controller uses this trait to build an error
 /// response that rejects an entire request.
 pub(crate) trait ControllerResponse {
     /// Creates the response that rejects a whole request with `error`, like Kafka's `getErrorResponse`. The text
     /// `message` is included in responses to admin requests, and ignored for other requests.
-    fn refused(error: KafkaError, message: &str) -> Self;
+    fn refused(error: ErrorCode, message: &str) -> Self;
 
     /// Returns the top-level error, if the controller rejected the whole request. Responses to admin requests always
     /// return `None` here, because [`Response::refusal`] returns their errors.
-    fn top_level_error(&self) -> Option<KafkaError> {
+    fn top_level_error(&self) -> Option<ErrorCode> {
         None
     }
 }
@@ -214,12 +166,11 @@ macro_rules! for_controller {
 /// API's Rust module, name, request and response types, and API key. It ends with the component that handles the API,
 /// such as the broker or the controller ([`Route`]).
 ///
-/// The second list has *complete forms*: further messages of an API, with the fields that only real clients send. A
-/// node converts a short form to its complete form before it handles the request (`compat::messages`).
+/// The second list has the requests of an API that share little with its main message, and have their own handler.
 macro_rules! apis {
     (
         $($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*
-        [complete forms]
+        [further messages]
         $($(#[$form_doc:meta])* $form_module:ident: $form:ident($form_request:ident, $form_response:ident) of $api:ident;)*
     ) => {
         /// The API that a message belongs to.
@@ -250,7 +201,7 @@ macro_rules! apis {
             ///
             /// # Panics
             /// Panics if controllers do not handle this API.
-            pub(crate) fn refused(self, error: KafkaError, message: &str) -> Response {
+            pub(crate) fn refused(self, error: ErrorCode, message: &str) -> Response {
                 let response: Option<Response> = match self {
                     $(ApiKey::$name => for_controller!(
                         $route,
@@ -273,14 +224,13 @@ macro_rules! apis {
 
         impl Response {
             /// Returns the error, if a controller rejected the whole request.
-            fn controller_error(&self) -> Option<KafkaError> {
+            fn controller_error(&self) -> Option<ErrorCode> {
                 let error = match self {
                     Response::None => None,
                     $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
                     $(Response::$form(_) => None,)*
-                    Response::WithCodes(response, _) => response.controller_error(),
                 };
-                error.or_else(|| self.refusal().map(|refusal| refusal.error))
+                error.or_else(|| self.whole_refusal().map(|refusal| refusal.error))
             }
         }
 
@@ -298,15 +248,7 @@ macro_rules! messages {
         #[derive(Clone, PartialEq, Debug)]
         pub enum Request {
             $($(#[$doc])* $name($module::$request),)*
-            /// Fetch with the fields that only some senders have.
-            ///
-            /// Internal: not covered by the compatibility promise.
-            #[doc(hidden)]
-            CompleteFetch(Box<complete_fetch::CompleteFetchRequest>),
             /// An admin request that a broker forwards together with its user.
-            ///
-            /// Internal: not covered by the compatibility promise.
-            #[doc(hidden)]
             Envelope(Box<envelope::Envelope>),
         }
 
@@ -317,11 +259,6 @@ macro_rules! messages {
             /// placeholder frees the simulated connection for the next request.
             None,
             $($(#[$doc])* $name($module::$response),)*
-            /// A response with error codes that its fields cannot hold. `TryFrom` returns the response without them.
-            ///
-            /// Internal: not covered by the compatibility promise.
-            #[doc(hidden)]
-            WithCodes(Box<Response>, error_codes::ErrorCodes),
         }
 
         impl Request {
@@ -329,7 +266,6 @@ macro_rules! messages {
             pub fn api(&self) -> ApiKey {
                 match self {
                     $(Request::$name(_) => ApiKey::$api,)*
-                    Request::CompleteFetch(_) => ApiKey::Fetch,
                     Request::Envelope(envelope) => envelope.request.api(),
                 }
             }
@@ -338,7 +274,6 @@ macro_rules! messages {
             fn for_version(self, version: i16) -> Request {
                 match self {
                     $(Request::$name(request) => request.for_version(version).into(),)*
-                    Request::CompleteFetch(request) => Request::CompleteFetch(request.for_version(version)),
                     Request::Envelope(mut envelope) => {
                         envelope.request.keep_to(version);
                         Request::Envelope(envelope)
@@ -350,7 +285,6 @@ macro_rules! messages {
             pub fn wire_size(&self) -> u64 {
                 match self {
                     $(Request::$name(request) => request.wire_size(),)*
-                    Request::CompleteFetch(request) => request.fetch.wire_size(),
                     Request::Envelope(envelope) => envelope.request.wire_size(),
                 }
             }
@@ -362,7 +296,6 @@ macro_rules! messages {
                 match self {
                     Response::None => None,
                     $(Response::$name(_) => Some(ApiKey::$api),)*
-                    Response::WithCodes(response, _) => response.api(),
                 }
             }
 
@@ -371,7 +304,6 @@ macro_rules! messages {
                 match self {
                     Response::None => 0,
                     $(Response::$name(response) => response.wire_size(),)*
-                    Response::WithCodes(response, _) => response.wire_size(),
                 }
             }
         }
@@ -394,9 +326,6 @@ macro_rules! messages {
                 fn try_from(response: Response) -> Result<Self, Response> {
                     match response {
                         Response::$name(response) => Ok(response),
-                        Response::WithCodes(response, codes) => {
-                            Self::try_from(*response).map_err(|response| Response::with_codes(response, codes))
-                        }
                         other => Err(other),
                     }
                 }
@@ -436,9 +365,9 @@ apis! {
     leave_group: LeaveGroup(LeaveGroupRequest, LeaveGroupResponse) = 13, Broker;
     /// A group member requests its assignment. The leader's request contains the assignment of every member.
     sync_group: SyncGroup(SyncGroupRequest, SyncGroupResponse) = 14, Broker;
-    /// Creates a topic.
+    /// Creates topics.
     create_topics: CreateTopics(CreateTopicsRequest, CreateTopicsResponse) = 19, ControllerAdmin;
-    /// Deletes a topic.
+    /// Deletes topics.
     delete_topics: DeleteTopics(DeleteTopicsRequest, DeleteTopicsResponse) = 20, ControllerAdmin;
     /// Deletes the records of a partition below an offset.
     delete_records: DeleteRecords(DeleteRecordsRequest, DeleteRecordsResponse) = 21, Broker;
@@ -458,7 +387,7 @@ apis! {
     txn_offset_commit: TxnOffsetCommit(TxnOffsetCommitRequest, TxnOffsetCommitResponse) = 28, Broker;
     /// Moves a replica to another log directory of its broker.
     alter_replica_log_dirs: AlterReplicaLogDirs(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse) = 34, Broker;
-    /// Adds partitions to a topic.
+    /// Adds partitions to topics.
     create_partitions: CreatePartitions(CreatePartitionsRequest, CreatePartitionsResponse) = 37, ControllerAdmin;
     /// Triggers leader elections. Originally called ElectPreferredLeaders.
     elect_leaders: ElectLeaders(ElectLeadersRequest, ElectLeadersResponse) = 43, ControllerAdmin;
@@ -468,7 +397,7 @@ apis! {
     alter_partition_reassignments: AlterPartitionReassignments(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse) = 45, ControllerAdmin;
     /// Lists the ongoing partition reassignments.
     list_partition_reassignments: ListPartitionReassignments(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse) = 46, ControllerAdmin;
-    /// Sets or removes the quotas of a client.
+    /// Sets or removes the quotas of clients.
     alter_client_quotas: AlterClientQuotas(AlterClientQuotasRequest, AlterClientQuotasResponse) = 49, ControllerAdmin;
     /// A candidate requests a vote to become the leader of the metadata quorum.
     vote: Vote(VoteRequest, VoteResponse) = 52, Raft;
@@ -478,7 +407,7 @@ apis! {
     end_quorum_epoch: EndQuorumEpoch(EndQuorumEpochRequest, EndQuorumEpochResponse) = 54, Raft;
     /// A leader proposes an ISR change to the controller. Originally called AlterIsr.
     alter_partition: AlterPartition(AlterPartitionRequest, AlterPartitionResponse) = 56, Controller;
-    /// Changes the level of a feature.
+    /// Changes the levels of features.
     update_features: UpdateFeatures(UpdateFeaturesRequest, UpdateFeaturesResponse) = 57, ControllerAdmin;
     /// A replica that is behind the leader's log start offset fetches a snapshot of the metadata log.
     fetch_snapshot: FetchSnapshot(FetchSnapshotRequest, FetchSnapshotResponse) = 59, Raft;
@@ -606,40 +535,14 @@ apis! {
     /// An API of streams groups.
     streams_topology_update: StreamsGroupTopologyDescriptionUpdate(StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse) = 93, Broker;
 
-    [complete forms]
-    // APIs that read or write records.
+    [further messages]
     /// A client lists the offsets at which segments start, with version 0 of ListOffsets.
     segment_offsets: SegmentOffsets(SegmentOffsetsRequest, SegmentOffsetsResponse) of ListOffsets;
 
-    // APIs for topics and cluster metadata.
-    /// Metadata with topic ids, automatic topic creation, the cluster id and offline replicas.
-    complete_metadata: CompleteMetadata(CompleteMetadataRequest, CompleteMetadataResponse) of Metadata;
-    /// CreateTopics for several topics.
-    complete_create_topics: CompleteCreateTopics(CompleteCreateTopicsRequest, CompleteCreateTopicsResponse) of CreateTopics;
-    /// DeleteTopics for several topics, by name or by id.
-    complete_delete_topics: CompleteDeleteTopics(CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse) of DeleteTopics;
-    /// CreatePartitions for several topics.
-    complete_create_partitions: CompleteCreatePartitions(CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse) of CreatePartitions;
 
-    // APIs for groups and transactions.
-    /// ListTransactions with its filters.
-    complete_list_transactions: CompleteListTransactions(CompleteListTransactionsRequest, CompleteListTransactionsResponse) of ListTransactions;
 
-    // APIs for configs and cluster administration.
-    /// ElectLeaders with a result for each partition.
-    complete_elect_leaders: CompleteElectLeaders(CompleteElectLeadersRequest, CompleteElectLeadersResponse) of ElectLeaders;
-    /// IncrementalAlterConfigs with operations on lists and `validate_only`.
-    complete_incremental_alter_configs: CompleteIncrementalAlterConfigs(CompleteIncrementalAlterConfigsRequest, CompleteIncrementalAlterConfigsResponse) of IncrementalAlterConfigs;
     /// DescribeConfigs for a group.
     group_configs: DescribeGroupConfigs(DescribeGroupConfigsRequest, DescribeGroupConfigsResponse) of DescribeConfigs;
     /// IncrementalAlterConfigs or AlterConfigs for a group.
     group_configs: AlterGroupConfigs(AlterGroupConfigsRequest, AlterGroupConfigsResponse) of IncrementalAlterConfigs;
-    /// AlterPartitionReassignments with a result for each partition.
-    complete_alter_partition_reassignments: CompleteAlterPartitionReassignments(CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse) of AlterPartitionReassignments;
-    /// AlterClientQuotas for several entities of any type.
-    complete_alter_client_quotas: CompleteAlterClientQuotas(CompleteAlterClientQuotasRequest, CompleteAlterClientQuotasResponse) of AlterClientQuotas;
-    /// UpdateFeatures for several features.
-    complete_update_features: CompleteUpdateFeatures(CompleteUpdateFeaturesRequest, CompleteUpdateFeaturesResponse) of UpdateFeatures;
-    /// DescribeProducers with the last timestamp of each producer.
-    complete_describe_producers: CompleteDescribeProducers(CompleteDescribeProducersRequest, CompleteDescribeProducersResponse) of DescribeProducers;
 }

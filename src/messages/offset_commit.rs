@@ -13,7 +13,7 @@
 //! | instance     | 7 (KIP-345)               | identifies a static member                                 |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
@@ -74,7 +74,7 @@ pub struct OffsetCommitPartition {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetCommitResponse {
     /// The error of each partition, if any.
-    pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
 impl OffsetCommitRequest {

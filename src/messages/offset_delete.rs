@@ -11,7 +11,6 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 4, 0), 0)];
 
 /// An OffsetDelete request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct OffsetDeleteRequest {
     /// The group id.
     pub group: Arc<str>,
@@ -21,7 +20,6 @@ pub struct OffsetDeleteRequest {
 
 /// An OffsetDelete response.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct OffsetDeleteResponse {
     /// The error, if the whole request was rejected. The response then has no partitions.
     pub error: Option<ErrorCode>,

@@ -15,7 +15,7 @@
 //! Left out: several groups in one request (version 8, KIP-709).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use std::sync::Arc;
 
@@ -49,7 +49,6 @@ pub struct OffsetFetchRequest {
 
 /// The member of a consumer group that fetches offsets.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct FetchingMember {
     /// The member id.
     pub id: Arc<str>,
@@ -68,9 +67,9 @@ impl FetchingMember {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetFetchResponse {
     /// The top-level error, if the whole request was rejected.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// For each partition, the group's committed offset, or an error.
-    pub partitions: Vec<(TopicPartition, Result<CommittedOffset, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<CommittedOffset, ErrorCode>)>,
 }
 
 /// The committed offset of one partition.

@@ -12,7 +12,7 @@
 //! | response.leader_epoch | 1 (KIP-279) | the epoch that ends at `end_offset`; the sender's log may not contain it  |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
 /// Pairs of a Kafka release and the newest OffsetsForLeaderEpoch version that it supports. That version also applies to
@@ -49,7 +49,7 @@ pub struct EpochQuestion {
 #[derive(Clone, PartialEq, Debug)]
 pub struct OffsetsForLeaderEpochResponse {
     /// For each partition, the end offset of the requested leader epoch, or an error.
-    pub partitions: Vec<(TopicPartition, Result<EpochEndOffset, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<EpochEndOffset, ErrorCode>)>,
 }
 
 /// The end offset of a leader epoch.

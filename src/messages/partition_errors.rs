@@ -1,6 +1,4 @@
 //! Gives an error to some partitions of a client's request, while the broker handles the others as usual.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::error_response::{refused_read, refused_write};
 use super::metadata::MetadataResponse;
@@ -28,7 +26,9 @@ pub const BY_PARTITION: &[ApiKey] = &[
 pub struct PartitionErrors {
     /// All partitions of the request, in their order, which the response must keep.
     pub listed: Vec<TopicPartition>,
+    /// The partitions that get the error.
     pub refused: Vec<TopicPartition>,
+    /// The error.
     pub code: ErrorCode,
 }
 
@@ -45,10 +45,9 @@ impl PartitionErrors {
     }
 
     /// Returns the broker's response with the error for each refused partition.
-    pub fn add_to(&self, response: Response) -> Response {
-        let (mut response, mut codes) = response.into_parts();
+    pub fn add_to(&self, mut response: Response) -> Response {
+        let error = self.code;
         for &partition in &self.refused {
-            let error = codes.store(partition, self.code);
             match &mut response {
                 Response::Produce(it) => {
                     self.put(&mut it.partitions, refused_write(partition, error), |one| one.partition)
@@ -74,7 +73,7 @@ impl PartitionErrors {
                 _ => {}
             }
         }
-        Response::with_codes(response, codes)
+        response
     }
 
     /// Replaces the entry of a partition, or inserts it at the place that the partition has in the request.
@@ -145,16 +144,9 @@ impl SharePartitionError {
 
 impl Request {
     /// Returns whether this is a Metadata request whose response may describe a topic.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn asks_for_topics(&self) -> bool {
-        let is_asking = |topics: &Option<Vec<_>>| topics.as_ref().is_none_or(|topics| !topics.is_empty());
-        match self {
-            Request::Metadata(it) => is_asking(&it.topics),
-            Request::CompleteMetadata(it) => is_asking(&it.by_name.topics) || !it.by_id.is_empty(),
-            _ => false,
-        }
+        let Request::Metadata(request) = self else { return false };
+        request.topics.as_ref().is_none_or(|topics| !topics.is_empty()) || !request.by_id.is_empty()
     }
 }
 
@@ -162,25 +154,21 @@ impl Response {
     pub(crate) fn metadata_mut(&mut self) -> Option<&mut MetadataResponse> {
         match self {
             Response::Metadata(it) => Some(it),
-            Response::CompleteMetadata(it) => Some(&mut it.metadata),
             _ => None,
         }
     }
 
     /// Gives an error to each topic of a Metadata response. With `partition`, gives it only to the partitions with that
     /// number, which then have no leader.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn refuse_topics(&mut self, code: ErrorCode, partition: Option<i32>) {
         let Some(metadata) = self.metadata_mut() else { return };
         for topic in &mut metadata.topics {
             let Some(number) = partition else {
-                topic.partitions = Err(code.for_client());
+                topic.partitions = Err(code);
                 continue;
             };
             for one in topic.partitions.iter_mut().flatten().filter(|one| one.partition == number) {
-                one.error = Some(code.for_client());
+                one.error = Some(code);
                 one.leader = None;
             }
         }
@@ -190,7 +178,6 @@ impl Response {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::KafkaError;
     use crate::ids::TopicId;
     use crate::messages::offset_commit::OffsetCommitResponse;
     use crate::messages::share_acknowledge::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
@@ -219,9 +206,9 @@ mod tests {
     #[test]
     fn a_refused_partition_keeps_its_place_in_the_response() {
         let [first, second, third] = ["b-0", "a-1", "a-0"].map(|name| TopicPartition::parse(name).unwrap());
-        let error = KafkaError::UnknownTopicOrPartition;
+        let error = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         let errors =
-            PartitionErrors { listed: vec![first, second, third], refused: vec![second], code: error.into() };
+            PartitionErrors { listed: vec![first, second, third], refused: vec![second], code: error };
         let expected =
             OffsetCommitResponse { partitions: vec![(first, None), (second, Some(error)), (third, None)] };
         for handled in [vec![first, third], vec![first, second, third]] {

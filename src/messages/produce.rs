@@ -14,10 +14,9 @@
 //!
 //! Records use message format v1 up to version 2 of the request, and format v2 from version 3 on.
 
-use super::error_codes::ErrorCodes;
 use super::fetch::CurrentLeader;
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicId, TopicPartition};
 use crate::log::RecordRequirements;
 use crate::log::batch::RecordSet;
@@ -87,16 +86,8 @@ pub struct ProduceResponse {
     pub partitions: Vec<ProduceOutcome>,
     /// How long the broker delays the producer because it is above a quota.
     pub throttle_time: Micros,
-    /// The error codes that the results of the partitions cannot hold.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub codes: ErrorCodes,
     /// The partitions that were rejected for invalid records, each with the leader's requirements. The record errors of
     /// version 8 (KIP-467) follow from them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub unmet: Vec<(TopicPartition, RecordRequirements)>,
 }
 
@@ -106,7 +97,7 @@ pub struct ProduceOutcome {
     /// The partition that the batch was sent to.
     pub partition: TopicPartition,
     /// The offset of the batch's first record, or an error.
-    pub result: Result<Offset, KafkaError>,
+    pub result: Result<Offset, ErrorCode>,
     /// The append time, if the topic uses `LogAppendTime`. For a duplicate, the timestamp of the original batch.
     pub log_append_time: Option<Timestamp>,
     /// The partition's log start offset (from version 5 on). Only some errors come with it.
@@ -133,21 +124,7 @@ impl ProduceRequest {
 impl ProduceResponse {
     /// Creates a produce response with the given results and no throttle time.
     pub fn of(partitions: Vec<ProduceOutcome>) -> ProduceResponse {
-        ProduceResponse {
-            partitions,
-            throttle_time: Micros::ZERO,
-            codes: ErrorCodes::NONE,
-            unmet: Vec::new(),
-        }
-    }
-
-    /// Returns the offset or the error of one of this response's partitions.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    #[inline]
-    pub fn result_of(&self, outcome: &ProduceOutcome) -> Result<Offset, ErrorCode> {
-        outcome.result.map_err(|error| self.codes.code(outcome.partition, error))
+        ProduceResponse { partitions, throttle_time: Micros::ZERO, unmet: Vec::new() }
     }
 
     /// Returns the approximate size of the message on the wire, in bytes.

@@ -1,8 +1,6 @@
 //! SaslAuthenticate (API key 36, KIP-152): a client sends one token of its SASL mechanism. A token may hold a password,
 //! so a simulated broker gets only what the server has found in it. After version 0 of SaslHandshake, clients send
 //! their tokens without a request header. Those become this request too, also in releases without the API.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::api_error::ApiError;
 use crate::common::sasl::Credential;

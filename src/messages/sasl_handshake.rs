@@ -12,7 +12,6 @@ const LISTS_MECHANISMS: &[(Release, Release)] = &[(Release::FIRST, Release::new(
 
 /// A SaslHandshake request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-#[non_exhaustive]
 pub struct SaslHandshakeRequest {
     /// The name of the mechanism.
     pub(crate) mechanism: std::sync::Arc<str>,
@@ -20,7 +19,6 @@ pub struct SaslHandshakeRequest {
 
 /// A SaslHandshake response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct SaslHandshakeResponse {
     /// The error with which the broker rejects the request, or the code 0.
     pub error: ErrorCode,

@@ -1,12 +1,11 @@
 //! Version 0 of ListOffsets, which lists the offsets at which a partition's segments start. Only real clients send it.
 
 use super::list_offsets::OffsetQuery;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 
 /// A client's ListOffsets request of version 0.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct SegmentOffsetsRequest {
     /// The partitions to query, each with the first offset to list and the most offsets to list. A timestamp selects
     /// the newest segment that was last modified at or before that time.
@@ -15,10 +14,9 @@ pub struct SegmentOffsetsRequest {
 
 /// A ListOffsets response of version 0.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[non_exhaustive]
 pub struct SegmentOffsetsResponse {
     /// For each partition, the offsets in descending order, or an error.
-    pub partitions: Vec<(TopicPartition, Result<Vec<Offset>, KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Result<Vec<Offset>, ErrorCode>)>,
 }
 
 impl SegmentOffsetsRequest {

@@ -1,16 +1,18 @@
 //! ShareGroupHeartbeat (API key 76): a member of a share group joins, gets its assignment, and leaves (KIP-932).
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::consumer_group_heartbeat::ConsumerGroupHeartbeatResponse;
 use crate::era::Release;
 use std::sync::Arc;
 
+/// Pairs of a Kafka release and the newest version of this API that it supports.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(4, 1, 0), 1)];
 
+/// A ShareGroupHeartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShareGroupHeartbeatRequest {
+    /// The id of the share group.
     pub group: Arc<str>,
+    /// The member id.
     pub member: Arc<str>,
     /// The member epoch: 0 to join, and -1 to leave.
     pub epoch: i32,
@@ -27,6 +29,7 @@ pub struct ShareGroupHeartbeatRequest {
 pub struct ShareGroupHeartbeatResponse(pub ConsumerGroupHeartbeatResponse);
 
 impl ShareGroupHeartbeatRequest {
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let texts = [&self.group, &self.member].into_iter().chain(self.topics.iter().flatten());
         24 + texts.map(|text| 1 + text.len() as u64).sum::<u64>()
@@ -34,6 +37,7 @@ impl ShareGroupHeartbeatRequest {
 }
 
 impl ShareGroupHeartbeatResponse {
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         self.0.wire_size()
     }

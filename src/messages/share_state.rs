@@ -1,7 +1,5 @@
 //! The five APIs with which brokers use a share coordinator (keys 83 to 87). A request has calls of its own kind, for
 //! any number of share-partitions, and the response has a result for each call.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use super::{ApiKey, Request, Response};
 use crate::common::share::{SharePartitionKey, StoredState};
@@ -14,7 +12,9 @@ use crate::ids::LeaderEpoch;
 pub enum StateCall {
     /// Replaces the state with an empty one.
     Initialize {
+        /// The new state epoch.
         state_epoch: i32,
+        /// The start offset, if it is known.
         start: Option<i64>,
         /// Whether an operator has asked for this. Kafka's request does not say so, and no release's behaviour
         /// depends on it.
@@ -24,11 +24,13 @@ pub enum StateCall {
     Read(LeaderEpoch),
     /// Merges a leader's change into the state.
     Write(StoredState),
+    /// Deletes the state.
     Delete,
     /// Returns the state without its batches.
     Summarize,
 }
 
+/// The calls of one request, each for one share-partition.
 pub type StateCalls = Vec<(SharePartitionKey, StateCall)>;
 
 /// The result of a call. Only [`StateCall::Read`] and [`StateCall::Summarize`] return a state.
@@ -42,14 +44,18 @@ const HAS_FINISHED: (Release, i16) = (Release::new(4, 2, 0), 1);
 macro_rules! state_apis {
     ($($module:ident: $api:ident($request:ident, $response:ident) for $call:pat, $versions:expr;)*) => {
         $(
+            /// The messages of one API of the share coordinator.
             pub mod $module {
                 use super::*;
 
+                /// Pairs of a Kafka release and the newest version of this API that it supports.
                 pub const VERSIONS: &[(Release, i16)] = $versions;
 
+                /// The request, with its calls.
                 #[derive(Clone, PartialEq, Eq, Debug)]
                 pub struct $request(pub StateCalls);
 
+                /// The response, with a result for each call.
                 #[derive(Clone, PartialEq, Eq, Debug)]
                 pub struct $response(pub Vec<StateResult>);
 
@@ -58,6 +64,7 @@ macro_rules! state_apis {
                         $request(for_version(self.0, version))
                     }
 
+                    /// Returns the approximate size of the message on the wire, in bytes.
                     pub fn wire_size(&self) -> u64 {
                         let batches = |call: &StateCall| if let StateCall::Write(it) = call { it.batches.len() } else { 0 };
                         self.0.iter().map(|(key, call)| (56 + key.group.len() + 20 * batches(call)) as u64).sum()
@@ -65,6 +72,7 @@ macro_rules! state_apis {
                 }
 
                 impl $response {
+                    /// Returns the approximate size of the message on the wire, in bytes.
                     pub fn wire_size(&self) -> u64 {
                         let batches = self.0.iter().flatten().flatten().map(|state| state.batches.len());
                         (48 * self.0.len() + 20 * batches.sum::<usize>()) as u64

@@ -8,7 +8,7 @@
 //! | leader_epoch       | 3 (KIP-570)    | lets the broker reject a request with an outdated leader epoch     |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition};
 
 /// Pairs of a Kafka release and the newest StopReplica version that it supports. That version also applies to later
@@ -49,9 +49,9 @@ pub struct StopReplicaPartition {
 #[derive(Clone, PartialEq, Debug)]
 pub struct StopReplicaResponse {
     /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The error of each partition, if any.
-    pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
 impl StopReplicaRequest {

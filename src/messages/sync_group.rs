@@ -8,7 +8,7 @@
 //! protocol type and name to the request and the response.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use bytes::Bytes;
 use std::sync::Arc;
 
@@ -47,7 +47,7 @@ pub struct SyncGroupRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SyncGroupResponse {
     /// The error, if the request was rejected.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The protocol type, such as `consumer` (from version 5 on).
     pub protocol_type: Option<Arc<str>>,
     /// The name of the assignor (from version 5 on).
@@ -77,7 +77,7 @@ impl SyncGroupRequest {
 
 impl SyncGroupResponse {
     /// Creates an error response.
-    pub fn refused(error: KafkaError) -> SyncGroupResponse {
+    pub fn refused(error: ErrorCode) -> SyncGroupResponse {
         SyncGroupResponse {
             error: Some(error),
             protocol_type: None,

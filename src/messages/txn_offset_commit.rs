@@ -13,7 +13,7 @@
 //! transaction.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::offset_commit::OffsetCommitPartition;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ pub struct TxnOffsetCommitRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TxnOffsetCommitResponse {
     /// The error of each partition, if any.
-    pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
+    pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
 impl ConsumerGroupMetadata {

@@ -10,7 +10,6 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0)];
 
 /// An UnregisterBroker request.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct UnregisterBrokerRequest {
     /// The broker to unregister.
     pub broker: BrokerId,
@@ -18,7 +17,6 @@ pub struct UnregisterBrokerRequest {
 
 /// An UnregisterBroker response.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct UnregisterBrokerResponse {
     /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,

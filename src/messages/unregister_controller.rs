@@ -1,7 +1,5 @@
 //! UnregisterController (API key 94, KIP-1312): an operator removes the registration of a controller that has left the
 //! cluster.
-//!
-//! Internal: not covered by the compatibility promise.
 
 use crate::command::OperatorError;
 use crate::era::Release;

@@ -1,10 +1,9 @@
-//! UpdateFeatures (API key 57, KIP-584): an operator changes the level of a feature. Any broker accepts the request and
+//! UpdateFeatures (API key 57, KIP-584): an operator changes the levels of features. Any broker accepts the request and
 //! forwards it to the active controller.
-//!
-//! Several features, and validation without a change, need the complete form.
 
 use crate::command::OperatorError;
 use crate::era::Release;
+use crate::error::ErrorCode;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest UpdateFeatures version that it supports. A release that is not listed uses
@@ -23,9 +22,9 @@ pub enum UpgradeType {
     UnsafeDowngrade,
 }
 
-/// An UpdateFeatures request.
+/// The new level of one feature.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UpdateFeaturesRequest {
+pub struct FeatureUpdate {
     /// The name of the feature.
     pub feature: Arc<str>,
     /// The requested feature level. 0 disables the feature.
@@ -34,17 +33,38 @@ pub struct UpdateFeaturesRequest {
     pub upgrade_type: UpgradeType,
 }
 
+/// An UpdateFeatures request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct UpdateFeaturesRequest {
+    /// The new level of each feature.
+    pub updates: Vec<FeatureUpdate>,
+    /// Whether the updates are only validated.
+    pub validate_only: bool,
+}
+
 /// An UpdateFeatures response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UpdateFeaturesResponse {
-    /// Success, or the error with which the request was rejected.
-    pub outcome: Result<(), OperatorError>,
+    /// The error of each update, in request order, or the error of the whole request.
+    pub outcome: Result<Vec<Option<OperatorError>>, OperatorError>,
+    /// Whether one error in `outcome` has prevented all updates.
+    pub is_atomic: bool,
+}
+
+impl UpdateFeaturesResponse {
+    /// Returns the response of a cluster with ZooKeeper, which supports no feature.
+    pub(crate) fn without_features(request: &UpdateFeaturesRequest) -> UpdateFeaturesResponse {
+        let message =
+            "Could not apply finalized feature update because the provided feature is not supported.";
+        let error = OperatorError::new(ErrorCode::INVALID_REQUEST, message);
+        UpdateFeaturesResponse { outcome: Ok(vec![Some(error); request.updates.len()]), is_atomic: false }
+    }
 }
 
 impl UpdateFeaturesRequest {
     /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        32 + self.feature.len() as u64
+        24 + self.updates.iter().map(|update| 8 + update.feature.len() as u64).sum::<u64>()
     }
 }
 
@@ -56,4 +76,9 @@ impl UpdateFeaturesResponse {
 }
 
 same_in_all_versions!(UpdateFeaturesRequest);
-admin_response!(UpdateFeaturesResponse);
+
+impl super::ControllerResponse for UpdateFeaturesResponse {
+    fn refused(error: ErrorCode, message: &str) -> Self {
+        UpdateFeaturesResponse { outcome: Err(OperatorError::new(error, message)), is_atomic: true }
+    }
+}

@@ -12,7 +12,7 @@
 //! | topic_ids          | 7 (KIP-516)    | distinguishes a topic from an earlier one of the same name          |
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, Topic, TopicId};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use std::sync::Arc;
@@ -51,7 +51,7 @@ pub struct UpdateMetadataRequest {
 #[derive(Clone, PartialEq, Debug)]
 pub struct UpdateMetadataResponse {
     /// The error of the whole request, if any: STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
 }
 
 impl UpdateMetadataRequest {

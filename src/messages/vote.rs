@@ -12,7 +12,7 @@
 
 use crate::common::OffsetAndEpoch;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 
 /// Pairs of a Kafka release and the newest Vote version that it supports. A release that is not listed uses the closest
@@ -42,7 +42,7 @@ pub struct VoteRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteResponse {
     /// The error, if the request was rejected.
-    pub error: Option<KafkaError>,
+    pub error: Option<ErrorCode>,
     /// The leader that the voter knows, if any.
     pub leader: Option<BrokerId>,
     /// The voter's current epoch.

@@ -7,7 +7,7 @@
 //! marker that would otherwise end the producer's next transaction.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 
 /// Pairs of a Kafka release and the newest WriteTxnMarkers version that it supports. A release that is not listed uses
@@ -38,7 +38,7 @@ pub struct WriteTxnMarkersRequest {
 }
 
 /// The result of writing one transaction's commit or abort marker: each partition with its error, if any.
-pub type MarkerResult = Vec<(TopicPartition, Option<KafkaError>)>;
+pub type MarkerResult = Vec<(TopicPartition, Option<ErrorCode>)>;
 
 /// A WriteTxnMarkers response.
 #[derive(Clone, PartialEq, Eq, Debug)]

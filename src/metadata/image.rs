@@ -205,6 +205,8 @@ pub struct MetadataImage {
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// The dynamic configurations of topics and brokers, by resource type and resource name.
     pub configs: BTreeMap<(ConfigResourceType, Arc<str>), Settings>,
+    /// The client quotas, ACLs and SCRAM credentials, as the settings of entities such as `clients/<default>`.
+    pub entities: BTreeMap<Arc<str>, Settings>,
     /// The finalized level of each feature, by feature name.
     pub features: BTreeMap<Arc<str>, i16>,
     /// The first producer id that has not been allocated to a broker.
@@ -304,9 +306,6 @@ impl MetadataImage {
     }
 
     /// Returns a copy of the settings of each group that has any.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn group_settings(&self) -> SortedMap<Arc<str>, StoredSettings> {
         let of_groups = self
             .configs
@@ -354,6 +353,11 @@ impl MetadataImage {
             }
             MetadataRecord::RemoveTopic(record) => self.remove_topic(record.topic_id),
             MetadataRecord::Config(record) => self.configure(record),
+            MetadataRecord::ClientQuota(_)
+            | MetadataRecord::AccessControlEntry(_)
+            | MetadataRecord::RemoveAccessControlEntry(_)
+            | MetadataRecord::UserScramCredential(_)
+            | MetadataRecord::RemoveUserScramCredential(_) => self.change_entity(record),
             MetadataRecord::FeatureLevel(record) => {
                 match record.feature_level {
                     0 => self.features.remove(&record.name),

@@ -6,7 +6,8 @@
 //! `metadata.version`, which determine what may be written. The control records in the same log belong to the Raft
 //! layer: see [`crate::raft::control_record`].
 
-pub(crate) mod entity_records;
+mod entities;
+pub mod entity_fields;
 pub mod features;
 pub mod fields;
 pub mod image;

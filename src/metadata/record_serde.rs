@@ -9,7 +9,6 @@
 //! The first three parts are unsigned varints. The cluster's `metadata.version` determines the schema version in which
 //! a record is written ([`super::version::MetadataVersion::record_version`]).
 
-use super::entity_records::EntityRecord;
 use super::records::MetadataRecord;
 use crate::messages::schema::{Malformed, Reader, Writer};
 use bytes::Bytes;
@@ -54,13 +53,9 @@ impl MetadataRecord {
         );
         let mut writer = Writer::flexible();
         writer.unsigned_varint(FRAME_VERSION);
-        let of_entity = self.entity_record();
-        writer.unsigned_varint(of_entity.as_ref().map_or(self.api_key(), EntityRecord::api_key));
+        writer.unsigned_varint(self.api_key());
         writer.unsigned_varint(version as u32);
-        match of_entity {
-            Some(record) => record.write(&mut writer),
-            None => self.write(&mut writer, version),
-        }
+        self.write(&mut writer, version);
         writer.finish()
     }
 
@@ -75,18 +70,11 @@ impl MetadataRecord {
             return Err(MetadataParseError::FrameVersion(frame_version));
         }
         let (api_key, version) = (reader.unsigned_varint()?, reader.unsigned_varint()?);
-        let (is_of_entity, unknown) =
-            (EntityRecord::API_KEYS.contains(&api_key), MetadataParseError::UnknownRecord(api_key));
         let newest =
-            if is_of_entity { 0 } else { MetadataRecord::newest_version_of(api_key).ok_or(unknown)? };
+            MetadataRecord::newest_version_of(api_key).ok_or(MetadataParseError::UnknownRecord(api_key))?;
         let known = i16::try_from(version).ok().filter(|version| *version <= newest);
         let known = known.ok_or(MetadataParseError::UnknownVersion(api_key, version))?;
-        let record = match is_of_entity {
-            true => {
-                MetadataRecord::of_entity_record(&EntityRecord::read(api_key, &mut reader)?).ok_or(unknown)?
-            }
-            false => MetadataRecord::read(api_key, &mut reader, known)?,
-        };
+        let record = MetadataRecord::read(api_key, &mut reader, known)?;
         match reader.remaining() {
             0 => Ok((record, known)),
             left => Err(MetadataParseError::Garbage(left)),

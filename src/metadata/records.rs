@@ -1,10 +1,9 @@
 //! The record types of the metadata log, each with its name, API key, versions and fields, as in Kafka's schemas
 //! (`metadata/src/main/resources/common/metadata/*.json`). `src/messages/flexible.rs` explains the field syntax.
 //!
-//! The records for client quotas, ACLs and SCRAM credentials are in `entity_records.rs`.
-//!
 //! Left out: delegation tokens (api keys 10 and 26).
 
+use super::entity_fields::{AclId, EntityData, Float64};
 use super::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, PartitionEpoch, Topic, TopicId,
@@ -323,5 +322,67 @@ records! {
     UnregisterController(UnregisterControllerRecord) = 29, versions 0..=0 {
         /// The id of the controller that was unregistered.
         controller_id: BrokerId,
+    }
+
+    /// Stores a SCRAM credential. A simulated cluster has no salt and no keys.
+    UserScramCredential(UserScramCredentialRecord) = 11, versions 0..=0 {
+        /// The name of the user.
+        name: Arc<str>,
+        /// The code of the SCRAM mechanism.
+        mechanism: i8,
+        /// Always empty.
+        salt: Vec<i8>,
+        /// The number under which the server keeps the salt and the keys, as 8 bytes.
+        stored_key: Vec<i8>,
+        /// Always empty.
+        server_key: Vec<i8>,
+        /// The number of iterations of the hash function.
+        iterations: i32,
+    }
+
+    /// Sets or removes one quota of an entity.
+    ClientQuota(ClientQuotaRecord) = 14, versions 0..=0 {
+        /// The clients that the quota applies to.
+        entity: Vec<EntityData>,
+        /// The name of the quota.
+        key: Arc<str>,
+        /// The new limit.
+        value: Float64,
+        /// Whether the quota is removed.
+        remove: bool,
+    }
+
+    /// Stores an ACL.
+    AccessControlEntry(AccessControlEntryRecord) = 18, versions 0..=0 {
+        /// The id of the ACL.
+        id: AclId,
+        /// The code of the resource type.
+        resource_type: i8,
+        /// The name or prefix of the resource.
+        resource_name: Option<Arc<str>>,
+        /// The code of the way in which the name matches.
+        pattern_type: i8,
+        /// The principal that the ACL applies to.
+        principal: Arc<str>,
+        /// The host that the ACL applies to.
+        host: Arc<str>,
+        /// The code of the operation.
+        operation: i8,
+        /// The code that says whether the ACL allows or denies.
+        permission_type: i8,
+    }
+
+    /// Removes an ACL.
+    RemoveAccessControlEntry(RemoveAccessControlEntryRecord) = 19, versions 0..=0 {
+        /// The id of the ACL.
+        id: AclId,
+    }
+
+    /// Deletes a SCRAM credential.
+    RemoveUserScramCredential(RemoveUserScramCredentialRecord) = 22, versions 0..=0 {
+        /// The name of the user.
+        name: Arc<str>,
+        /// The code of the SCRAM mechanism.
+        mechanism: i8,
     }
 }

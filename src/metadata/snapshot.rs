@@ -77,6 +77,11 @@ impl MetadataImage {
             let partitions = topic.partitions.iter();
             records.extend(partitions.map(|(id, state)| state.to_record(*topic_id, *id, version).into()));
         }
+        for (entity, settings) in &self.entities {
+            records.extend(
+                settings.iter().map(|(name, value)| MetadataRecord::of_setting(entity, name, Some(value))),
+            );
+        }
         for ((resource_type, resource), settings) in &self.configs {
             records.extend(settings.iter().map(|(name, value)| {
                 let (resource_type, resource_name) = (*resource_type, Arc::clone(resource));
@@ -121,6 +126,9 @@ impl MetadataImage {
                     changes.push(Change::Partition(partition));
                 }
             }
+        }
+        if self.entities != before.entities {
+            changes.push(Change::Settings(None));
         }
         let resources = self.configs.keys().chain(before.configs.keys());
         for resource in

@@ -226,9 +226,6 @@ predicates! {
     /// Whether this `metadata.version` allows a controller to be unregistered.
     is_controller_unregistration_supported from IBP_4_4_IV2;
     /// Returns whether the metadata log can hold SCRAM credentials.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     is_scram_supported from IBP_3_5_IV2;
 }
 

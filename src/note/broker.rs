@@ -43,7 +43,7 @@ notes! {
             /// The controller epoch in the request.
             controller_epoch: ControllerEpoch,
             /// The error that the broker returned.
-            error: crate::error::KafkaError,
+            error: crate::error::ErrorCode,
         },
         /// The broker hangs during shutdown: it has closed its listeners, but its process never exits.
         ShutdownHangs,
@@ -354,7 +354,6 @@ notes! {
 
 /// The stage that a request has reached in its processing by a broker's threads.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum RequestStage {
     /// A network thread reads the request.
     Reading,

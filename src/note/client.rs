@@ -24,7 +24,7 @@ notes! {
             /// The partition of the batch.
             partition: TopicPartition,
             /// The error that caused the retry.
-            error: ClientError as code: Option<crate::error::ErrorCode>,
+            error: ClientError,
             /// The broker that the producer sent the batch to in the failed attempt.
             broker: BrokerId,
         },
@@ -111,14 +111,14 @@ notes! {
         /// it.
         CanOnlyAbort {
             /// The error that forces the producer to abort its transaction.
-            error: crate::error::KafkaError,
+            error: crate::error::ErrorCode,
             /// How this producer handled the abortable error. Set only if that depends on the Kafka release.
             decided: Option<Decided>,
         },
         /// A producer has a fatal error, and cannot run any more transactions.
         TransactionsEnd {
             /// The error that put the transactional producer into its fatal error state.
-            error: crate::error::KafkaError,
+            error: crate::error::ErrorCode,
             /// How this producer handled the fatal error. Set only if that depends on the Kafka release.
             decided: Option<Decided>,
         },
@@ -244,7 +244,7 @@ notes! {
             /// The offset at which the consumer's fetch failed.
             offset: Offset,
             /// The error in the fetch response, or the reason why the consumer cannot read a fetched batch.
-            error: crate::error::KafkaError as code: crate::error::ErrorCode,
+            error: crate::error::ErrorCode,
         },
         /// A record has killed the process of a share consumer.
         KilledByRecord {

@@ -169,7 +169,7 @@ notes! {
             /// The broker that sent the request.
             broker: BrokerId,
             /// The error that the controller returned.
-            error: crate::error::KafkaError,
+            error: crate::error::ErrorCode,
         },
         /// The controller sent a control request to a broker.
         Sent {

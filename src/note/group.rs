@@ -9,9 +9,6 @@ use crate::time::Micros;
 use std::sync::Arc;
 
 /// Why a group coordinator removed committed offsets.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OffsetsRemoval {
     /// The offsets have expired (`offsets.retention.minutes`).

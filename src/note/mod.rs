@@ -21,7 +21,6 @@ pub use broker::{BrokerNote, RequestStage};
 pub use client::ClientNote;
 pub use controller::ControllerNote;
 pub use group::GroupNote;
-#[doc(hidden)]
 pub use group::OffsetsRemoval;
 pub use quorum::QuorumNote;
 pub use replica::ReplicaNote;
@@ -120,11 +119,10 @@ impl Note {
 }
 
 /// Declares an enum whose variants are the events that a node can report to the simulator. Also generates methods that
-/// return the name and the fields of an event. An error field that ends in `as code: ErrorCode` gets a second field for
-/// the exact code, and is reported with that code.
+/// return the name and the fields of an event.
 macro_rules! notes {
     ($(#[$doc:meta])* $kind:ident {
-        $($(#[$variant_doc:meta])* $variant:ident $({ $($(#[$field_doc:meta])* $field:ident: $type:ty $(as $code:ident: $code_type:ty)?),* $(,)? })?,)*
+        $($(#[$variant_doc:meta])* $variant:ident $({ $($(#[$field_doc:meta])* $field:ident: $type:ty),* $(,)? })?,)*
     }) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Debug)]
@@ -133,13 +131,6 @@ macro_rules! notes {
             $variant $({$(
                 $(#[$field_doc])*
                 $field: $type,
-                $(
-                    /// The exact error code, which the preceding field may be unable to hold.
-                    ///
-                    /// Internal: not covered by the compatibility promise.
-                    #[doc(hidden)]
-                    $code: $code_type,
-                )?
             )*})?,
         )*}
 
@@ -156,11 +147,9 @@ macro_rules! notes {
             #[allow(unused_variables, reason = "some events have no fields")]
             pub fn fields(&self, naming: &$crate::note::value::Naming<'_>) -> $crate::note::value::Fields {
                 match self {$(
-                    $kind::$variant $({ $($field, $($code,)?)* })? => vec![$($({
-                        let value = $crate::note::value::AsValue::value($field, naming);
-                        $(let value = $crate::note::value::exact_error(*$code, naming).unwrap_or(value);)?
-                        (stringify!($field), value)
-                    },)*)?],
+                    $kind::$variant $({ $($field,)* })? => vec![$($(
+                        (stringify!($field), $crate::note::value::AsValue::value($field, naming)),
+                    )*)?],
                 )*}
             }
         }

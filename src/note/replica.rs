@@ -2,7 +2,7 @@
 
 use super::value::{AsValue, Naming, Value};
 use super::{Decided, notes};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use crate::log::RemovedRecord;
 use crate::log::batch::{RecordBatch, RecordSet};
@@ -51,7 +51,7 @@ notes! {
             /// The leader epoch in the request.
             epoch: LeaderEpoch,
             /// The error that the replica returned.
-            error: KafkaError as code: ErrorCode,
+            error: ErrorCode,
         },
         /// The controller sent the replica a partition state without a leader, or with a leader that is not known to be
         /// alive. The broker only logs this.
@@ -109,7 +109,7 @@ notes! {
             /// The offset below which records were to be deleted.
             before: Offset,
             /// The error that the leader returned.
-            error: KafkaError,
+            error: ErrorCode,
         },
         /// The replica deleted segments below its log start offset.
         SegmentsDeleted {
@@ -241,7 +241,7 @@ notes! {
             /// The leader epoch whose end offset was requested.
             asked: LeaderEpoch,
             /// The epoch and end offset in the response, or its error.
-            answer: Result<EpochEndOffset, KafkaError>,
+            answer: Result<EpochEndOffset, ErrorCode>,
         },
         /// The replica truncated its log, or found nothing to truncate (`from` equals `to`).
         Truncated {
@@ -288,14 +288,14 @@ notes! {
             /// The proposed ISR.
             wanted: Vec<BrokerId>,
             /// The error with which the change was rejected.
-            error: KafkaError as code: ErrorCode,
+            error: ErrorCode,
         },
         /// The replica rejected a Produce request.
         ProduceRefused {
             /// The node that sent the request.
             from: NodeId,
             /// The error that the replica returned.
-            error: KafkaError as code: ErrorCode,
+            error: ErrorCode,
         },
         /// An idempotent producer retried a batch that is already in the log. The leader repeats its original response.
         DuplicateProduced {
@@ -313,7 +313,7 @@ notes! {
             /// The requested offset.
             offset: Offset,
             /// The error that the replica returned.
-            error: KafkaError as code: ErrorCode,
+            error: ErrorCode,
         },
         /// The leader responded to a fetch with a diverging epoch.
         FoundDivergence {
@@ -333,7 +333,7 @@ notes! {
             /// The fetch offset.
             offset: Offset,
             /// The error in the fetch response.
-            error: KafkaError as code: ErrorCode,
+            error: ErrorCode,
         },
         /// The controller stopped the replica, and may have deleted it.
         Stopped {

@@ -8,7 +8,7 @@ use crate::common::TransactionState;
 use crate::common::znode::ZnodeData;
 use crate::common::{PartitionState, ReplicaState};
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, Topic, TopicPartition, ZkVersion,
 };
@@ -19,11 +19,6 @@ use crate::messages::zookeeper::{SessionId, WatchKind, ZkError};
 use crate::note::Decided;
 use crate::time::Micros;
 use std::sync::Arc;
-
-/// Returns the value of an event's exact error code, if the event has one.
-pub(super) fn exact_error(code: impl Into<Option<ErrorCode>>, naming: &Naming<'_>) -> Option<Value> {
-    code.into().map(|code| text(code.name(naming.era)))
-}
 
 /// The value of one field of an event that a node reports.
 #[derive(Clone, PartialEq, Debug)]
@@ -85,7 +80,6 @@ as_value! {
     crate::common::AfterException: |it, _| Value::Text(format!("{it:?}").into());
     crate::common::share::RecordState: |it, _| text(it.name());
     crate::common::share::StateCause: |it, _| text(it.name());
-    ErrorCode: |it, naming| text(it.name(naming.era));
     i16: |it, _| Value::Number(i64::from(*it));
     i32: |it, _| Value::Number(i64::from(*it));
     i64: |it, _| Value::Number(*it);
@@ -109,8 +103,7 @@ as_value! {
     Topic: |it, _| text(it.name());
     TopicPartition: |it, _| text(&it.to_string());
     ApiKey: |it, naming| text(it.name_in(naming.era));
-    KafkaError: |it, naming| text(it.name(naming.era));
-
+    ErrorCode: |it, naming| text(it.name(naming.era));
     ClientError: |it, naming| text(it.name(naming.era));
     ZkError: |it, _| text(it.name());
     WatchKind: |it, _| text(&format!("Node{it:?}"));

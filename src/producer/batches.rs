@@ -155,10 +155,6 @@ impl ProducerBatch {
     }
 }
 
-#[doc(hidden)]
-#[allow(deprecated, reason = "the released path stays valid")]
-pub use crate::compat::names::batches_of;
-
 /// Returns whether a batch that contains only `record` would exceed the size limit `most`, in bytes.
 #[inline(always)]
 pub fn is_larger_than(most: u64, record: &ProducerRecord, format: MessageFormat) -> bool {

@@ -4,7 +4,7 @@ use super::tests::{
     ProducerBench, acked, connected, failed, partitions, producer, respond, send, send_records,
 };
 use crate::client::testing::Sent;
-use crate::command::{Command, ProducerRecord, SendId};
+use crate::command::{NodeCommand, ProducerRecord, SendId};
 use crate::ids::TopicPartition;
 use crate::messages::{ApiKey, Request};
 use bytes::Bytes;
@@ -101,7 +101,12 @@ fn send_anywhere(bench: &mut ProducerBench, send: u64, key: Option<&'static str>
     let key = key.map(|key| Bytes::from_static(key.as_bytes()));
     let record = ProducerRecord { key, value: Some(Bytes::from_static(b"value")), headers: Vec::new() };
     let partition = TopicPartition::any_of("orders");
-    bench.command(Command::Produce { send: SendId(send), partition, records: vec![record] });
+    bench.command(NodeCommand::Produce {
+        send: SendId(send),
+        partition,
+        records: vec![record],
+        timestamp: None,
+    });
 }
 
 /// Sends six records, each in its own batch, and returns the partitions that they go to.
@@ -152,7 +157,7 @@ fn produce_each_builds_the_same_batches_as_separate_sends() {
     let to = TopicPartition::any_of("orders");
     for release in ["0.10.2", "2.3", "2.8", "3.9"] {
         for codec in ["none", "lz4"] {
-            let batches = |commands: Vec<Command>| {
+            let batches = |commands: Vec<NodeCommand>| {
                 let mut bench =
                     producer(release, &[("batch.size", "700"), ("compression.type", codec), ("acks", "1")]);
                 send(&mut bench, 0, 0);
@@ -163,12 +168,14 @@ fn produce_each_builds_the_same_batches_as_separate_sends() {
                 let all = bench.node.accumulator.all();
                 all.map(|batch| (batch.partition, batch.part.send, batch.size())).collect::<Vec<_>>()
             };
-            let alone = |number| Command::Produce {
+            let alone = |number| NodeCommand::Produce {
+                timestamp: None,
                 send: SendId(number as u64),
                 partition: to,
                 records: vec![record(number)],
             };
-            let at_once = Command::ProduceEach {
+            let at_once = NodeCommand::ProduceEach {
+                timestamps: Vec::new(),
                 first: SendId(1),
                 topic: to.topic,
                 records: (1..300).map(record).collect(),

@@ -45,7 +45,7 @@ use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId, TransactionCommand};
 use crate::config::ProducerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, TopicPartition};
 use crate::log::batch::MessageFormat;
 use crate::messages::produce::CARRIES_V2;
@@ -62,7 +62,6 @@ use accumulator::Accumulator;
 use batches::{ProducerBatch, is_larger_than, record_size_at_most};
 use drain_order::DrainOrder;
 use partitioner::{Choice, Partitioner};
-#[doc(hidden)]
 pub use progress::{SendProgress, SendStage};
 use sender::InFlightProduce;
 use sends::Sends;
@@ -225,17 +224,11 @@ impl Producer {
     }
 
     /// Returns the producer's settings.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn config(&self) -> &ProducerConfig {
         &self.config
     }
 
     /// Returns the producer's view of the cluster.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn metadata(&self) -> &crate::client::Metadata {
         &self.client.metadata
     }
@@ -249,25 +242,16 @@ impl Producer {
     }
 
     /// Returns the batches in flight that have been sent before.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn retries_in_flight(&self) -> impl Iterator<Item = &ProducerBatch> {
         self.in_flight.iter().flat_map(InFlightProduce::batches).filter(|batch| batch.attempts > 0)
     }
 
     /// Returns the batches of the Produce request with this id, if the producer still waits for its response.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn batches_in_request(&self, call: CallId) -> impl Iterator<Item = &ProducerBatch> {
         self.in_flight.iter().filter(move |request| request.call() == call).flat_map(InFlightProduce::batches)
     }
 
     /// Returns the `send()` calls whose records are in unfinished batches, each with the partition of such a batch.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn partitions_of_sends(&self) -> impl Iterator<Item = (SendId, TopicPartition)> {
         let batches = self.in_flight.iter().flat_map(InFlightProduce::batches).chain(self.accumulator.all());
         batches.flat_map(|batch| batch.parts().map(|part| (part.send, batch.partition)))
@@ -311,7 +295,7 @@ impl Producer {
         }
         let most = self.largest_record();
         if records.iter().any(|record| is_larger_than(most, record, self.format)) {
-            let error = ClientError::Kafka(KafkaError::MessageTooLarge);
+            let error = ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE);
             let may_have_been_appended = false;
             env.push(Effect::Deliver(Delivery::Failed { send, partition, error, may_have_been_appended }));
             return self.on_refused_send(error, env);
@@ -401,7 +385,7 @@ impl Producer {
                 self.append(send, partition, records, timestamp, had_to, env);
             } else {
                 let error = match throws {
-                    _ if is_denied => ClientError::Kafka(KafkaError::TOPIC_DENIED),
+                    _ if is_denied => ClientError::Kafka(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
                     true => ClientError::NoSuchPartition,
                     false => ClientError::TimedOut,
                 };
@@ -585,11 +569,32 @@ fn size_at_most(records: &[ProducerRecord]) -> u64 {
     records.iter().map(record_size_at_most).sum()
 }
 
+impl Producer {
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::Produce { send, partition, records, timestamp } => {
+                self.enqueue_send(send, partition, records, timestamp, env);
+            }
+            NodeCommand::ProduceEach { first, topic, records, timestamps } => {
+                self.on_many_sends(first, topic, records, &timestamps, env);
+            }
+            NodeCommand::Transaction(command) => self.on_transaction(command, env),
+            NodeCommand::CommitPrepared(identity) => {
+                self.resume_transaction(identity);
+                self.on_transaction(TransactionCommand::Commit, env);
+            }
+            NodeCommand::Flush => self.accumulator.is_in_flush = true,
+            NodeCommand::ShutDown => self.enqueue_close(),
+            other => unreachable!("a producer received a command that it does not support: {other:?}"),
+        }
+    }
+}
+
 impl Node for Producer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         let _off = self.client.rules().switch_off_checks();
         match input {
-            Input::Command(command) => return self.step_command(command.into(), env),
+            Input::Command(command) => self.on_command(*command, env),
             _ if !self.has_sender => {}
             input => match self.on_network_input(input, env) {
                 None => {}
@@ -607,27 +612,6 @@ impl Node for Producer {
                     unreachable!("a producer received a response to a request that it never sends: {other:?}")
                 }
             },
-        }
-        self.end_step(env);
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let _off = self.client.rules().switch_off_checks();
-        match command {
-            NodeCommand::Produce { send, partition, records, timestamp } => {
-                self.enqueue_send(send, partition, records, timestamp, env);
-            }
-            NodeCommand::ProduceEach { first, topic, records, timestamps } => {
-                self.on_many_sends(first, topic, records, &timestamps, env);
-            }
-            NodeCommand::Transaction(command) => self.on_transaction(command, env),
-            NodeCommand::CommitPrepared(identity) => {
-                self.resume_transaction(identity);
-                self.on_transaction(TransactionCommand::Commit, env);
-            }
-            NodeCommand::Flush => self.accumulator.is_in_flush = true,
-            NodeCommand::ShutDown => self.enqueue_close(),
-            other => unreachable!("a producer received a command that it does not support: {other:?}"),
         }
         self.end_step(env);
     }

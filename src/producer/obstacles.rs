@@ -13,9 +13,6 @@ const BACKLOG_AGE: Micros = Micros(1_000_000);
 
 impl Producer {
     /// Returns what delays the producer at the time `now`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn obstacles(&self, now: Time) -> Vec<Obstacle> {
         let mut all: Vec<Obstacle> = self.client.throttles(now).collect();
         let needs_id = self.sequences.is_some() && self.identity().is_none();

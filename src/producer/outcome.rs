@@ -29,30 +29,34 @@
 //!   returns KAFKA_STORAGE_ERROR if the partition's disk failed (KIP-112). Before 1.0, a disk failure stopped the
 //!   broker. From 2.6 on, both errors come from `getPartitionOrError`, which can also return NOT_LEADER.
 
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::produce::Acks;
 
 /// Whether a Produce error proves that the batch was not appended.
-pub fn refused_before_append(error: KafkaError, acks: Acks) -> bool {
+pub fn refused_before_append(error: ErrorCode, acks: Acks) -> bool {
     match error {
-        KafkaError::CorruptMessage
-        | KafkaError::MessageTooLarge
-        | KafkaError::RecordListTooLarge
-        | KafkaError::InvalidTopic
-        | KafkaError::InvalidRequiredAcks
-        | KafkaError::UnsupportedVersion
-        | KafkaError::UnsupportedCompressionType
-        | KafkaError::InvalidRequest
-        | KafkaError::OutOfOrderSequenceNumber
-        | KafkaError::UnknownProducerId
-        | KafkaError::InvalidProducerEpoch
-        | KafkaError::InvalidRecord
-        | KafkaError::InvalidTimestamp
-        | KafkaError::TOPIC_DENIED
-        | KafkaError::CLUSTER_DENIED
-        | KafkaError::TRANSACTIONAL_ID_DENIED
-        | KafkaError::NotEnoughReplicas => true,
-        KafkaError::NotLeaderOrFollower | KafkaError::UnknownTopicOrPartition => acks != Acks::All,
+        ErrorCode::CORRUPT_MESSAGE
+        | ErrorCode::MESSAGE_TOO_LARGE
+        | ErrorCode::RECORD_LIST_TOO_LARGE
+        | ErrorCode::INVALID_TOPIC_EXCEPTION
+        | ErrorCode::INVALID_REQUIRED_ACKS
+        | ErrorCode::UNSUPPORTED_VERSION
+        | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE
+        | ErrorCode::INVALID_REQUEST
+        | ErrorCode::UNSUPPORTED_FOR_MESSAGE_FORMAT
+        | ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER
+        | ErrorCode::UNKNOWN_PRODUCER_ID
+        | ErrorCode::INVALID_PRODUCER_EPOCH
+        | ErrorCode::INVALID_RECORD
+        | ErrorCode::INVALID_TIMESTAMP
+        | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+        | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+        | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+        | ErrorCode::NOT_ENOUGH_REPLICAS => true,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER
+        | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::UNKNOWN_TOPIC_ID
+        | ErrorCode::INCONSISTENT_TOPIC_ID => acks != Acks::All,
         _ => false,
     }
 }
@@ -64,15 +68,16 @@ mod tests {
     #[test]
     fn only_errors_raised_before_the_append_are_definite() {
         let definite = |acks| -> Vec<i16> {
-            let all = KafkaError::ALL.iter().filter(|error| refused_before_append(**error, acks));
-            let mut codes = Vec::from_iter(all.map(|error| error.of_client().code()));
-            codes.sort_unstable();
-            codes
+            let all = ErrorCode::ALL.iter().filter(|error| refused_before_append(**error, acks));
+            all.map(|error| error.code()).collect()
         };
-        assert_eq!(definite(Acks::All), [2, 10, 17, 18, 19, 21, 29, 31, 32, 35, 42, 45, 47, 53, 59, 76, 87]);
+        assert_eq!(
+            definite(Acks::All),
+            [2, 10, 17, 18, 19, 21, 29, 31, 32, 35, 42, 43, 45, 47, 53, 59, 76, 87]
+        );
         assert_eq!(
             definite(Acks::Leader),
-            [2, 3, 6, 10, 17, 18, 19, 21, 29, 31, 32, 35, 42, 45, 47, 53, 59, 76, 87]
+            [2, 3, 6, 10, 17, 18, 19, 21, 29, 31, 32, 35, 42, 43, 45, 47, 53, 59, 76, 87, 100, 103]
         );
     }
 }

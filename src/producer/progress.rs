@@ -8,9 +8,6 @@ use crate::ids::{CallId, TopicPartition};
 use crate::time::Time;
 
 /// How far a `send()` call without a result has come.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SendProgress {
     /// The partition of the records. Its number is unknown until the producer has chosen one.
@@ -20,9 +17,6 @@ pub struct SendProgress {
 }
 
 /// What the records of a `send()` call wait for.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SendStage {
     /// `send()` is blocked until the producer knows the topic's partitions.
@@ -42,9 +36,6 @@ pub enum SendStage {
 impl Producer {
     /// Returns how far a call has come, or `None` if the producer does not have its records. A call that waits for
     /// `buffer.memory` has come as far as the oldest batch, which must make room for it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn progress_of(&self, send: SendId, now: Time) -> Option<SendProgress> {
         let has_it = |batch: &&ProducerBatch| batch.parts().any(|part| part.send == send);
         for request in &self.in_flight {
@@ -88,26 +79,17 @@ impl Producer {
     }
 
     /// Returns the request that the producer must complete before it sends any batch.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn prerequisite(&self) -> Option<Obstacle> {
         let needs_id = self.sequences.is_some() && self.identity().is_none();
         self.pending_coordinator_request().or(needs_id.then_some(Obstacle::ProducerId))
     }
 
     /// Returns the producer id, once the producer has one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn producer_id(&self) -> Option<i64> {
         self.identity().map(|(id, _)| id)
     }
 
     /// Returns the producer's connections.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn network_client(&self) -> &NetworkClient {
         &self.client
     }

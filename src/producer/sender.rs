@@ -22,7 +22,7 @@ use super::batches::ProducerBatch;
 use super::outcome::refused_before_append;
 use crate::client::Readiness;
 use crate::command::ClientError;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::log::compression::CompressionType;
@@ -233,7 +233,7 @@ impl Producer {
                 "a Produce response must list partitions in request order"
             );
             if let Some(batch) = batch {
-                match response.result_of(outcome) {
+                match outcome.result {
                     Ok(offset) => {
                         if batch.splits > 0 && !self.config.idempotence {
                             let offsets = offset..=offset + (batch.records.count() as i64 - 1);
@@ -271,7 +271,7 @@ impl Producer {
                     continue;
                 }
                 batch.may_have_been_appended = true;
-                self.retry_or_fail(batch, error, None, None, request.broker, env);
+                self.retry_or_fail(batch, error, None, request.broker, env);
             }
             self.accumulator.mute(partition, false);
         }
@@ -280,31 +280,32 @@ impl Producer {
     fn refused(
         &mut self,
         mut batch: ProducerBatch,
-        code: ErrorCode,
+        error: ErrorCode,
         log_start: Option<Offset>,
         broker: BrokerId,
         env: &mut Env<'_>,
     ) {
-        let code = compacted_topic::seen_by_producer(code, self.client.release());
-        let error = code.for_client();
+        let error = compacted_topic::seen_by_producer(error, self.client.release());
         let is_definite =
             refused_before_append(error, self.config.acks) || self.planted.calls_every_refusal_definite();
         batch.may_have_been_appended |= !is_definite;
-        self.retry_or_fail(batch, ClientError::Kafka(error), Some(code), log_start, broker, env);
-        if matches!(error, KafkaError::CLUSTER_DENIED | KafkaError::TRANSACTIONAL_ID_DENIED) {
+        self.retry_or_fail(batch, ClientError::Kafka(error), log_start, broker, env);
+        if matches!(
+            error,
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+        ) {
             self.on_denied(error, None, env);
         }
-        if code.refreshes_metadata() {
+        if error.refreshes_metadata() {
             self.client.metadata.request_update();
         }
     }
 
-    /// Retries or fails a batch after `error`. `code` is the error in the Produce response, if there was one.
+    /// Retries or fails a batch after `error`.
     fn retry_or_fail(
         &mut self,
         mut batch: ProducerBatch,
         error: ClientError,
-        code: Option<ErrorCode>,
         log_start: Option<Offset>,
         broker: BrokerId,
         env: &mut Env<'_>,
@@ -340,7 +341,7 @@ impl Producer {
         self.watch_leader(batch.partition, broker);
         for part in batch.parts() {
             let (send, partition) = (part.send, batch.partition);
-            env.note(|| Note::Client(ClientNote::Retries { send, partition, error, code, broker }));
+            env.note(|| Note::Client(ClientNote::Retries { send, partition, error, broker }));
         }
         batch.last_attempt = env.now;
         batch.not_before = env.now + self.retry.wait(batch.attempts, env.entropy);

@@ -24,7 +24,7 @@ use crate::collections::SharedSort;
 use crate::command::ClientError;
 use crate::config::ProducerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{CallId, Offset, TopicPartition};
 use crate::log::producer_state::sequence_after;
@@ -75,7 +75,7 @@ enum ProducerId {
     /// The producer has an id and an epoch.
     Known(Identity),
     /// InitProducerId failed with this fatal error. The producer cannot send any more.
-    Refused(KafkaError),
+    Refused(ErrorCode),
 }
 
 /// The sequence state of one partition (`TxnPartitionEntry`).
@@ -216,7 +216,7 @@ impl Producer {
     }
 
     /// Whether this InitProducerId error is fatal for the producer.
-    pub(super) fn is_fatal_producer_id_error(&self, error: KafkaError) -> bool {
+    pub(super) fn is_fatal_producer_id_error(&self, error: ErrorCode) -> bool {
         self.sequences.as_ref().is_some_and(|sequences| sequences.refused_id.is_final(error))
     }
 
@@ -258,7 +258,7 @@ impl Producer {
     /// Fails the batches that the leader could append a second time (see `rules::renumbered_batch`). Each leaves a gap
     /// in the sequence numbers, so the batches behind it are renumbered and may have to fail too.
     fn fail_possible_duplicates(&mut self, env: &mut Env<'_>) {
-        let error = ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber);
+        let error = ClientError::Kafka(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
         loop {
             let batches = self.accumulator.take_possible_duplicates();
             if batches.is_empty() {
@@ -279,7 +279,7 @@ impl Producer {
         };
         let id = match self.client.version(node, ApiKey::InitProducerId) {
             // Brokers before 0.11 do not support InitProducerId.
-            None => ProducerId::Refused(KafkaError::UnsupportedVersion),
+            None => ProducerId::Refused(ErrorCode::UNSUPPORTED_VERSION),
             Some(version) => {
                 let request = InitProducerIdRequest::default().into();
                 ProducerId::Asked(self.client.send(node, version, request, true, env))
@@ -304,7 +304,7 @@ impl Producer {
                 ProducerId::Known((id, epoch))
             }
             Some(Err(error)) if sequences.refused_id.is_final(error) => ProducerId::Refused(error),
-            Some(Err(error @ KafkaError::CLUSTER_DENIED)) => {
+            Some(Err(error @ ErrorCode::CLUSTER_AUTHORIZATION_FAILED)) => {
                 sequences.id = again;
                 return self.on_denied(error, Some(self.client.rules().denied_producer_id), env);
             }
@@ -314,14 +314,12 @@ impl Producer {
 
     /// Handles an authorization error that concerns all topics of a producer without transactions. `rule` is given if
     /// the request was InitProducerId. After a Produce request the error is always fatal.
-    pub(super) fn on_denied(&mut self, error: KafkaError, rule: Option<DeniedProducerId>, env: &mut Env<'_>) {
+    pub(super) fn on_denied(&mut self, error: ErrorCode, rule: Option<DeniedProducerId>, env: &mut Env<'_>) {
         let Some(sequences) = self.sequences.as_mut().filter(|it| !it.is_transactional) else { return };
         let (is_fatal, decided) = (rule.is_none_or(DeniedProducerId::is_fatal), rule.map(Decided::by));
         let waiting = self.accumulator.take_all();
         if sequences.id != ProducerId::Refused(error) && (is_fatal || !waiting.is_empty()) {
-            env.note(|| {
-                Note::Client(ClientNote::ProducerDenied { error: error.of_client(), is_fatal, decided })
-            });
+            env.note(|| Note::Client(ClientNote::ProducerDenied { error, is_fatal, decided }));
         }
         if is_fatal {
             sequences.id = ProducerId::Refused(error);
@@ -330,10 +328,11 @@ impl Producer {
     }
 
     /// Returns the authorization error after which this producer can never send again, if there was one.
-    pub(super) fn fatal_denial(&self) -> Option<KafkaError> {
+    pub(super) fn fatal_denial(&self) -> Option<ErrorCode> {
         match self.sequences.as_ref()?.id {
             ProducerId::Refused(
-                error @ (KafkaError::CLUSTER_DENIED | KafkaError::TRANSACTIONAL_ID_DENIED),
+                error @ (ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+                | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED),
             ) => Some(error),
             _ => None,
         }
@@ -472,7 +471,7 @@ impl Producer {
         let (partition, first) = (batch.partition, batch.sequence());
         let is_gap = matches!(
             error,
-            ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber | KafkaError::UnknownProducerId)
+            ClientError::Kafka(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID)
         );
         let mark_reuse = || {
             if batch.may_have_been_appended {

@@ -7,7 +7,7 @@ use super::tests::{
 use crate::client::testing::Sent;
 use crate::command::ClientError;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{NodeId, Offset};
 use crate::log::batch::RecordSet;
 use crate::messages::init_producer_id::InitProducerIdResponse;
@@ -87,7 +87,7 @@ fn lost_batches_are_retried_one_by_one_with_their_sequence_numbers() {
 
 #[test]
 fn a_sequence_gap_resets_the_producer_id_or_bumps_the_epoch() {
-    let gap = KafkaError::OutOfOrderSequenceNumber;
+    let gap = ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER;
     for release in ["0.11.0", "1.0", "2.4"] {
         let mut bench = producer(release);
         send(&mut bench, 1, 0);
@@ -112,7 +112,7 @@ fn a_sequence_gap_resets_the_producer_id_or_bumps_the_epoch() {
 
 #[test]
 fn an_unknown_producer_whose_records_were_deleted_restarts_at_sequence_0() {
-    let unknown = KafkaError::UnknownProducerId;
+    let unknown = ErrorCode::UNKNOWN_PRODUCER_ID;
     // Each test case has a Kafka release, the leader's log start offset, and the expected (producer id, epoch, sequence
     // number) of the retried batch. `None` means that the batch fails. The producer's last acknowledged record is at
     // offset 0, so a log start offset of 1 means that this record was deleted.
@@ -138,7 +138,7 @@ fn an_unknown_producer_whose_records_were_deleted_restarts_at_sequence_0() {
 
 #[test]
 fn a_rejected_batch_leaves_no_sequence_gap() {
-    let too_large = KafkaError::MessageTooLarge;
+    let too_large = ErrorCode::MESSAGE_TOO_LARGE;
     // The broker rejects one batch, which would leave a gap in the sequence numbers. Up to Kafka 2.4, the producer
     // closes the gap by renumbering the later batches. From 2.5 on, it bumps its epoch and restarts at sequence 0.
     for (release, expected) in [("1.0", (7, 0, 1)), ("2.4", (7, 0, 1)), ("2.5", (7, 1, 0))] {
@@ -146,7 +146,7 @@ fn a_rejected_batch_leaves_no_sequence_gap() {
         (1..=2).for_each(|number| send(&mut bench, number, 0));
         let (sent, _) = take_all(&mut bench);
         respond(&mut bench, &sent[0], &[Err(too_large)]);
-        respond(&mut bench, &sent[1], &[Err(KafkaError::OutOfOrderSequenceNumber)]);
+        respond(&mut bench, &sent[1], &[Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)]);
         bench.advance(100);
         assert_eq!(take_all(&mut bench).1, [expected], "{release}");
         assert_eq!(failed(&mut bench), [(1, ClientError::Kafka(too_large), false)], "{release}");
@@ -160,7 +160,7 @@ fn in_0_11_the_next_batch_reuses_the_sequence_number_of_a_failed_batch() {
     for _ in 0..2 {
         let (sent, numbers) = take_all(&mut bench);
         assert_eq!(numbers, [(7, 0, 1)]);
-        respond(&mut bench, &sent[0], &[Err(KafkaError::NotEnoughReplicasAfterAppend)]);
+        respond(&mut bench, &sent[0], &[Err(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND)]);
         bench.advance(100);
     }
     assert_eq!(failed(&mut bench).len(), 1);
@@ -174,6 +174,6 @@ fn sends_fail_if_the_broker_does_not_support_producer_ids() {
     let mut bench = producer_among("2.8", old, &[IDEMPOTENT]);
     send(&mut bench, 1, 0);
     bench.answer_metadata(&[1], &[(Some(1), 0)]);
-    assert_eq!(failed(&mut bench), [(1, ClientError::Kafka(KafkaError::UnsupportedVersion), false)]);
+    assert_eq!(failed(&mut bench), [(1, ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION), false)]);
     assert_eq!(bench.waiting(ApiKey::Produce), 0);
 }

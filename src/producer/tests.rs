@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, broker, orders};
-use crate::command::Command;
-use crate::error::KafkaError;
+use crate::command::NodeCommand;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::log::batch::RecordSet;
 use crate::messages::produce::{Acks, ProduceOutcome, ProduceResponse};
@@ -55,7 +55,12 @@ fn record(length: usize) -> ProducerRecord {
 
 pub(super) fn send_records(bench: &mut ProducerBench, send: u64, partition: i32, lengths: &[usize]) {
     let records = lengths.iter().map(|length| record(*length)).collect();
-    bench.command(Command::Produce { send: SendId(send), partition: orders(partition), records });
+    bench.command(NodeCommand::Produce {
+        send: SendId(send),
+        partition: orders(partition),
+        records,
+        timestamp: None,
+    });
 }
 
 pub(super) fn send(bench: &mut ProducerBench, send: u64, partition: i32) {
@@ -72,7 +77,7 @@ pub(super) fn partitions(sent: &Sent) -> Vec<i32> {
     }
 }
 
-pub(super) fn respond(bench: &mut ProducerBench, sent: &Sent, results: &[Result<i64, KafkaError>]) {
+pub(super) fn respond(bench: &mut ProducerBench, sent: &Sent, results: &[Result<i64, ErrorCode>]) {
     respond_from(bench, sent, results, None);
 }
 
@@ -80,10 +85,10 @@ pub(super) fn respond(bench: &mut ProducerBench, sent: &Sent, results: &[Result<
 pub(super) fn respond_from(
     bench: &mut ProducerBench,
     sent: &Sent,
-    results: &[Result<i64, KafkaError>],
+    results: &[Result<i64, ErrorCode>],
     log_start_offset: Option<Offset>,
 ) {
-    let outcome = |(partition, result): (i32, &Result<i64, KafkaError>)| ProduceOutcome {
+    let outcome = |(partition, result): (i32, &Result<i64, ErrorCode>)| ProduceOutcome {
         current_leader: None,
         partition: orders(partition),
         result: result.map(Offset),
@@ -177,7 +182,7 @@ fn a_retry_goes_to_the_front_but_may_have_been_overtaken() {
     (1..=2).for_each(|number| send(&mut bench, number, 0));
     let first = bench.take(ApiKey::Produce);
     let second = bench.take(ApiKey::Produce);
-    respond(&mut bench, &first, &[Err(KafkaError::NotEnoughReplicas)]);
+    respond(&mut bench, &first, &[Err(ErrorCode::NOT_ENOUGH_REPLICAS)]);
     respond(&mut bench, &second, &[Ok(1)]);
     assert_eq!(acked(&mut bench), [(2, Some(1))], "the later send is before the earlier one");
     send(&mut bench, 3, 0);
@@ -188,10 +193,8 @@ fn a_retry_goes_to_the_front_but_may_have_been_overtaken() {
     let again = bench.take(ApiKey::Produce);
     respond(&mut bench, &again, &[Ok(2)]);
     assert_eq!(acked(&mut bench), [(1, Some(2))]);
-    let error = ClientError::Kafka(KafkaError::NotEnoughReplicas);
-    let code = Some(KafkaError::NotEnoughReplicas.into());
-    let retries =
-        ClientNote::Retries { send: SendId(1), partition: orders(0), error, code, broker: BrokerId(1) };
+    let error = ClientError::Kafka(ErrorCode::NOT_ENOUGH_REPLICAS);
+    let retries = ClientNote::Retries { send: SendId(1), partition: orders(0), error, broker: BrokerId(1) };
     assert_eq!(bench.notes, [retries]);
 }
 
@@ -200,7 +203,7 @@ fn with_one_request_in_flight_a_muted_partition_keeps_its_order() {
     let mut bench = connected("2.8", &[("max.in.flight.requests.per.connection", "1")]);
     (1..=2).for_each(|number| send(&mut bench, number, 0));
     let first = bench.take(ApiKey::Produce);
-    respond(&mut bench, &first, &[Err(KafkaError::NotLeaderOrFollower)]);
+    respond(&mut bench, &first, &[Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)]);
     // Broker 2 becomes the partition's leader, and the producer retries the first record there. The partition is muted
     // while that retry is in flight, so the second record is sent only afterwards.
     bench.advance(100);
@@ -220,8 +223,8 @@ fn before_2_1_the_first_error_is_final() {
         let mut bench = connected("0.10.2", &[("acks", acks)]);
         send(&mut bench, 1, 0);
         let sent = bench.take(ApiKey::Produce);
-        respond(&mut bench, &sent, &[Err(KafkaError::NotLeaderOrFollower)]);
-        let error = ClientError::Kafka(KafkaError::NotLeaderOrFollower);
+        respond(&mut bench, &sent, &[Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)]);
+        let error = ClientError::Kafka(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         assert_eq!(failed(&mut bench), [(1, error, open)], "acks={acks}");
         bench.advance(100);
         assert_eq!(bench.waiting(ApiKey::Metadata), 1, "NOT_LEADER says that metadata is out of date");
@@ -238,8 +241,8 @@ fn a_send_may_have_been_appended_if_any_attempt_had_an_unknown_outcome() {
     bench.answer_metadata(&[1, 2], &[(Some(1), 0)]);
     bench.advance(100);
     let again = bench.take(ApiKey::Produce);
-    respond(&mut bench, &again, &[Err(KafkaError::NotEnoughReplicas)]);
-    let error = ClientError::Kafka(KafkaError::NotEnoughReplicas);
+    respond(&mut bench, &again, &[Err(ErrorCode::NOT_ENOUGH_REPLICAS)]);
+    let error = ClientError::Kafka(ErrorCode::NOT_ENOUGH_REPLICAS);
     assert_eq!(failed(&mut bench), [(1, error, true)], "the first attempt may have been appended");
 }
 
@@ -248,8 +251,8 @@ fn an_error_before_the_append_is_definite() {
     let mut bench = connected("2.8", &[("acks", "all"), ("retries", "0")]);
     send(&mut bench, 1, 0);
     let sent = bench.take(ApiKey::Produce);
-    respond(&mut bench, &sent, &[Err(KafkaError::NotEnoughReplicas)]);
-    assert_eq!(failed(&mut bench), [(1, ClientError::Kafka(KafkaError::NotEnoughReplicas), false)]);
+    respond(&mut bench, &sent, &[Err(ErrorCode::NOT_ENOUGH_REPLICAS)]);
+    assert_eq!(failed(&mut bench), [(1, ClientError::Kafka(ErrorCode::NOT_ENOUGH_REPLICAS), false)]);
     send(&mut bench, 2, 0);
     bench.break_connection(NodeId(1));
     assert_eq!(failed(&mut bench), [(2, ClientError::Disconnected, true)]);
@@ -313,7 +316,7 @@ fn a_batch_that_expires_in_flight_ignores_its_late_response() {
     let mut bench = connected("2.8", &settings);
     send(&mut bench, 1, 0);
     let sent = bench.take(ApiKey::Produce);
-    respond(&mut bench, &sent, &[Err(KafkaError::NotEnoughReplicas)]);
+    respond(&mut bench, &sent, &[Err(ErrorCode::NOT_ENOUGH_REPLICAS)]);
     bench.advance(100);
     let again = bench.take(ApiKey::Produce);
     bench.advance(900);
@@ -396,8 +399,8 @@ fn a_send_of_several_batches_is_reported_once() {
     let first = bench.take(ApiKey::Produce);
     let second = bench.take(ApiKey::Produce);
     respond(&mut bench, &first, &[Ok(9)]);
-    respond(&mut bench, &second, &[Err(KafkaError::MessageTooLarge)]);
-    let error = ClientError::Kafka(KafkaError::MessageTooLarge);
+    respond(&mut bench, &second, &[Err(ErrorCode::MESSAGE_TOO_LARGE)]);
+    let error = ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE);
     assert_eq!(failed(&mut bench), [(2, error, true)], "half of it is in the log");
     send_records(&mut bench, 3, 0, &[2_000_000]);
     assert_eq!(failed(&mut bench), [(3, error, false)], "larger than max.request.size");
@@ -410,7 +413,7 @@ fn older_metadata_is_accepted_only_before_2_2() {
         let mut reply_not_leader = |number: u64, leader: i32, epoch: i32| {
             send(&mut bench, number, 0);
             let sent = bench.take(ApiKey::Produce);
-            respond(&mut bench, &sent, &[Err(KafkaError::NotLeaderOrFollower)]);
+            respond(&mut bench, &sent, &[Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)]);
             bench.advance(100);
             bench.answer_metadata(&[1, 2], &[(Some(leader), epoch)]);
             sent.to

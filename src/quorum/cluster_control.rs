@@ -7,7 +7,7 @@ use super::topic_control::decide;
 use super::{ControllerResult, QuorumController, Task};
 use crate::collections::{Collect, SortedMap};
 use crate::command::refuse;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use crate::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerState};
@@ -77,9 +77,6 @@ impl QuorumController {
 
     /// Returns each fenced broker whose session still keeps its next process from registering, with the end of that
     /// session and `broker.session.timeout.ms`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn fenced_session_deadlines(&self, now: Time) -> impl Iterator<Item = (BrokerId, Time, Micros)> {
         let timeout = self.config.broker_session_timeout;
         let fenced = self.state.brokers.iter().filter(|(_, broker)| self.active.is_some() && broker.fenced);
@@ -99,10 +96,10 @@ impl QuorumController {
         broker: BrokerId,
         epoch: BrokerEpoch,
         check: ControllerCheck,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         match self.state.brokers.get(&broker) {
             Some(registration) if !check.decides(registration.epoch != epoch) => Ok(()),
-            _ => Err(KafkaError::StaleBrokerEpoch),
+            _ => Err(ErrorCode::STALE_BROKER_EPOCH),
         }
     }
 
@@ -128,12 +125,12 @@ impl QuorumController {
         {
             let (fenced, decided) = (before.fenced, Decided::by(rule));
             env.note(|| Note::Quorum(QuorumNote::RegistrationRefused { broker, fenced, decided }));
-            return refuse(KafkaError::DuplicateBrokerRegistration);
+            return refuse(ErrorCode::DUPLICATE_BROKER_REGISTRATION);
         }
         let version = self.state.metadata_version();
         let knows = |(name, level): (&Arc<str>, &i16)| features::allows(&request.features, name, *level);
         if ControllerCheck::RegistrationWithoutFeature.decides(!self.state.features.iter().all(knows)) {
-            return refuse(KafkaError::UnsupportedVersion);
+            return refuse(ErrorCode::UNSUPPORTED_VERSION);
         }
         let continued = existing.filter(|before| {
             is_same || (!before.fenced && !ControllerCheck::NewIncarnationIsFenced.decides(true))
@@ -186,7 +183,7 @@ impl QuorumController {
     pub(super) fn unregister_broker(&mut self, broker_id: BrokerId) -> ControllerResult {
         let outcome = match self.state.brokers.get(&broker_id) {
             None => refuse(
-                KafkaError::BrokerIdNotRegistered,
+                ErrorCode::BROKER_ID_NOT_REGISTERED,
                 format!("Broker ID {broker_id} is not currently registered"),
             ),
             Some(registration) => {

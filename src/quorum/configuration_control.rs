@@ -8,16 +8,12 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::config_alteration::{Changes, ConfigAlteration, validate_broker_changes};
 use crate::collections::Collect;
 use crate::command::refuse;
-use crate::common::client_quota::ClientQuota;
 use crate::config::{Reconfiguration, StoredSettings, TieredStorage, reconfiguration};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::Request;
-use crate::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
-use crate::messages::complete_incremental_alter_configs::ConfigOperation;
 use crate::messages::group_configs::{AlterGroupConfigsRequest, AlterGroupConfigsResponse};
-use crate::messages::incremental_alter_configs::ConfigResource;
-use crate::metadata::entity_records::Float64;
+use crate::messages::incremental_alter_configs::{ConfigOperation, ConfigResource};
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::records::{ClearElrRecord, ConfigRecord, MetadataRecord};
 use crate::safety::ControllerCheck;
@@ -30,28 +26,11 @@ pub(super) fn record(of: (ConfigResourceType, &str), name: &str, value: Option<&
     ConfigRecord { resource_type, resource_name, name: name.into(), value: value.map(Into::into) }.into()
 }
 
-/// Handles an AlterClientQuotas request (`ClientQuotaControlManager`).
-pub(super) fn alter_client_quotas(request: &AlterClientQuotasRequest) -> ControllerResult {
-    let records = request.settings.iter().map(|(name, value)| {
-        if let Err(message) = ClientQuota::validate(name, value.as_deref()) {
-            return refuse(KafkaError::InvalidRequest, message);
-        }
-        let value =
-            value.as_deref().map(|value| Float64::parse(value).expect("a valid quota is a number").text());
-        Ok(MetadataRecord::of_setting(
-            ClientQuota::entity(request.client_id.as_deref()),
-            name,
-            value.as_deref(),
-        ))
-    });
-    decide(records.collect(), |outcome| AlterClientQuotasResponse { outcome }.into())
-}
-
 /// Returns the dynamic broker settings that an IncrementalAlterConfigs request deletes. The controller writes a record
 /// for each of them, even if the setting has no stored value (KAFKA-14136).
 fn deleted_broker_settings(request: &Request) -> Changes {
     match request {
-        Request::CompleteIncrementalAlterConfigs(request)
+        Request::IncrementalAlterConfigs(request)
             if matches!(request.resource, ConfigResource::Broker(_)) =>
         {
             let deleted = request.operations.iter().filter(|(name, operation)| {
@@ -100,7 +79,7 @@ impl QuorumController {
             });
         let outcome =
             match objection.or_else(|| self.config.groups.objection(&all, &self.config.share, &self.era)) {
-                Some(message) => refuse(KafkaError::InvalidConfig, message),
+                Some(message) => refuse(ErrorCode::INVALID_CONFIG, message),
                 None => Ok(records.collect()),
             };
         decide(outcome, |outcome| AlterGroupConfigsResponse { outcome }.into())
@@ -151,10 +130,10 @@ impl QuorumController {
         if let Some(value) = changes.get(MIN_ISR).filter(|_| self.state.is_elr_enabled()) {
             if ControllerCheck::BrokerMinIsrWithElr.decides(broker.is_some()) {
                 let message = "Broker-level min.insync.replicas cannot be altered while ELR is enabled.";
-                return refuse(KafkaError::InvalidConfig, message);
+                return refuse(ErrorCode::INVALID_CONFIG, message);
             } else if ControllerCheck::ClusterMinIsrWithElr.decides(value.is_none()) {
                 let message = "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.";
-                return refuse(KafkaError::InvalidConfig, message);
+                return refuse(ErrorCode::INVALID_CONFIG, message);
             }
         }
         let name = broker.map_or(String::new(), |broker| broker.to_string());
@@ -187,7 +166,7 @@ mod tests {
                 controller.reconfigure(broker, &changes).map(|records| records.len())
             };
             let message = "`log.retention.ms` must be -1 (no limit) or at least 1";
-            assert_eq!(set("0"), refuse(KafkaError::InvalidRequest, message));
+            assert_eq!(set("0"), refuse(ErrorCode::INVALID_REQUEST, message));
             assert_eq!([set("1"), set("-1")], [Ok(1), Ok(1)]);
         }
     }

@@ -9,13 +9,11 @@
 
 use super::partition_change::{Election, PartitionChange};
 use super::{ControllerResult, QuorumController};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, DirectoryId, TopicId, TopicPartition};
-use crate::messages::Response;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
-use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::{BrokerRegistrationChangeRecord, MetadataRecord};
 use crate::safety::ControllerCheck;
@@ -48,13 +46,13 @@ impl QuorumController {
             let response = AssignReplicasToDirsResponse { partitions: Err(error) }.into();
             return ControllerResult { records: Vec::new(), response };
         }
-        let (mut records, mut errors, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
-        for (index, partition) in request.partitions.iter().enumerate() {
+        let (mut records, mut errors) = (Vec::new(), Vec::new());
+        for partition in &request.partitions {
             let placed = self.place_replica(*partition, request.broker, request.directory);
             let error = placed.map(|changes| records.extend(changes.into_iter().flatten())).err();
-            errors.push(error.map(|code| codes.store(ErrorField::Entry(index), code)));
+            errors.push(error);
         }
-        let response = Response::with_codes(AssignReplicasToDirsResponse { partitions: Ok(errors) }, codes);
+        let response = AssignReplicasToDirsResponse { partitions: Ok(errors) }.into();
         ControllerResult { records, response }
     }
 
@@ -95,7 +93,7 @@ impl QuorumController {
         directory: DirectoryId,
     ) -> Result<[Option<MetadataRecord>; 2], ErrorCode> {
         let topic = self.state.topics.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
-        let state = topic.partitions.get(&partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
+        let state = topic.partitions.get(&partition).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
         if !state.replicas.contains(&broker) {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }

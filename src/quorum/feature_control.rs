@@ -9,15 +9,14 @@
 use super::ControllerResult;
 use super::QuorumController;
 use super::configuration_control::{MIN_ISR, record};
-use super::topic_control::{Outcome, decide};
+use super::topic_control::Outcome;
 use crate::collections::SharedSort;
 use crate::command::{OperatorError, refuse};
 use crate::era::Era;
-use crate::error::KafkaError;
-use crate::messages::complete_update_features::{
-    CompleteUpdateFeaturesRequest, CompleteUpdateFeaturesResponse,
+use crate::error::ErrorCode;
+use crate::messages::update_features::{
+    FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpgradeType,
 };
-use crate::messages::update_features::{UpdateFeaturesRequest, UpdateFeaturesResponse, UpgradeType};
 use crate::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::image::{ControllerRegistration, Settings};
@@ -67,52 +66,41 @@ pub(super) fn bootstrap_records(era: &Era, formatted: &Levels, min_isr: usize) -
 }
 
 impl QuorumController {
+    /// Handles UpdateFeatures. From Kafka 4.0 on, one invalid update rejects all of them.
     pub(super) fn update_features(
         &self,
         request: &UpdateFeaturesRequest,
         raft: &mut RaftClient,
         env: &mut Env<'_>,
     ) -> ControllerResult {
-        decide(self.new_level(request, false, raft, env), |outcome| UpdateFeaturesResponse { outcome }.into())
-    }
-
-    /// Handles a real client's UpdateFeatures request. From Kafka 4.0 on, one invalid update rejects all of them.
-    pub(super) fn update_several_features(
-        &self,
-        request: &CompleteUpdateFeaturesRequest,
-        raft: &mut RaftClient,
-        env: &mut Env<'_>,
-    ) -> ControllerResult {
-        let errors = request.updates.iter().map(|update| self.new_level(update, true, raft, env).err());
-        let mut errors = Vec::from_iter(errors);
-        if self.era.rules.feature_updates.is_atomic()
-            && let Some(first) = errors.iter().flatten().next()
-        {
-            let message = "The update failed for all features since the following feature had an error:";
-            let outcome = refuse(first.error, format!("{message} {}", first.message));
-            return ControllerResult {
-                records: Vec::new(),
-                response: CompleteUpdateFeaturesResponse { outcome }.into(),
-            };
+        let is_atomic = self.era.rules.feature_updates.is_atomic();
+        let respond = |errors| UpdateFeaturesResponse { outcome: Ok(errors), is_atomic }.into();
+        // A change of `kraft.version` takes effect at once, so all updates must be validated first.
+        if request.validate_only || (is_atomic && request.updates.len() > 1) {
+            let errors = Vec::from_iter(
+                request.updates.iter().map(|update| self.new_level(update, true, raft, env).err()),
+            );
+            if request.validate_only || errors.iter().any(Option::is_some) {
+                return ControllerResult { records: Vec::new(), response: respond(errors) };
+            }
         }
         let mut records = Vec::new();
-        for (update, error) in request.updates.iter().zip(&mut errors).filter(|_| !request.validate_only) {
-            *error = self.new_level(update, false, raft, env).map(|own| records.extend(own)).err();
-        }
-        ControllerResult { records, response: CompleteUpdateFeaturesResponse { outcome: Ok(errors) }.into() }
+        let apply = |update| self.new_level(update, false, raft, env).map(|own| records.extend(own)).err();
+        let errors = request.updates.iter().map(apply).collect();
+        ControllerResult { records, response: respond(errors) }
     }
 
     fn new_level(
         &self,
-        request: &UpdateFeaturesRequest,
+        request: &FeatureUpdate,
         validate_only: bool,
         raft: &mut RaftClient,
         env: &mut Env<'_>,
     ) -> Outcome {
-        let UpdateFeaturesRequest { feature, level: wanted, upgrade_type } = request;
+        let FeatureUpdate { feature, level: wanted, upgrade_type } = request;
         let refuse = |why: &str| {
             let message = format!("Invalid update version {wanted} for feature {feature}. {why}");
-            refuse(KafkaError::InvalidUpdateVersion, message)
+            refuse(ErrorCode::INVALID_UPDATE_VERSION, message)
         };
         if *wanted < 0 {
             return refuse("A feature version cannot be less than 0.");
@@ -190,7 +178,7 @@ impl QuorumController {
     fn check_metadata_version(&self, wanted: i16, how: UpgradeType) -> Result<(), OperatorError> {
         let present = self.state.metadata_version();
         let invalid = |why: String| {
-            refuse(KafkaError::InvalidUpdateVersion, format!("Invalid metadata.version {wanted}. {why}"))
+            refuse(ErrorCode::INVALID_UPDATE_VERSION, format!("Invalid metadata.version {wanted}. {why}"))
         };
         let Some(version) = MetadataVersion::from_feature_level(wanted) else {
             return invalid("Unknown metadata.version.".to_owned());

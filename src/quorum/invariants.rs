@@ -12,9 +12,6 @@ impl QuorumController {
     ///
     /// # Errors
     /// A description of the first contradiction.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn check_derived_state(&self) -> Checked {
         if self.active.is_none() {
             return Ok(());
@@ -43,9 +40,6 @@ impl QuorumController {
     }
 
     /// Returns the first partition whose state [`Self::check_derived_state`] objects to.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn invalid_partition(&self) -> Option<TopicPartition> {
         let mut partitions = self.state.partitions();
         let (_, partition, _) =
@@ -55,9 +49,6 @@ impl QuorumController {
 
     /// Returns the first partition that an active controller has left without a leader, with a broker that it can
     /// elect there.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn missed_election(&self) -> Option<(TopicPartition, BrokerId)> {
         self.active.as_ref()?;
         let mut leaderless = self.state.partitions().filter(|(_, _, state)| !state.has_leader());

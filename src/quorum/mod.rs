@@ -39,11 +39,9 @@ pub mod server;
 mod topic_control;
 mod topic_requests;
 
-#[doc(hidden)]
-pub use crate::compat::names::ControllerRules;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
@@ -62,7 +60,6 @@ use crate::safety::ControllerCheck;
 use crate::time::{Micros, Time, Timers};
 use cluster_control::BrokerSessions;
 use feature_control::bootstrap_records;
-#[doc(hidden)]
 pub use recent_changes::NewState;
 use recent_changes::RecentChanges;
 use registration::Registration;
@@ -163,9 +160,6 @@ impl QuorumController {
     }
 
     /// Returns the controller's settings.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn config(&self) -> &BrokerConfig {
         &self.config
     }
@@ -186,9 +180,6 @@ impl QuorumController {
     }
 
     /// Returns the number of unclean leader elections in the committed records that this process has replayed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn unclean_elections(&self) -> u64 {
         self.unclean_elections
     }
@@ -214,9 +205,6 @@ impl QuorumController {
 
     /// Returns the result of each change to a partition or a broker that was committed after `offset`, at the same
     /// time as the latest commit.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_states_since(&self, offset: Offset) -> impl Iterator<Item = &NewState> + Clone {
         self.recent_changes.states_since(offset)
     }
@@ -405,11 +393,10 @@ impl QuorumController {
             Ok(authorized) => authorized,
             Err(response) => return env.reply(reply_to, *response),
         };
-        let (request, form) = request.into_complete();
         // Before placing any partition, check that the request's metadata records fit into one batch.
         let is_oversized = match &request {
-            Request::CompleteCreateTopics(request) => self.creates_too_many(request),
-            Request::CompleteCreatePartitions(request) => self.adds_too_many(request),
+            Request::CreateTopics(request) => self.creates_too_many(request),
+            Request::CreatePartitions(request) => self.adds_too_many(request),
             _ => false,
         };
         if is_oversized {
@@ -426,23 +413,21 @@ impl QuorumController {
             Request::AlterPartition(request) => self.alter_partition(&request),
             Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request),
             Request::AssignReplicasToDirs(request) => self.assign_directories(&request),
-            Request::CompleteCreateTopics(request) => self.create_topics(request, env),
-            Request::CompleteDeleteTopics(request) => self.delete_topics(&request),
-            Request::CompleteCreatePartitions(request) => self.add_partitions(request, env),
-            request @ (Request::AlterConfigs(_) | Request::CompleteIncrementalAlterConfigs(_)) => {
+            Request::CreateTopics(request) => self.create_topics(request, env),
+            Request::DeleteTopics(request) => self.delete_topics(&request),
+            Request::CreatePartitions(request) => self.add_partitions(request, env),
+            request @ (Request::AlterConfigs(_) | Request::IncrementalAlterConfigs(_)) => {
                 self.alter_configs(request)
             }
             Request::AlterGroupConfigs(request) => self.alter_group_configs(&request),
-            Request::CompleteElectLeaders(request) => self.elect_leaders(request),
-            Request::CompleteAlterPartitionReassignments(request) => self.alter_reassignments(&request),
-            Request::AlterClientQuotas(request) => configuration_control::alter_client_quotas(&request),
+            Request::ElectLeaders(request) => self.elect_leaders(request),
+            Request::AlterPartitionReassignments(request) => self.alter_reassignments(&request),
             Request::UpdateFeatures(request) => self.update_features(&request, raft, env),
-            Request::CompleteUpdateFeatures(request) => self.update_several_features(&request, raft, env),
             Request::UnregisterController(request) => self.unregister_controller(request.controller),
             request @ (Request::CreateAcls(_)
             | Request::DeleteAcls(_)
             | Request::AlterUserScramCredentials(_)
-            | Request::CompleteAlterClientQuotas(_)) => self.change_entities(&request),
+            | Request::AlterClientQuotas(_)) => self.change_entities(&request),
             Request::ListPartitionReassignments(_) => self.list_reassignments(),
             other => unreachable!("{:?} is not a controller API", other.api()),
         };
@@ -454,7 +439,7 @@ impl QuorumController {
         }
         // Delay the response until all metadata records written so far are committed, even if this request itself wrote
         // no record.
-        let (until, response) = (self.written_to, screened.complete(decision.response).in_form(form));
+        let (until, response) = (self.written_to, screened.complete(decision.response));
         if !ControllerCheck::ResponseBeforeCommit.decides(until > self.committed_to) {
             env.reply(reply_to, response);
         } else {
@@ -627,5 +612,5 @@ pub(crate) fn image_of(snapshot: &[RecordBatch]) -> MetadataImage {
 /// Returns the response for an API that the controller's release or the cluster's `metadata.version` does not support.
 fn unsupported(api: ApiKey) -> Response {
     let api_name = api.name();
-    api.refused(KafkaError::UnsupportedVersion, &format!("The node does not support {api_name}"))
+    api.refused(ErrorCode::UNSUPPORTED_VERSION, &format!("The node does not support {api_name}"))
 }

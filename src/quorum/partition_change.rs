@@ -311,9 +311,6 @@ impl<'a> PartitionChange<'a> {
     }
 }
 
-#[doc(hidden)]
-pub use crate::compat::names::Circumstances;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -6,7 +6,7 @@
 
 use crate::collections::SortedMap;
 use crate::command::{OperatorError, refuse};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::node::{Entropy, Purpose};
 use std::sync::Arc;
@@ -90,7 +90,7 @@ pub fn place(
         return Ok(place_all(brokers, partitions, replicas, unfenced, entropy));
     };
     let message = format!("Unable to replicate the partition {replication_factor} time(s): {why}");
-    refuse(KafkaError::InvalidReplicationFactor, message)
+    refuse(ErrorCode::INVALID_REPLICATION_FACTOR, message)
 }
 
 fn place_all(

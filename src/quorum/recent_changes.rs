@@ -7,15 +7,15 @@ use crate::metadata::records::MetadataRecord;
 use crate::time::Time;
 
 /// The state in which a metadata record has left a partition or a broker.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum NewState {
     /// The state is `None` if the partition's topic was deleted.
     Partition(TopicPartition, Option<PartitionRegistration>),
+    /// A broker's registration has changed.
     Broker {
+        /// The id of the broker.
         id: BrokerId,
+        /// Whether the broker is registered and not fenced.
         is_unfenced: bool,
     },
 }

@@ -10,10 +10,8 @@ use super::topic_control::decide;
 use super::{ControllerResult, QuorumController};
 use crate::command::{OperatorError, refuse};
 use crate::error::ErrorCode;
-use crate::error::KafkaError;
 use crate::ids::BrokerId;
 use crate::ids::IncarnationId;
-use crate::messages::api_error::ApiError;
 use crate::messages::controller_registration::{
     ControllerRegistrationRequest, ControllerRegistrationResponse,
 };
@@ -45,12 +43,12 @@ pub(super) struct Registration {
 impl QuorumController {
     pub(super) fn unregister_controller(&self, controller_id: BrokerId) -> ControllerResult {
         let outcome = if controller_id == self.own {
-            refuse(KafkaError::InvalidRequest, "Controller cannot unregister itself while it is active.")
+            refuse(ErrorCode::INVALID_REQUEST, "Controller cannot unregister itself while it is active.")
         } else if self.state.controllers.contains_key(&controller_id) {
             Ok(vec![UnregisterControllerRecord { controller_id }.into()])
         } else {
             let message = format!("Controller ID {controller_id} is not currently registered.");
-            Err(OperatorError::of(ApiError::new(ErrorCode::CONTROLLER_ID_NOT_REGISTERED, message)))
+            Err(OperatorError::new(ErrorCode::CONTROLLER_ID_NOT_REGISTERED, message))
         };
         decide(outcome, |outcome| UnregisterControllerResponse { outcome }.into())
     }
@@ -100,7 +98,7 @@ impl QuorumController {
         env: &mut Env<'_>,
     ) -> ControllerRegistrationResponse {
         let is_written = self.write(register_controller(request), raft, env);
-        ControllerRegistrationResponse { error: (!is_written).then_some(KafkaError::NotController) }
+        ControllerRegistrationResponse { error: (!is_written).then_some(ErrorCode::NOT_CONTROLLER) }
     }
 
     /// If another controller prevents the use of a feature level, returns the reason. Returns `None` if all other

@@ -3,7 +3,7 @@
 use super::partition_change::{Election, ElectionContext, PartitionChange};
 use super::{ControllerResult, QuorumController};
 use crate::config::{parse_boolean, parse_number};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -182,7 +182,7 @@ impl QuorumController {
         if registration.is_none_or(|registration| {
             ControllerCheck::IsrChangeWithStaleBrokerEpoch.decides(registration.epoch != request.broker_epoch)
         }) {
-            let error = Some(KafkaError::StaleBrokerEpoch);
+            let error = Some(ErrorCode::STALE_BROKER_EPOCH);
             let response = AlterPartitionResponse { error, partitions: Vec::new() }.into();
             return ControllerResult { records: Vec::new(), response };
         }
@@ -206,9 +206,9 @@ impl QuorumController {
             {
                 return Err(ErrorCode::UNKNOWN_TOPIC_ID);
             }
-            (_, current) => current.ok_or(KafkaError::UnknownTopicOrPartition)?,
+            (_, current) => current.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?,
         };
-        let state = self.state.partition(partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
+        let state = self.state.partition(partition).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);
         change.isr.clone_from(&wanted.new_isr);
@@ -258,7 +258,7 @@ impl QuorumController {
         leader: BrokerId,
         wanted: &IsrChange,
         state: &PartitionRegistration,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let (epoch, version): (LeaderEpoch, i32) = (wanted.leader_epoch, wanted.zk_version.0);
         let is_isr = !wanted.new_isr.is_empty()
             && wanted.new_isr.contains(&leader)
@@ -266,17 +266,17 @@ impl QuorumController {
         if ControllerCheck::IsrChangeAheadOfController
             .decides(epoch > state.leader_epoch || version > state.partition_epoch.0)
         {
-            Err(KafkaError::NotController)
+            Err(ErrorCode::NOT_CONTROLLER)
         } else if ControllerCheck::IsrChangeWithOldLeaderEpoch.decides(epoch < state.leader_epoch) {
-            Err(KafkaError::FencedLeaderEpoch)
+            Err(ErrorCode::FENCED_LEADER_EPOCH)
         } else if ControllerCheck::IsrChangeFromFollower.decides(leader != state.leader) {
-            Err(KafkaError::InvalidRequest)
+            Err(ErrorCode::INVALID_REQUEST)
         } else if ControllerCheck::IsrChangeWithOldPartitionEpoch.decides(version < state.partition_epoch.0) {
-            Err(KafkaError::InvalidUpdateVersion)
+            Err(ErrorCode::INVALID_UPDATE_VERSION)
         } else if !is_isr {
-            Err(KafkaError::InvalidRequest)
+            Err(ErrorCode::INVALID_REQUEST)
         } else if self.has_ineligible_replica(wanted) {
-            Err(KafkaError::IneligibleReplica)
+            Err(ErrorCode::INELIGIBLE_REPLICA)
         } else {
             Ok(())
         }

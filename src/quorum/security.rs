@@ -45,7 +45,7 @@ impl QuorumController {
         if self.active.is_none() {
             return Err(Box::new(api.not_controller()));
         }
-        Stored::update(&mut self.stored, self.state.entities());
+        Stored::update(&mut self.stored, self.state.entities.iter());
         let Some(access) = Access::of(user, &self.stored, (&self.config, &self.era, false)) else {
             return Ok((request, Screened(None)));
         };
@@ -61,14 +61,12 @@ impl QuorumController {
     }
 
     pub(super) fn change_entities(&mut self, request: &Request) -> ControllerResult {
-        Stored::update(&mut self.stored, self.state.entities());
+        Stored::update(&mut self.stored, self.state.entities.iter());
         let has_scram = self.state.metadata_version().is_scram_supported();
         let capabilities = Capabilities { has_authorizer: self.config.security.has_authorizer, has_scram };
         let (changes, response) = self.stored.plan(request, capabilities);
         let records = changes.iter().flat_map(|(entity, settings)| {
-            settings
-                .iter()
-                .map(|(name, value)| MetadataRecord::of_setting(entity.clone(), name, value.as_deref()))
+            settings.iter().map(|(name, value)| MetadataRecord::of_setting(entity, name, value.as_deref()))
         });
         ControllerResult { records: records.collect(), response }
     }

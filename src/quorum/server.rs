@@ -68,9 +68,6 @@ impl ControllerServer {
     }
 
     /// Makes the controller allocate no producer id below `first`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn start_producer_ids_at(&mut self, first: i64) {
         self.controller.start_producer_ids_at(first);
     }
@@ -118,10 +115,24 @@ impl ControllerServer {
     }
 }
 
+impl ControllerServer {
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        match command {
+            NodeCommand::ShutDown => {
+                self.stops = true;
+                self.raft.shut_down(env);
+            }
+            NodeCommand::ExpireSession(node) => self.controller.give_up(node, &mut self.raft, env),
+            // A controller ignores the commands for clients and admin tools.
+            _ => {}
+        }
+    }
+}
+
 impl Node for ControllerServer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         let _off = self.era.rules.switch_off_checks();
-        if !matches!(input, Input::Start | Input::Command(_)) {
+        if !matches!(input, Input::Start) {
             self.begin_step(env);
         }
         match input {
@@ -146,23 +157,8 @@ impl Node for ControllerServer {
                 self.raft.on_wake(env);
                 self.controller.on_wake(&mut self.raft, env);
             }
-            Input::Command(command) => return self.step_command(command.into(), env),
+            Input::Command(command) => self.on_command(*command, env),
             Input::PeerGone { .. } | Input::Pushed { .. } | Input::Channel { .. } => {}
-        }
-        self.end_step(env);
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let _off = self.era.rules.switch_off_checks();
-        self.begin_step(env);
-        match command {
-            NodeCommand::ShutDown => {
-                self.stops = true;
-                self.raft.shut_down(env);
-            }
-            NodeCommand::ExpireSession(node) => self.controller.give_up(node, &mut self.raft, env),
-            // A controller ignores the commands for clients and admin tools.
-            _ => {}
         }
         self.end_step(env);
     }

@@ -6,16 +6,16 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::topic_name;
 use crate::collections::SharedSort;
 use crate::command::{OperatorError, Placement, refuse};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, LeaderEpoch, PartitionEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::Response;
-use crate::messages::complete_alter_partition_reassignments::{
-    CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse,
+use crate::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
-use crate::messages::complete_create_topics::NewTopic;
-use crate::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::NewPartitions;
+use crate::messages::create_topics::NewTopic;
+use crate::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
@@ -47,14 +47,14 @@ impl QuorumController {
     pub(super) fn check_new_name(&self, topic: Topic) -> Result<(), OperatorError> {
         topic_name::validate(topic.name(), &self.era)?;
         if ControllerCheck::ExistingTopic.decides(self.state.topic_ids.contains_key(&topic)) {
-            return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
+            return refuse(ErrorCode::TOPIC_ALREADY_EXISTS, format!("Topic '{topic}' already exists."));
         }
         let mut names = self.state.topic_ids.keys().chain(&self.deleted_names);
         if topic_name::has_collision_characters(topic.name())
             && let Some(other) = names.find(|other| topic_name::collide(topic.name(), other.name()))
         {
             return refuse(
-                KafkaError::InvalidTopic,
+                ErrorCode::INVALID_TOPIC_EXCEPTION,
                 format!("Topic '{topic}' collides with existing topic: {other}"),
             );
         }
@@ -66,7 +66,7 @@ impl QuorumController {
         let Some(first) = topic.assignment.values().next() else {
             if topic.replication_factor < -1 || topic.replication_factor == 0 {
                 let message = "Replication factor must be larger than 0, or -1 to use the default value.";
-                return refuse(KafkaError::InvalidReplicationFactor, message);
+                return refuse(ErrorCode::INVALID_REPLICATION_FACTOR, message);
             }
             return Ok(());
         };
@@ -77,7 +77,7 @@ impl QuorumController {
         if let Some((_, name)) = counts.into_iter().find(|(count, _)| *count != -1) {
             let message =
                 format!("A manual partition assignment was specified, but {name} was not set to -1.");
-            return refuse(KafkaError::InvalidRequest, message);
+            return refuse(ErrorCode::INVALID_REQUEST, message);
         }
         topic
             .assignment
@@ -85,7 +85,7 @@ impl QuorumController {
             .try_for_each(|replicas| self.validate_assignment(replicas, Some(first.len())))?;
         topic.repeated_partition.map_or(Ok(()), |partition| {
             let message = format!("Found multiple manual partition assignments for partition {partition}");
-            refuse(KafkaError::InvalidReplicaAssignment, message)
+            refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message)
         })
     }
 
@@ -101,7 +101,7 @@ impl QuorumController {
             Placement::Assigned(given) => given.into_values().map(|assigned| assigned.replicas).collect(),
             Placement::Counted { partitions, .. } if partitions <= 0 => {
                 let message = "Number of partitions was set to an invalid non-positive value.";
-                return refuse(KafkaError::InvalidPartitions, message);
+                return refuse(ErrorCode::INVALID_PARTITIONS, message);
             }
             Placement::Counted { partitions, replication_factor } => {
                 place(&self.usable_brokers(), partitions, replication_factor, env.entropy)?
@@ -152,7 +152,7 @@ impl QuorumController {
                 let message = format!(
                     "All brokers specified in the manual partition assignment for partition {number} are fenced or in controlled shutdown."
                 );
-                return refuse(KafkaError::InvalidReplicaAssignment, message);
+                return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
             };
             let partition = PartitionRegistration {
                 directories: replicas.iter().map(|replica| self.directory(*replica)).collect(),
@@ -173,7 +173,7 @@ impl QuorumController {
     }
 
     fn validate_assignment(&self, replicas: &[BrokerId], count: Option<usize>) -> Result<(), OperatorError> {
-        let error = KafkaError::InvalidReplicaAssignment;
+        let error = ErrorCode::INVALID_REPLICA_ASSIGNMENT;
         if replicas.is_empty() {
             return refuse(error, "The manual partition assignment includes an empty replica list.");
         }
@@ -211,30 +211,30 @@ impl QuorumController {
         message: impl FnOnce() -> String,
     ) -> Result<TopicId, OperatorError> {
         let id = self.state.topic_ids.get(&topic).copied();
-        id.ok_or_else(|| OperatorError::new(KafkaError::UnknownTopicOrPartition, message()))
+        id.ok_or_else(|| OperatorError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message()))
     }
 
     /// Returns the number of partitions that the controller has to place for a CreatePartitions request.
-    pub(super) fn partitions_to_place(&self, request: &CreatePartitionsRequest) -> usize {
+    pub(super) fn partitions_to_place(&self, request: &NewPartitions) -> usize {
         let existing =
             self.state.topic_ids.get(&request.topic).map(|id| self.state.topics[id].partitions.len());
         let wanted = usize::try_from(request.count).unwrap_or(0);
         existing.filter(|_| request.assignment.is_none()).map_or(0, |has| wanted.saturating_sub(has))
     }
 
-    pub(super) fn more_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Outcome {
+    pub(super) fn more_partitions(&self, request: NewPartitions, env: &mut Env<'_>) -> Outcome {
         let id = self.find(request.topic, || NO_SUCH_TOPIC.to_owned())?;
         let existing = &self.state.topics[&id].partitions;
         let (current_count, new_count) = (existing.len() as i32, request.count);
         if new_count == current_count {
             let message = format!("Topic already has {current_count} partition(s).");
-            return refuse(KafkaError::InvalidPartitions, message);
+            return refuse(ErrorCode::INVALID_PARTITIONS, message);
         } else if new_count < current_count {
             let topic = request.topic;
             let message = format!(
                 "The topic {topic} currently has {current_count} partition(s); {new_count} would not be an increase."
             );
-            return refuse(KafkaError::InvalidPartitions, message);
+            return refuse(ErrorCode::INVALID_PARTITIONS, message);
         }
         let replicas = existing.values().next().map_or(1, |first| first.replicas.len());
         let added_count = new_count - current_count;
@@ -244,7 +244,7 @@ impl QuorumController {
                 let message = format!(
                     "Attempted to add {added_count} additional partition(s), but only {assignment_count} assignment(s) were specified."
                 );
-                return refuse(KafkaError::InvalidReplicaAssignment, message);
+                return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
             }
             Some(given) => given,
             None => place(&self.usable_brokers(), added_count, replicas as i16, env.entropy)?,
@@ -253,34 +253,37 @@ impl QuorumController {
     }
 
     /// Elects leaders for the partitions that the request names, or for all partitions that need an election.
-    pub(super) fn elect_leaders(&self, request: CompleteElectLeadersRequest) -> ControllerResult {
-        let CompleteElectLeadersRequest { partitions: named, unclean } = request;
+    pub(super) fn elect_leaders(&self, request: ElectLeadersRequest) -> ControllerResult {
+        let ElectLeadersRequest { partitions: named, unclean } = request;
         let election = if unclean { Election::Unclean } else { Election::Preferred };
         let is_for_all = named.is_none();
         let all = || self.state.partitions().map(|(_, partition, _)| partition).collect();
         let (mut records, mut results) = (Vec::new(), Vec::new());
         for partition in named.unwrap_or_else(all) {
             match self.elect(partition, election) {
-                Err(refusal) if is_for_all && refusal.error == KafkaError::ElectionNotNeeded => {}
+                Err(refusal) if is_for_all && refusal.error == ErrorCode::ELECTION_NOT_NEEDED => {}
                 result => results.push((partition, result.map(|record| records.push(record)))),
             }
         }
-        ControllerResult { records, response: CompleteElectLeadersResponse { partitions: results }.into() }
+        ControllerResult {
+            records,
+            response: ElectLeadersResponse { error: None, partitions: results }.into(),
+        }
     }
 
     fn elect(&self, partition: TopicPartition, election: Election) -> Result<MetadataRecord, OperatorError> {
         let id = self.find(partition.topic, || format!("No such topic as {}", partition.topic))?;
         let Some(state) = self.state.partition(partition) else {
             let message = format!("No such partition as {partition}");
-            return refuse(KafkaError::UnknownTopicOrPartition, message);
+            return refuse(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, message);
         };
         let (is_not_needed, unavailable) = match election {
-            Election::Unclean => (state.has_leader(), KafkaError::EligibleLeadersNotAvailable),
-            _ => (state.replicas.first() == Some(&state.leader), KafkaError::PreferredLeaderNotAvailable),
+            Election::Unclean => (state.has_leader(), ErrorCode::ELIGIBLE_LEADERS_NOT_AVAILABLE),
+            _ => (state.replicas.first() == Some(&state.leader), ErrorCode::PREFERRED_LEADER_NOT_AVAILABLE),
         };
         if is_not_needed {
             let message = "Leader election not needed for topic partition.";
-            return refuse(KafkaError::ElectionNotNeeded, message);
+            return refuse(ErrorCode::ELECTION_NOT_NEEDED, message);
         }
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let record = self.change((id, partition), PartitionChange::of(state), Some(election), &is_active);
@@ -289,7 +292,7 @@ impl QuorumController {
 
     pub(super) fn alter_reassignments(
         &self,
-        request: &CompleteAlterPartitionReassignmentsRequest,
+        request: &AlterPartitionReassignmentsRequest,
     ) -> ControllerResult {
         let (mut records, mut partitions) = (Vec::new(), Vec::new());
         for (partition, target) in &request.partitions {
@@ -299,7 +302,7 @@ impl QuorumController {
         }
         ControllerResult {
             records,
-            response: CompleteAlterPartitionReassignmentsResponse { partitions }.into(),
+            response: AlterPartitionReassignmentsResponse { error: None, partitions }.into(),
         }
     }
 
@@ -328,7 +331,7 @@ impl QuorumController {
         let id = self.find(topic, || format!("Unable to find a topic named {topic}."))?;
         let Some(state) = self.state.partition(partition) else {
             return refuse(
-                KafkaError::UnknownTopicOrPartition,
+                ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
                 format!("Unable to find partition {topic}:{number}."),
             );
         };
@@ -341,7 +344,7 @@ impl QuorumController {
                 if !allow_replication_factor_change && target.len() != current {
                     let message =
                         format!("The replication factor is changed from {current} to {}", target.len());
-                    return refuse(KafkaError::InvalidReplicationFactor, message);
+                    return refuse(ErrorCode::INVALID_REPLICATION_FACTOR, message);
                 }
                 let mut removing: Vec<BrokerId> =
                     state.replicas.iter().copied().filter(|replica| !target.contains(replica)).collect();
@@ -364,7 +367,7 @@ impl QuorumController {
             }
             None if !state.is_moving() => {
                 return refuse(
-                    KafkaError::NoReassignmentInProgress,
+                    ErrorCode::NO_REASSIGNMENT_IN_PROGRESS,
                     "No partition reassignment is in progress.",
                 );
             }
@@ -375,7 +378,7 @@ impl QuorumController {
                 if shrinks && (1..self.min_isr(partition.topic)).contains(&change.isr.len()) {
                     if self.era.rules.abandoned_reassignment.is_refused() {
                         let message = "An in-sync replica would be deleted.";
-                        return refuse(KafkaError::InvalidReplicaAssignment, message);
+                        return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
                     }
                     for replica in state.adding.iter().filter(|replica| state.isr.contains(replica)) {
                         let subject = Subject { broker: Some(*replica), ..Subject::of(partition) };
@@ -392,7 +395,7 @@ impl QuorumController {
                         "Unable to revert partition assignment for {topic}:{number} because it would require an \
                          unclean leader election."
                     );
-                    return refuse(KafkaError::InvalidReplicaAssignment, message);
+                    return refuse(ErrorCode::INVALID_REPLICA_ASSIGNMENT, message);
                 }
                 (change.removing, change.adding) = (Vec::new(), Vec::new());
             }
@@ -408,7 +411,7 @@ impl QuorumController {
                 .leader
                 .is_some_and(|leader| leader != BrokerId::NONE && !state.replicas.contains(&leader))
         {
-            return refuse(KafkaError::UnknownServerError, "");
+            return refuse(ErrorCode::UNKNOWN_SERVER_ERROR, "");
         }
         Ok(record)
     }

@@ -7,19 +7,12 @@ use super::{ControllerResult, QuorumController};
 use crate::admin::{new_topic, topic_name};
 use crate::collections::Collect;
 use crate::coordinator::is_internal;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicId};
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_create_partitions::{
-    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
-};
-use crate::messages::complete_create_topics::{
-    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, CreatedTopic, NewTopic,
-};
-use crate::messages::complete_delete_topics::{
-    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
-};
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse, NewPartitions};
+use crate::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, NewTopic};
+use crate::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse, TopicKey};
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord};
 use crate::node::Env;
 use crate::rules::quorum::oversized_change::MAX_RECORDS;
@@ -31,18 +24,14 @@ impl QuorumController {
 
     /// Returns whether a CreateTopics request has too many partitions for one batch of the metadata log. Each
     /// partition needs one record, and a topic needs one more.
-    pub(super) fn creates_too_many(&self, request: &CompleteCreateTopicsRequest) -> bool {
+    pub(super) fn creates_too_many(&self, request: &CreateTopicsRequest) -> bool {
         let placement = |topic: &NewTopic| new_topic::placement(topic, &self.config, &self.era).ok();
         let counts = request.topics.values().filter_map(placement).map(|placement| placement.partitions());
         counts.fold(0, usize::saturating_add) >= MAX_RECORDS
     }
 
     /// Handles CreateTopics. The cluster must stay within [`new_topic::MAX_PARTITIONS`].
-    pub(super) fn create_topics(
-        &self,
-        request: CompleteCreateTopicsRequest,
-        env: &mut Env<'_>,
-    ) -> ControllerResult {
+    pub(super) fn create_topics(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
         let mut create = |topic: Topic, new: NewTopic| -> Result<CreatedTopic, ApiError> {
             topic_name::check_not_reserved(topic.name(), &self.era)?;
@@ -59,6 +48,7 @@ impl QuorumController {
                 new_topic::check_partition_limit(existing, added)?;
             }
             existing += added;
+            created.hides_configs = request.omits_configs;
             created.topic_id = own.iter().find_map(|record| match record {
                 MetadataRecord::Topic(record) => Some(record.topic_id),
                 _ => None,
@@ -70,10 +60,10 @@ impl QuorumController {
         };
         let topics =
             request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_btree_map();
-        ControllerResult { records, response: CompleteCreateTopicsResponse { topics }.into() }
+        ControllerResult { records, response: CreateTopicsResponse { error: None, topics }.into() }
     }
 
-    pub(super) fn delete_topics(&self, request: &CompleteDeleteTopicsRequest) -> ControllerResult {
+    pub(super) fn delete_topics(&self, request: &DeleteTopicsRequest) -> ControllerResult {
         let mut records = Vec::new();
         let mut delete = |key: TopicKey| -> Result<(Topic, Option<TopicId>), ApiError> {
             if !self.config.delete_topic_enable {
@@ -87,7 +77,7 @@ impl QuorumController {
                 && request.topics.contains(&TopicKey::Id(topic_id))
             {
                 let message = "The provided topic name maps to an ID that was already supplied.";
-                return Err(ApiError::new(KafkaError::InvalidRequest, message));
+                return Err(ApiError::new(ErrorCode::INVALID_REQUEST, message));
             }
             records.push(RemoveTopicRecord { topic_id }.into());
             Ok((topic, Some(topic_id)))
@@ -95,12 +85,12 @@ impl QuorumController {
         let topics = request.topics.iter().map(|key| (*key, delete(*key))).collect_btree_map();
         ControllerResult {
             records,
-            response: CompleteDeleteTopicsResponse { topics, denied_names: Default::default() }.into(),
+            response: DeleteTopicsResponse { error: None, topics, denied_names: Default::default() }.into(),
         }
     }
 
     /// Returns whether a CreatePartitions request adds too many partitions for one batch of the metadata log.
-    pub(super) fn adds_too_many(&self, request: &CompleteCreatePartitionsRequest) -> bool {
+    pub(super) fn adds_too_many(&self, request: &CreatePartitionsRequest) -> bool {
         let counts = request.topics.values().map(|topic| self.partitions_to_place(topic));
         counts.fold(0, usize::saturating_add) > MAX_RECORDS
     }
@@ -108,11 +98,11 @@ impl QuorumController {
     /// Handles CreatePartitions. The cluster must stay within [`new_topic::MAX_PARTITIONS`].
     pub(super) fn add_partitions(
         &self,
-        request: CompleteCreatePartitionsRequest,
+        request: CreatePartitionsRequest,
         env: &mut Env<'_>,
     ) -> ControllerResult {
         let (mut records, mut existing) = (Vec::new(), self.partition_count());
-        let mut add = |more: CreatePartitionsRequest| -> Result<(), ApiError> {
+        let mut add = |more: NewPartitions| -> Result<(), ApiError> {
             let own = self.more_partitions(more, env)?;
             new_topic::check_partition_limit(existing, own.len())?;
             existing += own.len();
@@ -122,6 +112,6 @@ impl QuorumController {
             Ok(())
         };
         let topics = request.topics.into_iter().map(|(topic, more)| (topic, add(more))).collect_btree_map();
-        ControllerResult { records, response: CompleteCreatePartitionsResponse { topics }.into() }
+        ControllerResult { records, response: CreatePartitionsResponse { error: None, topics }.into() }
     }
 }

@@ -7,9 +7,6 @@ use crate::time::{Micros, Time};
 
 /// The rate at which a broker accepts connections. It is measured like a client quota, so a broker that has been idle
 /// accepts the connections of ten seconds at once.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct ConnectionRate {
     window: QuotaWindow,

@@ -14,9 +14,6 @@ impl RaftClient {
     ///
     /// # Errors
     /// A description of the first difference.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn check_derived_state(&self, disk: &mut dyn Disk) -> Checked {
         let Some(log) = self.log.as_ref().filter(|_| !self.failed) else { return Ok(()) };
         let high_watermark = self.high_watermark.unwrap_or(Offset::ZERO);

@@ -44,5 +44,3 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-#[doc(hidden)]
-pub use crate::compat::names::QuorumRules;

@@ -7,11 +7,10 @@ use super::OffsetAndEpoch;
 use super::client::{ParkedFetch, RaftClient, RaftFailure};
 use super::metadata_log::{MAX_BATCH_SIZE, MetadataLog, Reader};
 use super::quorum_state::{Election, Role};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset};
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::begin_quorum_epoch::{BeginQuorumEpochRequest, BeginQuorumEpochResponse};
-use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
 use crate::messages::fetch::{
     CurrentLeader, DivergingEpoch, FetchPartition, FetchRequest, FetchResponse, FetchedPartition,
@@ -46,14 +45,14 @@ impl RaftClient {
                 BeginQuorumEpochResponse { error, leader, epoch }.into()
             }
             Request::EndQuorumEpoch(request) => self.on_end_quorum_epoch(&request, env).into(),
-            Request::CompleteFetch(request)
-                if RaftCheck::FetchFromOtherCluster
-                    .decides(request.cluster_id.is_some_and(|id| id != CLUSTER_ID)) =>
+            Request::Fetch(request)
+                if request
+                    .cluster_id
+                    .is_some_and(|id| RaftCheck::FetchFromOtherCluster.decides(id != CLUSTER_ID)) =>
             {
-                env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.fetch.replica }));
+                env.note(|| Note::Quorum(QuorumNote::ClusterIdRefused { broker: request.replica }));
                 FetchResponse::refused(ErrorCode::INCONSISTENT_CLUSTER_ID).into()
             }
-            Request::CompleteFetch(request) => return self.on_fetch(reply_to, request.fetch, env),
             Request::Fetch(request) => return self.on_fetch(reply_to, request, env),
             Request::FetchSnapshot(request) => self.on_fetch_snapshot(&request, env).into(),
             Request::DescribeQuorum(_) => self.describe_quorum(env),
@@ -115,15 +114,15 @@ impl RaftClient {
     }
 
     /// Rejects a request from a leader or candidate whose epoch is older than this node's.
-    fn validate_epoch(&self, epoch: LeaderEpoch, check: RaftCheck) -> Result<(), KafkaError> {
-        if check.decides(epoch < self.election.epoch) { Err(KafkaError::FencedLeaderEpoch) } else { Ok(()) }
+    fn validate_epoch(&self, epoch: LeaderEpoch, check: RaftCheck) -> Result<(), ErrorCode> {
+        if check.decides(epoch < self.election.epoch) { Err(ErrorCode::FENCED_LEADER_EPOCH) } else { Ok(()) }
     }
 
     /// Returns the error for a Fetch or FetchSnapshot request whose epoch differs from this node's.
-    pub(super) fn fetch_epoch_error(&self, asked: LeaderEpoch) -> Option<KafkaError> {
+    pub(super) fn fetch_epoch_error(&self, asked: LeaderEpoch) -> Option<ErrorCode> {
         let (check, error) = match asked.cmp(&self.election.epoch) {
-            std::cmp::Ordering::Less => (RaftCheck::FetchInOldEpoch, KafkaError::FencedLeaderEpoch),
-            std::cmp::Ordering::Greater => (RaftCheck::FetchInNewerEpoch, KafkaError::UnknownLeaderEpoch),
+            std::cmp::Ordering::Less => (RaftCheck::FetchInOldEpoch, ErrorCode::FENCED_LEADER_EPOCH),
+            std::cmp::Ordering::Greater => (RaftCheck::FetchInNewerEpoch, ErrorCode::UNKNOWN_LEADER_EPOCH),
             std::cmp::Ordering::Equal => return None,
         };
         // A node that is not the leader refuses the request in any case.
@@ -144,7 +143,7 @@ impl RaftClient {
         if RaftCheck::VoteForOtherDirectory
             .decides(request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)))
         {
-            return answer(self, Some(KafkaError::InvalidVoterKey), false);
+            return answer(self, Some(ErrorCode::INVALID_VOTER_KEY), false);
         }
         // Move to the request's epoch if it is newer than this node's, even if the request is only a pre-vote.
         if RaftCheck::VoteInNewerEpoch.decides(request.epoch > self.election.epoch) {
@@ -189,7 +188,7 @@ impl RaftClient {
         leader: BrokerId,
         epoch: LeaderEpoch,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         self.validate_epoch(epoch, RaftCheck::LeaderOfOldEpoch)?;
         self.maybe_transition(Some(leader), epoch, env);
         Ok(())
@@ -278,12 +277,12 @@ impl RaftClient {
     /// Validates a fetch, records the replica's progress, and reads from the fetch offset (`tryCompleteFetchRequest`).
     fn try_complete_fetch(&mut self, request: &FetchRequest, env: &mut Env<'_>) -> FetchedPartition {
         let Some(asked) = request.partitions.first() else {
-            return self.empty_fetch_response(Some(KafkaError::InvalidRequest));
+            return self.empty_fetch_response(Some(ErrorCode::INVALID_REQUEST));
         };
         let epoch = asked.current_leader_epoch.unwrap_or(LeaderEpoch::NONE);
         let refused = self.fetch_epoch_error(epoch);
         let (Role::Leader(leader), Some(log)) = (&mut self.role, &self.log) else {
-            return self.empty_fetch_response(refused.or(Some(KafkaError::NotLeaderOrFollower)));
+            return self.empty_fetch_response(refused.or(Some(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
         };
         if refused.is_some() {
             return self.empty_fetch_response(refused);
@@ -306,14 +305,14 @@ impl RaftClient {
         leader.on_fetch(reader, asked.fetch_offset, end, &self.config, env.now);
         let Ok(records) = log.read(asked.fetch_offset, end, &mut *env.disk) else {
             self.fail(RaftFailure::Disk);
-            return self.empty_fetch_response(Some(KafkaError::UnknownServerError));
+            return self.empty_fetch_response(Some(ErrorCode::UNKNOWN_SERVER_ERROR));
         };
         self.raise_high_watermark();
         FetchedPartition { records, ..self.empty_fetch_response(None) }
     }
 
     /// Builds a fetch response without records.
-    fn empty_fetch_response(&self, error: Option<KafkaError>) -> FetchedPartition {
+    fn empty_fetch_response(&self, error: Option<ErrorCode>) -> FetchedPartition {
         let Election { leader, epoch, .. } = self.election;
         FetchedPartition {
             last_stable_offset: None,
@@ -359,7 +358,7 @@ impl RaftClient {
         if !matches!(self.role, Role::Leader(_)) {
             self.fail_voter_change(env);
             for ParkedFetch { reply_to, .. } in std::mem::take(&mut self.parked) {
-                let answer = self.empty_fetch_response(Some(KafkaError::NotLeaderOrFollower));
+                let answer = self.empty_fetch_response(Some(ErrorCode::NOT_LEADER_OR_FOLLOWER));
                 env.reply(reply_to, FetchResponse::of(vec![answer]).into());
             }
         }
@@ -404,7 +403,8 @@ impl RaftClient {
 
     fn fetch_request(&self) -> Request {
         let end = self.log().map(MetadataLog::end).unwrap_or_default();
-        let fetch = FetchRequest {
+        FetchRequest {
+            cluster_id: self.has_wrong_cluster_id.then_some(OTHER_CLUSTER_ID),
             isolation: Default::default(),
             replica_epoch: None,
             replica: self.own,
@@ -424,14 +424,8 @@ impl RaftClient {
                 last_fetched_epoch: Some(end.epoch),
             }],
             forgotten: Vec::new(),
-        };
-        if !self.has_wrong_cluster_id {
-            return fetch.into();
         }
-        Request::CompleteFetch(Box::new(CompleteFetchRequest {
-            cluster_id: Some(OTHER_CLUSTER_ID),
-            ..CompleteFetchRequest::new(fetch)
-        }))
+        .into()
     }
 
     /// Sends Vote requests to the voters that have not responded yet.
@@ -494,7 +488,7 @@ impl RaftClient {
 
     /// Handles a response to a Raft request. Errors that report a different epoch or leader are handled here. Any other
     /// error is returned, so that the caller backs off before the next request.
-    fn on_response(&mut self, from: NodeId, response: Response, env: &mut Env<'_>) -> Result<(), KafkaError> {
+    fn on_response(&mut self, from: NodeId, response: Response, env: &mut Env<'_>) -> Result<(), ErrorCode> {
         let (error, leader, epoch) = match &response {
             Response::Vote(answer) => (answer.error, answer.leader, answer.epoch),
             Response::BeginQuorumEpoch(answer) => (answer.error, answer.leader, answer.epoch),
@@ -503,7 +497,7 @@ impl RaftClient {
                 Some(FetchedPartition { error, current_leader: Some(current), .. }) => {
                     (*error, current.leader, current.epoch)
                 }
-                _ => return Err(answer.error.unwrap_or(KafkaError::UnknownServerError)),
+                _ => return Err(answer.error.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR)),
             },
             Response::FetchSnapshot(answer) => {
                 (answer.error, answer.current_leader.leader, answer.current_leader.epoch)
@@ -522,12 +516,12 @@ impl RaftClient {
         // Ignore the response if its epoch is older than this node's epoch. Also ignore UNKNOWN_LEADER_EPOCH, which
         // means that the responding node has not reached this node's epoch yet.
         if RaftCheck::ResponseFromOldEpoch.decides(epoch < self.election.epoch)
-            || error == Some(KafkaError::UnknownLeaderEpoch)
+            || error == Some(ErrorCode::UNKNOWN_LEADER_EPOCH)
         {
             return Ok(());
         }
         let is_behind =
-            matches!(error, Some(KafkaError::FencedLeaderEpoch | KafkaError::NotLeaderOrFollower));
+            matches!(error, Some(ErrorCode::FENCED_LEADER_EPOCH | ErrorCode::NOT_LEADER_OR_FOLLOWER));
         if epoch > self.election.epoch || is_behind {
             self.maybe_transition(leader, epoch, env);
             return Ok(());

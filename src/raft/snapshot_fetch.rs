@@ -8,7 +8,7 @@
 use super::client::{RaftClient, RaftFailure};
 use super::quorum_state::{Election, Role};
 use super::{OffsetAndEpoch, snapshot};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::Request;
 use crate::messages::fetch::CurrentLeader;
 use crate::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
@@ -95,11 +95,11 @@ impl RaftClient {
         let refuse = |error| answer(Some(error), 0, Bytes::new());
         let refused = self.fetch_epoch_error(request.epoch);
         let (Role::Leader(state), Some(log), None) = (&mut self.role, &self.log, refused) else {
-            return refuse(refused.unwrap_or(KafkaError::NotLeaderOrFollower));
+            return refuse(refused.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         };
         match log.read_snapshot_chunk(snapshot, position, request.max_bytes, &mut *env.disk) {
-            Ok(None) => refuse(KafkaError::SnapshotNotFound),
-            Ok(Some((_, size))) if position >= size => refuse(KafkaError::PositionOutOfRange),
+            Ok(None) => refuse(ErrorCode::SNAPSHOT_NOT_FOUND),
+            Ok(Some((_, size))) if position >= size => refuse(ErrorCode::POSITION_OUT_OF_RANGE),
             Ok(Some((bytes, size))) => {
                 state.on_contact(
                     (request.replica, request.directory.unwrap_or_default()),
@@ -110,7 +110,7 @@ impl RaftClient {
             }
             Err(_) => {
                 self.fail(RaftFailure::Disk);
-                refuse(KafkaError::UnknownServerError)
+                refuse(ErrorCode::UNKNOWN_SERVER_ERROR)
             }
         }
     }

@@ -4,15 +4,16 @@ use super::client::{RaftClient, RaftEvent, RaftFailure};
 use super::metadata_log::Reader;
 use super::quorum_state::Role;
 use super::{OffsetAndEpoch, QuorumConfig, Voter, voters};
+use crate::command::NodeCommand;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch, NodeId};
 use crate::log::records::CONTROL;
 use crate::messages::Request;
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
 use crate::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use crate::node::{Channel, Command, Effect, Env, ExitReason, Input, Node};
+use crate::node::{Channel, Effect, Env, ExitReason, Input, Node};
 use crate::testing::network::Network;
 use crate::time::{Micros, Time};
 use bytes::Bytes;
@@ -37,7 +38,7 @@ impl Node for Member {
             Input::Answer { call, answer } => self.raft.on_answer(call, answer, env),
             Input::Request { reply_to, request, .. } => self.raft.on_request(reply_to, request, env),
             Input::Wake => self.raft.on_wake(env),
-            Input::Command(Command::ShutDown) => {
+            Input::Command(command) if *command == NodeCommand::ShutDown => {
                 self.stops = true;
                 self.raft.shut_down(env);
             }
@@ -123,7 +124,7 @@ impl Quorum {
     }
 
     /// Sends an admin request to the leader and returns the error in the response, if any.
-    fn ask(&mut self, request: Request) -> Option<KafkaError> {
+    fn ask(&mut self, request: Request) -> Option<ErrorCode> {
         let leader = self.leader().expect("the quorum has a leader");
         self.network.replies.clear();
         self.network.ask(leader, 0, request);
@@ -131,13 +132,13 @@ impl Quorum {
         self.network.replies.pop().expect("an answer").refusal().map(|refusal| refusal.error)
     }
 
-    fn add(&mut self, node: usize) -> Option<KafkaError> {
+    fn add(&mut self, node: usize) -> Option<ErrorCode> {
         let directory = self.member(node).raft.directory();
         let voter = Voter { id: BrokerId(node as i32), node: NodeId(node as u16), directory };
         self.ask(AddRaftVoterRequest { voter, ack_when_committed: None }.into())
     }
 
-    fn remove(&mut self, node: usize, directory: DirectoryId) -> Option<KafkaError> {
+    fn remove(&mut self, node: usize, directory: DirectoryId) -> Option<ErrorCode> {
         self.ask(RemoveRaftVoterRequest { voter: BrokerId(node as i32), directory }.into())
     }
 
@@ -297,7 +298,7 @@ fn a_leader_that_is_stopped_names_its_successor() {
     let mut quorum = Quorum::new("4.0", 3, 0);
     quorum.network.run(10_000);
     let leader = quorum.leader().expect("elected");
-    quorum.network.step(leader, Input::Command(Command::ShutDown));
+    quorum.network.step(leader, NodeCommand::ShutDown.into());
     quorum.network.run(300);
     assert_eq!(quorum.network.exits, [(leader, ExitReason::ShutDown)]);
     assert!(quorum.leader().is_some(), "at once, not after two seconds");
@@ -403,13 +404,13 @@ fn voters_are_added_and_removed_while_the_quorum_runs() {
         let mut quorum = Quorum::dynamic(release, 4, 3);
         assert_eq!(quorum.voters(4), [1, 2, 3], "{release}: an observer learns the voters from the log");
         assert!(!quorum.member(4).raft.is_voter(), "{release}");
-        assert_eq!(quorum.add(1), Some(KafkaError::DuplicateVoter), "{release}");
-        assert_eq!(quorum.remove(4, DirectoryId(5)), Some(KafkaError::VoterNotFound), "{release}");
-        assert_eq!(quorum.remove(1, DirectoryId(0)), Some(KafkaError::InvalidRequest), "{release}");
+        assert_eq!(quorum.add(1), Some(ErrorCode::DUPLICATE_VOTER), "{release}");
+        assert_eq!(quorum.remove(4, DirectoryId(5)), Some(ErrorCode::VOTER_NOT_FOUND), "{release}");
+        assert_eq!(quorum.remove(1, DirectoryId(0)), Some(ErrorCode::INVALID_REQUEST), "{release}");
         for (id, directory) in [(4, 0), (-1, 5)] {
             let voter = Voter { id: BrokerId(id), node: NodeId(4), directory: DirectoryId(directory) };
             let refusal = quorum.ask(AddRaftVoterRequest { voter, ack_when_committed: None }.into());
-            assert_eq!(refusal, Some(KafkaError::InvalidRequest), "{release}");
+            assert_eq!(refusal, Some(ErrorCode::INVALID_REQUEST), "{release}");
         }
         assert_eq!(quorum.add(4), None, "{release}");
         assert_eq!(quorum.voters(4), [1, 2, 3, 4], "{release}");
@@ -428,7 +429,7 @@ fn voters_are_added_and_removed_while_the_quorum_runs() {
     fixed.network.run(10_000);
     let voter = Voter { id: BrokerId(4), node: NodeId(4), directory: DirectoryId(4) };
     let refusal = fixed.ask(AddRaftVoterRequest { voter, ack_when_committed: None }.into());
-    assert_eq!(refusal, Some(KafkaError::UnsupportedVersion));
+    assert_eq!(refusal, Some(ErrorCode::UNSUPPORTED_VERSION));
 }
 
 #[test]
@@ -453,7 +454,7 @@ fn a_voter_with_a_reformatted_disk_cannot_vote() {
         quorum.network.run(20_000);
         assert!(quorum.leader().is_some_and(|leader| leader != wiped), "{release}");
         assert_eq!(quorum.committed(wiped), "a", "{release}: it reads");
-        assert_eq!(quorum.add(wiped), Some(KafkaError::DuplicateVoter), "{release}: the old disk first");
+        assert_eq!(quorum.add(wiped), Some(ErrorCode::DUPLICATE_VOTER), "{release}: the old disk first");
         assert_eq!(quorum.remove(wiped, old), None, "{release}");
         assert_eq!(quorum.add(wiped), None, "{release}");
         assert!(quorum.member(wiped).raft.is_voter(), "{release}");
@@ -477,7 +478,7 @@ fn with_fixed_voters_a_wiped_disk_votes_again() {
 }
 
 /// Test helper: makes the leader upgrade the quorum from static to dynamic (`kraft.version` 1).
-fn free_voters(quorum: &mut Quorum) -> Result<(), KafkaError> {
+fn free_voters(quorum: &mut Quorum) -> Result<(), ErrorCode> {
     let leader = quorum.leader().expect("the quorum has a leader");
     let mut member = quorum.network.nodes[leader].take().expect("it runs");
     quorum.network.envs[leader].now = quorum.network.now;
@@ -516,7 +517,7 @@ fn the_upgrade_fails_until_every_voter_has_fetched() {
     let mut quorum = Quorum::new("4.1", 3, 0);
     quorum.network.kill(3);
     quorum.network.run(10_000);
-    assert_eq!(free_voters(&mut quorum), Err(KafkaError::InvalidUpdateVersion));
+    assert_eq!(free_voters(&mut quorum), Err(ErrorCode::INVALID_UPDATE_VERSION));
     quorum.start(3);
     quorum.network.run(5_000);
     assert_eq!(free_voters(&mut quorum), Ok(()));

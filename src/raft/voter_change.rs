@@ -17,7 +17,7 @@ use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::command::{OperatorError, refuse};
 use crate::disk::Disk;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, DirectoryId, Offset};
 use crate::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
@@ -99,12 +99,15 @@ impl RaftClient {
 
     /// Returns an error if the leader cannot start a change of the voter with this id and directory id now.
     fn check_voter_change_allowed(&self, id: BrokerId, directory: DirectoryId) -> Result<(), OperatorError> {
-        let timed_out = |message: &'static str| refuse(KafkaError::RequestTimedOut, message);
+        let timed_out = |message: &'static str| refuse(ErrorCode::REQUEST_TIMED_OUT, message);
         if !matches!(self.role, Role::Leader(_)) {
-            return refuse(KafkaError::NotLeaderOrFollower, "This server does not lead the metadata quorum.");
+            return refuse(
+                ErrorCode::NOT_LEADER_OR_FOLLOWER,
+                "This server does not lead the metadata quorum.",
+            );
         }
         if id.0 < 0 || directory == DirectoryId(0) {
-            return refuse(KafkaError::InvalidRequest, "The request needs a voter id and a directory id.");
+            return refuse(ErrorCode::INVALID_REQUEST, "The request needs a voter id and a directory id.");
         }
         if RaftCheck::ConcurrentVoterChange.decides(self.voter_change.is_some()) {
             return timed_out("Request timed out waiting for leader to handle previous voter change request");
@@ -116,7 +119,7 @@ impl RaftClient {
         }
         if !self.voters.can_change() {
             let message = "Cluster doesn't support changing voters because the kraft.version feature is 0";
-            return refuse(KafkaError::UnsupportedVersion, message);
+            return refuse(ErrorCode::UNSUPPORTED_VERSION, message);
         }
         if RaftCheck::UncommittedVoterChange
             .decides(self.high_watermark.is_some_and(|committed| !self.voters.are_committed(committed)))
@@ -140,7 +143,7 @@ impl RaftClient {
             let message = format!(
                 "The voter id for {voter_id}-{directory_id} is already part of the set of voters [{voter_keys}]."
             );
-            refuse(KafkaError::DuplicateVoter, message)
+            refuse(ErrorCode::DUPLICATE_VOTER, message)
         };
         let known = voters.iter().any(|known| known.id == voter.id);
         let refused = self
@@ -174,7 +177,7 @@ impl RaftClient {
             let message = format!(
                 "Cannot remove voter {voter_id}-{directory_id} from the set of voters [{voter_keys}]"
             );
-            refuse(KafkaError::VoterNotFound, message)
+            refuse(ErrorCode::VOTER_NOT_FOUND, message)
         };
         // Reject the request if it names an unknown voter or the quorum's only voter.
         let unknown = || left.len() == voters.len() || RaftCheck::RemovalOfLastVoter.decides(left.is_empty());
@@ -217,7 +220,7 @@ impl RaftClient {
                 Ok(())
             }
             _ if until <= env.now => {
-                refuse(KafkaError::RequestTimedOut, "The voter change was not committed in time.")
+                refuse(ErrorCode::REQUEST_TIMED_OUT, "The voter change was not committed in time.")
             }
             VoterChangeStage::Written(_) => return,
             VoterChangeStage::AwaitingApiVersions(voter) => match self.check_new_voter(&voter, env) {
@@ -256,14 +259,14 @@ impl RaftClient {
             Readiness::Waiting => return None,
             Readiness::NotBefore(_) => {
                 let message = format!("New voter {voter_key} is not ready to receive requests");
-                return Some(refuse(KafkaError::RequestTimedOut, message));
+                return Some(refuse(ErrorCode::REQUEST_TIMED_OUT, message));
             }
             Readiness::Ready => {}
         }
         if self.api_version(voter.node, ApiKey::AddRaftVoter).is_none() {
             let message =
                 format!("Aborted add voter operation for {voter_key}: it does not support kraft.version 1");
-            return Some(refuse(KafkaError::InvalidRequest, message));
+            return Some(refuse(ErrorCode::INVALID_REQUEST, message));
         }
         let Role::Leader(leader) = &self.role else { return None };
         let had_all = leader.observers.iter().any(|known| {
@@ -276,7 +279,7 @@ impl RaftClient {
             true => {
                 let message =
                     format!("Aborted add voter operation for {voter_key} since it is lagging behind");
-                refuse(KafkaError::RequestTimedOut, message)
+                refuse(ErrorCode::REQUEST_TIMED_OUT, message)
             }
         })
     }
@@ -285,7 +288,7 @@ impl RaftClient {
     pub(super) fn fail_voter_change(&mut self, env: &mut Env<'_>) {
         if let Some(VoterChange { reply_to, adds, .. }) = self.voter_change.take() {
             let refused =
-                refuse(KafkaError::NotLeaderOrFollower, "This server leads the metadata quorum no more.");
+                refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER, "This server leads the metadata quorum no more.");
             env.reply(reply_to, answer(adds, refused));
         }
     }

@@ -10,7 +10,7 @@ use super::control_record::ControlRecord;
 use super::quorum_state::Role;
 use super::voters::records;
 use crate::command::OperatorError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::DirectoryId;
 use crate::node::Env;
 use crate::safety::RaftCheck;
@@ -43,7 +43,7 @@ impl RaftClient {
         let voters: Option<Vec<Voter>> = self.voters.now().iter().map(with_disk).collect();
         let (Some(voters), Role::Leader(leader)) = (voters, &mut self.role) else {
             let message = "Invalid upgrade of kraft.version to 1 because not all of the voters support it";
-            return Err(OperatorError::new(KafkaError::InvalidUpdateVersion, message));
+            return Err(OperatorError::new(ErrorCode::INVALID_UPDATE_VERSION, message));
         };
         leader.append(ControlRecord::build(env.wall, &records(&voters)), env.now);
         Ok(())

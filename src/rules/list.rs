@@ -6,9 +6,6 @@ use crate::safety::{CheckSet, SafetyCheck, SwitchedOff};
 
 /// The name under which [`Rules::set`] takes a safety check to switch off. It is not in [`Rules::list`], because no
 /// release has any of its hundreds of values.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 pub const MISSING_CHECK: &str = "missing-check";
 
 /// A rule without its type. The methods of [`Rules`] work on these rows, so that they are compiled once, and not once
@@ -29,9 +26,6 @@ macro_rules! rules {
         ///
         /// Each rule that a search tries costs runs. The searches for a cause therefore try minor rules only if no
         /// other rule explains a result, and the bug catalogue does not tell releases apart by them.
-        ///
-        /// Internal: not covered by the compatibility promise.
-        #[doc(hidden)]
         pub fn is_minor(rule: &str) -> bool {
             const NAMES: &[&str] = &[$(<$minor_rule as Rule>::NAME,)*];
             NAMES.contains(&rule)
@@ -44,9 +38,6 @@ macro_rules! rules {
         pub struct Rules {
             $(#[doc = concat!("See [`", stringify!($rule), "`].")] pub $field: $rule,)*
             /// A safety check that the node lacks, to test whether a search notices that.
-            ///
-            /// Internal: not covered by the compatibility promise.
-            #[doc(hidden)]
             pub missing_check: Option<SafetyCheck>,
         }
 

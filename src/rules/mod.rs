@@ -71,7 +71,6 @@ pub mod log;
 pub mod planted;
 pub mod quorum;
 pub mod replica;
-#[doc(hidden)]
 pub mod share;
 pub mod transaction;
 

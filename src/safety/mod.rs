@@ -7,8 +7,6 @@
 //! The condition passes through the probe: `if ReplicaCheck::FencedLeaderEpoch.decides(epoch < current) { … }`. The
 //! probe of a check that is switched off returns `false`, and the node must then behave as if it lacked the check.
 //! Planted bugs and `--rule missing-check=NAME` rely on that.
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod client;
 mod controller;

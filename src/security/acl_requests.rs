@@ -4,7 +4,7 @@ use super::{Capabilities, Stored};
 use crate::command::{OperatorError, refuse};
 use crate::common::acl::{Acl, AclFilter, CLUSTER_NAME, ResourceType};
 use crate::common::entity::{ACL, EntityChanges};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::messages::api_error::ApiError;
 use crate::messages::create_acls::{CreateAclsRequest, CreateAclsResponse};
 use crate::messages::delete_acls::{DeleteAclsRequest, DeleteAclsResponse};
@@ -14,8 +14,7 @@ use crate::messages::describe_acls::DescribeAclsResponse;
 const MOST_ACLS: usize = 10_000;
 
 fn check_authorizer(capabilities: Capabilities) -> Result<(), OperatorError> {
-    let disabled =
-        || OperatorError::of(ApiError::new(ErrorCode::SECURITY_DISABLED, "No Authorizer is configured."));
+    let disabled = || OperatorError::new(ErrorCode::SECURITY_DISABLED, "No Authorizer is configured.");
     capabilities.has_authorizer.then_some(()).ok_or_else(disabled)
 }
 
@@ -48,10 +47,10 @@ impl Stored {
     ) -> CreateAclsResponse {
         let stored = self.acls().count();
         let create = |acl: &Acl| match acl.objection() {
-            Some(message) => Some(ApiError::new(KafkaError::InvalidRequest, message)),
+            Some(message) => Some(ApiError::new(ErrorCode::INVALID_REQUEST, message)),
             None if self.entities.contains_key(&Acl::entity(acl.id())) => None,
             None if stored + changes.len() >= MOST_ACLS => Some(ApiError::new(
-                KafkaError::PolicyViolation,
+                ErrorCode::POLICY_VIOLATION,
                 format!("Trial allows at most {MOST_ACLS} ACLs."),
             )),
             None => {
@@ -62,7 +61,7 @@ impl Stored {
         let acls: Option<Vec<Acl>> = request.creations.iter().map(AclFilter::exact).collect();
         let outcome = check_authorizer(capabilities).and_then(|()| match acls {
             Some(acls) => Ok(acls.iter().map(create).collect()),
-            None => refuse(KafkaError::UnknownServerError, "A field of a new ACL cannot be ANY or MATCH."),
+            None => refuse(ErrorCode::UNKNOWN_SERVER_ERROR, "A field of a new ACL cannot be ANY or MATCH."),
         });
         CreateAclsResponse { outcome }
     }
@@ -81,7 +80,7 @@ impl Stored {
                 count += selected.len();
                 if count > MOST_ACLS {
                     return refuse(
-                        KafkaError::InvalidRequest,
+                        ErrorCode::INVALID_REQUEST,
                         format!("The filters select over {MOST_ACLS} ACLs."),
                     );
                 }

@@ -11,8 +11,6 @@
 //! | `acl_requests`, `scram_requests`, `quota_requests` | validating changes, and describing what is stored      |
 //!
 //! Brokers, controllers and the simulated admin tools are super users. Every client has the address 127.0.0.1.
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod access;
 mod acl_requests;
@@ -55,9 +53,7 @@ impl Stored {
             Request::AlterUserScramCredentials(request) => {
                 self.alter_credentials(request, capabilities, &mut changes).into()
             }
-            Request::CompleteAlterClientQuotas(request) => {
-                quota_requests::alter_quotas(request, &mut changes).into()
-            }
+            Request::AlterClientQuotas(request) => quota_requests::alter_quotas(request, &mut changes).into(),
             other => unreachable!("{:?} changes no entity", other.api()),
         };
         (changes, response)

@@ -7,13 +7,13 @@ use crate::collections::SortedMap;
 use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
 use crate::common::entity::{EntityChanges, IP, QuotaEntity};
-use crate::error::KafkaError;
-use crate::messages::api_error::ApiError;
-use crate::messages::complete_alter_client_quotas::{
-    CompleteAlterClientQuotasRequest, CompleteAlterClientQuotasResponse, QuotaAlteration,
+use crate::error::ErrorCode;
+use crate::messages::alter_client_quotas::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse, QuotaAlteration,
 };
+use crate::messages::api_error::ApiError;
 use crate::messages::describe_client_quotas::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
-use crate::metadata::entity_records::Float64;
+use crate::metadata::entity_fields::Float64;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -21,17 +21,17 @@ const MUTATION_RATE: &str = "controller_mutation_rate";
 const CONNECTION_RATE: &str = "connection_creation_rate";
 
 pub(super) fn alter_quotas(
-    request: &CompleteAlterClientQuotasRequest,
+    request: &AlterClientQuotasRequest,
     changes: &mut EntityChanges,
-) -> CompleteAlterClientQuotasResponse {
+) -> AlterClientQuotasResponse {
     let alter = |entry: &QuotaAlteration| {
-        let settings = validated(entry).map_err(|message| ApiError::new(KafkaError::InvalidRequest, message));
+        let settings = validated(entry).map_err(|message| ApiError::new(ErrorCode::INVALID_REQUEST, message));
         let store = |settings| {
             _ = (!request.validate_only).then(|| changes.entry(entry.entity.name()).or_insert(settings))
         };
         settings.map(store).err()
     };
-    CompleteAlterClientQuotasResponse { outcome: Ok(request.entries.iter().map(alter).collect()) }
+    AlterClientQuotasResponse { outcome: Ok(request.entries.iter().map(alter).collect()) }
 }
 
 /// Returns the settings of an entry as they are stored, or the reason why the entry is invalid.
@@ -83,7 +83,7 @@ fn validated_value(name: &str, value: &str, is_of_address: bool) -> Result<Strin
 type Wanted<'a> = Option<Option<&'a Arc<str>>>;
 
 fn filter_of(request: &DescribeClientQuotasRequest) -> Result<SortedMap<&str, Wanted<'_>>, OperatorError> {
-    let invalid = |message: String| refuse(KafkaError::InvalidRequest, message);
+    let invalid = |message: String| refuse(ErrorCode::INVALID_REQUEST, message);
     let mut filter = SortedMap::new();
     for (kind, match_type, name) in &request.components {
         if kind.is_empty() || filter.contains_key(&**kind) {
@@ -91,7 +91,7 @@ fn filter_of(request: &DescribeClientQuotasRequest) -> Result<SortedMap<&str, Wa
                 "The entity type `{kind}` is empty, or appears more than once in the filter."
             ));
         } else if !QuotaEntity::is_type(kind) {
-            return refuse(KafkaError::UnsupportedVersion, format!("Unsupported entity type {kind}"));
+            return refuse(ErrorCode::UNSUPPORTED_VERSION, format!("Unsupported entity type {kind}"));
         }
         let wanted = match (match_type, name) {
             (0, Some(name)) => Some(Some(name)),

@@ -4,7 +4,6 @@ use crate::command::OperatorError;
 use crate::error::ErrorCode;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsResponse;
 use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsResponse;
-use crate::messages::api_error::ApiError;
 use crate::messages::consumer_group_describe::ConsumerGroupDescribeResponse;
 use crate::messages::delete_groups::DeleteGroupsResponse;
 use crate::messages::delete_share_group_offsets::DeleteShareGroupOffsetsResponse;
@@ -34,13 +33,13 @@ pub(crate) fn message(code: ErrorCode) -> &'static str {
 }
 
 pub(super) fn operator_error(code: ErrorCode) -> OperatorError {
-    OperatorError::of(ApiError::new(code, message(code)))
+    OperatorError::new(code, message(code))
 }
 
 /// Returns the response with the error `code`, or `None` if the broker closes the connection instead. It does so after
 /// a Produce request with `acks=0`.
 pub(super) fn refusal(request: &Request, version: i16, code: ErrorCode) -> Option<Response> {
-    let (api, error, value) = (request.api(), Some(code), code.for_client());
+    let (api, error) = (request.api(), Some(code));
     let refused = operator_error(code);
     Some(match request {
         _ if matches!(api.route(), Route::ControllerAdmin | Route::RaftAdmin) => {
@@ -62,18 +61,18 @@ pub(super) fn refusal(request: &Request, version: i16, code: ErrorCode) -> Optio
         Request::AlterShareGroupOffsets(_) => AlterShareGroupOffsetsResponse { partitions: Err(code) }.into(),
         Request::DeleteShareGroupOffsets(_) => DeleteShareGroupOffsetsResponse { topics: Err(code) }.into(),
 
-        Request::DescribeTransactions(_) => DescribeTransactionsResponse { transaction: Err(value) }.into(),
+        Request::DescribeTransactions(_) => DescribeTransactionsResponse { transaction: Err(code) }.into(),
         Request::WriteTxnMarkers(it) => {
             let result = |marker: &TxnMarker| {
                 (
                     marker.producer.0,
-                    marker.partitions.iter().map(|partition| (*partition, Some(value))).collect(),
+                    marker.partitions.iter().map(|partition| (*partition, Some(code))).collect(),
                 )
             };
             WriteTxnMarkersResponse { markers: it.markers.iter().map(result).collect() }.into()
         }
 
-        Request::AlterReplicaLogDirs(_) => AlterReplicaLogDirsResponse { error: Some(value) }.into(),
+        Request::AlterReplicaLogDirs(_) => AlterReplicaLogDirsResponse { error }.into(),
         Request::DescribeLogDirs(_) => DescribeLogDirsResponse { directories: Vec::new(), error }.into(),
         Request::DescribeAcls(_) => DescribeAclsResponse::refused(code, message(code)).into(),
         Request::DescribeUserScramCredentials(_) => {

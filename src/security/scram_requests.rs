@@ -6,7 +6,7 @@ use super::{Capabilities, Stored};
 use crate::collections::{Collect, SortedMap};
 use crate::common::entity::{EntityChanges, credentials_of, user_of};
 use crate::common::sasl::{Credential, Mechanism};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, CredentialChange,
 };
@@ -33,7 +33,7 @@ impl Stored {
                     "A user credential cannot be altered twice in the same request",
                 )),
                 None if !capabilities.has_scram => Err(ApiError::new(
-                    KafkaError::UnsupportedVersion,
+                    ErrorCode::UNSUPPORTED_VERSION,
                     "The current metadata.version does not support SCRAM",
                 )),
                 None => self.new_setting(change, &request.initial_users),

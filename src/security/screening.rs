@@ -12,7 +12,7 @@ use crate::common::acl::Operation::{
     Read, Write,
 };
 use crate::common::acl::ResourceType::{Group, TransactionalId};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordSet;
 use crate::log::records::TRANSACTIONAL;
@@ -20,10 +20,10 @@ use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
 };
 use crate::messages::alter_share_group_offsets::ChangedOffset;
-use crate::messages::complete_delete_topics::{CompleteDeleteTopicsRequest, TopicKey};
-use crate::messages::complete_metadata::CompleteMetadataRequest;
+use crate::messages::delete_topics::{DeleteTopicsRequest, TopicKey};
 use crate::messages::find_coordinator::CoordinatorType;
 use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::messages::metadata::MetadataRequest;
 use crate::messages::produce::ProduceRequest;
 use crate::messages::{Request, Response};
 use std::collections::BTreeMap;
@@ -141,15 +141,15 @@ fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), E
         }
 
         Request::AlterConfigs(it) => check_configs(AlterConfigs, it.resource, access),
-        Request::CompleteIncrementalAlterConfigs(it) => check_configs(AlterConfigs, it.resource, access),
+        Request::IncrementalAlterConfigs(it) => check_configs(AlterConfigs, it.resource, access),
 
         Request::AlterReplicaLogDirs(_)
-        | Request::CompleteElectLeaders(_)
-        | Request::CompleteAlterPartitionReassignments(_)
+        | Request::ElectLeaders(_)
+        | Request::AlterPartitionReassignments(_)
         | Request::CreateAcls(_)
         | Request::DeleteAcls(_)
         | Request::AlterUserScramCredentials(_)
-        | Request::CompleteUpdateFeatures(_)
+        | Request::UpdateFeatures(_)
         | Request::AddRaftVoter(_)
         | Request::RemoveRaftVoter(_)
         | Request::UnregisterBroker(_)
@@ -159,29 +159,27 @@ fn check_whole(request: &Request, version: i16, access: &Access) -> Result<(), E
         | Request::DescribeAcls(_)
         | Request::DescribeUserScramCredentials(_)
         | Request::DescribeQuorum(_) => access.on_cluster(Describe),
-        Request::CompleteAlterClientQuotas(_) => access.on_cluster(AlterConfigs),
+        Request::AlterClientQuotas(_) => access.on_cluster(AlterConfigs),
         Request::DescribeClientQuotas(_) | Request::ListConfigResources(_) => {
             access.on_cluster(DescribeConfigs)
         }
 
         // Requests whose parts are checked one by one.
         Request::Fetch(_)
-        | Request::CompleteFetch(_)
         | Request::ListOffsets(_)
         | Request::SegmentOffsets(_)
         | Request::OffsetsForLeaderEpoch(_)
         | Request::DeleteRecords(_)
-        | Request::CompleteDescribeProducers(_)
+        | Request::DescribeProducers(_)
         | Request::Metadata(_)
-        | Request::CompleteMetadata(_)
         | Request::DescribeTopicPartitions(_)
         | Request::DescribeCluster(_)
-        | Request::CompleteCreateTopics(_)
-        | Request::CompleteDeleteTopics(_)
-        | Request::CompleteCreatePartitions(_)
+        | Request::CreateTopics(_)
+        | Request::DeleteTopics(_)
+        | Request::CreatePartitions(_)
         | Request::DescribeConfigs(_)
         | Request::ListGroups(_)
-        | Request::CompleteListTransactions(_) => Ok(()),
+        | Request::ListTransactions(_) => Ok(()),
 
         // Requests that need no permission, or that are rejected before it is checked.
         Request::ApiVersions(_)
@@ -233,9 +231,9 @@ fn check_added_partitions(
     let denied = |partition: &TopicPartition| access.on_topic(Write, partition.topic.name()).err();
     request.partitions.iter().find_map(denied)?;
     let error = |partition: &TopicPartition| match denied(partition) {
-        Some(error) => error.for_client(),
-        None if topics.exists(partition.topic) => KafkaError::OperationNotAttempted,
-        None => KafkaError::UnknownTopicOrPartition,
+        Some(error) => error,
+        None if topics.exists(partition.topic) => ErrorCode::OPERATION_NOT_ATTEMPTED,
+        None => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
     };
     let partitions = request.partitions.iter().map(|partition| (*partition, Some(error(partition))));
     Some(AddPartitionsToTxnResponse { partitions: partitions.collect() })
@@ -277,9 +275,7 @@ fn withhold(request: &mut Request, access: &Access, topics: &dyn KnownTopics) ->
             partitions(take_denied(&mut it.partitions, |it| it.partition, to(Describe)))
         }
         Request::DeleteRecords(it) => partitions(take_denied(&mut it.partitions, |it| it.0, to(Delete))),
-        Request::CompleteDescribeProducers(it) => {
-            partitions(take_denied(&mut it.request.partitions, |it| *it, to(Read)))
-        }
+        Request::DescribeProducers(it) => partitions(take_denied(&mut it.partitions, |it| *it, to(Read))),
         Request::OffsetCommit(it) => partitions(take_denied(&mut it.partitions, |it| it.partition, to(Read))),
         Request::TxnOffsetCommit(it) => {
             partitions(take_denied(&mut it.partitions, |it| it.partition, to(Read)))
@@ -290,19 +286,14 @@ fn withhold(request: &mut Request, access: &Access, topics: &dyn KnownTopics) ->
             None => Withheld::Listing,
         },
 
-        Request::Metadata(it) => Withheld::Metadata {
-            by_name: withhold_topics(&mut it.topics, it.allow_auto_topic_creation, access, topics),
-            by_id: Vec::new(),
-            operations: false,
-        },
-        Request::CompleteMetadata(it) => withhold_metadata(it, access, topics),
-        Request::CompleteCreateTopics(it) => {
+        Request::Metadata(it) => withhold_metadata(it, access, topics),
+        Request::CreateTopics(it) => {
             Withheld::Topics(take_denied_keys(&mut it.topics, |topic| check_creation(*topic, access)))
         }
-        Request::CompleteCreatePartitions(it) => {
+        Request::CreatePartitions(it) => {
             Withheld::Topics(take_denied_keys(&mut it.topics, |topic| access.on_topic(Alter, topic.name())))
         }
-        Request::CompleteDeleteTopics(it) => withhold_deletions(it, access, topics),
+        Request::DeleteTopics(it) => withhold_deletions(it, access, topics),
         Request::DescribeConfigs(it) => {
             let check = |resource: &ConfigResource| check_configs(DescribeConfigs, *resource, access);
             Withheld::Resources(take_denied(&mut it.resources, |it| it.0, check))
@@ -336,7 +327,7 @@ fn withhold(request: &mut Request, access: &Access, topics: &dyn KnownTopics) ->
         Request::ConsumerGroupDescribe(it) => Withheld::Group(it.group.clone()),
         Request::ShareGroupDescribe(it) => Withheld::Group(it.group.clone()),
         Request::ListGroups(_)
-        | Request::CompleteListTransactions(_)
+        | Request::ListTransactions(_)
         | Request::DescribeTransactions(_)
         | Request::DescribeCluster(_) => Withheld::Listing,
         _ => Withheld::Nothing,
@@ -367,20 +358,11 @@ fn withhold_topics(
     denied.into_iter().map(|(_, topic, error)| (topic, error)).collect()
 }
 
-fn withhold_metadata(
-    request: &mut CompleteMetadataRequest,
-    access: &Access,
-    topics: &dyn KnownTopics,
-) -> Withheld {
+fn withhold_metadata(request: &mut MetadataRequest, access: &Access, topics: &dyn KnownTopics) -> Withheld {
     let check_id =
         |id: &TopicId| topics.name_of(*id).map_or(Ok(()), |it| access.on_topic(Describe, it.name()));
     Withheld::Metadata {
-        by_name: withhold_topics(
-            &mut request.by_name.topics,
-            request.allow_auto_topic_creation,
-            access,
-            topics,
-        ),
+        by_name: withhold_topics(&mut request.topics, request.allow_auto_topic_creation, access, topics),
         by_id: take_denied(&mut request.by_id, |id| *id, check_id).into_iter().map(|(_, id, _)| id).collect(),
         operations: request.wants_operations,
     }
@@ -388,7 +370,7 @@ fn withhold_metadata(
 
 /// A KRaft controller tells a user who may describe a topic that it does not exist, even if the user may not delete it.
 fn withhold_deletions(
-    request: &mut CompleteDeleteTopicsRequest,
+    request: &mut DeleteTopicsRequest,
     access: &Access,
     topics: &dyn KnownTopics,
 ) -> Withheld {

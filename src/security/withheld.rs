@@ -6,13 +6,13 @@ use super::refusal::{message, operator_error};
 use crate::collections::Collect;
 use crate::common::acl::Operation::{Describe, DescribeConfigs};
 use crate::common::acl::{CLUSTER_NAME, ResourceType};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::Response;
 use crate::messages::alter_share_group_offsets::ChangedOffset;
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_delete_topics::TopicKey;
 use crate::messages::consumer_group_describe::NamedPartitions;
+use crate::messages::delete_topics::TopicKey;
 use crate::messages::describe_share_group_offsets::ShareOffset;
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::metadata::{MetadataResponse, TopicMetadata};
@@ -58,7 +58,6 @@ impl Withheld {
     /// Completes the handler's response. A response that rejects the whole request stays as it is.
     pub fn complete(self, response: &mut Response, access: &Access) {
         match (self, response) {
-            (withheld, Response::WithCodes(response, _)) => withheld.complete(response, access),
             (Withheld::Listing, response) => hide(response, access),
             (Withheld::Partitions(denied), response) => restore_partitions(denied, response),
             (Withheld::Group(group), response) => describe_group(&group, response, access),
@@ -69,7 +68,7 @@ impl Withheld {
             (Withheld::Resources(denied), Response::DescribeConfigs(it)) => {
                 restore(&mut it.results, denied, |_, error| Err(operator_error(error)));
             }
-            (Withheld::Topics(denied), Response::CompleteCreateTopics(it)) => {
+            (Withheld::Topics(denied), Response::CreateTopics(it)) => {
                 for (topic, created) in
                     it.topics.iter_mut().filter_map(|(topic, it)| Some((topic, it.as_mut().ok()?)))
                 {
@@ -79,28 +78,27 @@ impl Withheld {
                 let failed = |error| Err(ApiError::new(error, "Authorization failed."));
                 it.topics.extend(denied.into_iter().map(|(topic, error)| (topic, failed(error))));
             }
-            (Withheld::Topics(denied), Response::CompleteCreatePartitions(it)) => {
+            (Withheld::Topics(denied), Response::CreatePartitions(it)) => {
                 it.topics.extend(denied.into_iter().map(|(topic, error)| (topic, Err(error.into()))));
             }
-            (Withheld::Deletions(denied), Response::CompleteDeleteTopics(it)) => {
+            (Withheld::Deletions(denied), Response::DeleteTopics(it)) => {
                 for (key, name, error) in denied {
                     it.topics.insert(key, Err(ApiError::new(error, message(error))));
                     it.denied_names.extend(name.map(|name| (key, name)));
                 }
             }
-            (Withheld::Metadata { by_name, .. }, Response::Metadata(it)) => {
-                restore_topics(by_name, it, access)
-            }
-            (Withheld::Metadata { by_name, by_id, operations }, Response::CompleteMetadata(it)) => {
-                if operations {
+            (Withheld::Metadata { by_name, by_id, operations }, Response::Metadata(it)) => {
+                if let Some(details) = it.details.as_mut().filter(|_| operations) {
                     let denied =
                         |topic: Topic| (topic, access.denied_operations(ResourceType::Topic, topic.name()));
-                    it.denied_on_topics =
-                        it.metadata.topics.iter().map(|listed| denied(listed.topic)).collect_btree_map();
-                    it.denied_operations = denied_on_cluster(access);
+                    details.denied_on_topics =
+                        it.topics.iter().map(|listed| denied(listed.topic)).collect_btree_map();
+                    details.denied_operations = denied_on_cluster(access);
                 }
-                restore_topics(by_name, &mut it.metadata, access);
-                it.denied_ids = by_id;
+                if let Some(details) = &mut it.details {
+                    details.denied_ids = by_id;
+                }
+                restore_topics(by_name, it, access);
             }
             _ => {}
         }
@@ -122,16 +120,16 @@ fn restore<K, T>(
 }
 
 fn restore_partitions(denied: Vec<(usize, TopicPartition, ErrorCode)>, response: &mut Response) {
-    fn failed<T>(partition: TopicPartition, error: ErrorCode) -> (TopicPartition, Result<T, KafkaError>) {
-        (partition, Err(error.for_client()))
+    fn failed<T>(partition: TopicPartition, error: ErrorCode) -> (TopicPartition, Result<T, ErrorCode>) {
+        (partition, Err(error))
     }
-    let uncommitted = |partition, error: ErrorCode| (partition, Some(error.for_client()));
+    let uncommitted = |partition, error: ErrorCode| (partition, Some(error));
     match response {
         Response::ListOffsets(it) => restore(&mut it.partitions, denied, failed),
         Response::SegmentOffsets(it) => restore(&mut it.partitions, denied, failed),
         Response::OffsetsForLeaderEpoch(it) => restore(&mut it.partitions, denied, failed),
         Response::DeleteRecords(it) => restore(&mut it.partitions, denied, failed),
-        Response::CompleteDescribeProducers(it) => restore(&mut it.partitions, denied, failed),
+        Response::DescribeProducers(it) => restore(&mut it.partitions, denied, failed),
         Response::OffsetFetch(it) if it.error.is_none() => restore(&mut it.partitions, denied, failed),
         Response::OffsetCommit(it) => restore(&mut it.partitions, denied, uncommitted),
         Response::TxnOffsetCommit(it) => restore(&mut it.partitions, denied, uncommitted),
@@ -145,11 +143,8 @@ fn restore_partitions(denied: Vec<(usize, TopicPartition, ErrorCode)>, response:
 /// Removes the topics that the user may not describe, and adds those that the request has named.
 fn restore_topics(denied: Vec<(Topic, ErrorCode)>, response: &mut MetadataResponse, access: &Access) {
     response.topics.retain(|listed| access.may_describe(listed.topic.name()));
-    let failed = |(topic, error): (Topic, ErrorCode)| TopicMetadata {
-        topic,
-        topic_id: None,
-        partitions: Err(error.for_client()),
-    };
+    let failed =
+        |(topic, error): (Topic, ErrorCode)| TopicMetadata { topic, topic_id: None, partitions: Err(error) };
     response.topics.extend(denied.into_iter().map(failed));
 }
 
@@ -196,7 +191,7 @@ fn hide(response: &mut Response, access: &Access) {
         Response::ListGroups(it) if !access.allows_on_cluster(Describe) => {
             it.groups.retain(|listed| access.allows(Describe, ResourceType::Group, &listed.group));
         }
-        Response::CompleteListTransactions(it) => {
+        Response::ListTransactions(it) => {
             it.transactions
                 .retain(|it| access.allows(Describe, ResourceType::TransactionalId, &it.transactional_id));
         }

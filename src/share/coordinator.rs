@@ -14,7 +14,7 @@ use crate::coordinator::{
     self, End, Entry, Limits, LoadState, OwnedPartitions, Reading, Runtime, Write, partition_for,
 };
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::schema::Malformed;
@@ -351,7 +351,7 @@ impl ShareCoordinator {
     pub(crate) fn on_stored(
         &mut self,
         ticket: u64,
-        stored: Result<Range<Offset>, KafkaError>,
+        stored: Result<Range<Offset>, ErrorCode>,
         changes: &mut Vec<Change>,
     ) {
         let offsets = match stored {
@@ -378,11 +378,11 @@ impl ShareCoordinator {
         }
     }
 
-    fn fail(&mut self, entries: Vec<Entry<Uncommitted, (CallId, Option<StoredState>)>>, error: KafkaError) {
+    fn fail(&mut self, entries: Vec<Entry<Uncommitted, (CallId, Option<StoredState>)>>, error: ErrorCode) {
         let events = entries
             .into_iter()
             .filter_map(|entry| if let Entry::Event((id, _)) = entry { Some(id) } else { None });
-        self.results.extend(events.map(|id| (id, Err(error.into()))));
+        self.results.extend(events.map(|id| (id, Err(error))));
     }
 
     /// Sets the newest state of a partition to its committed state with the records that the runtime still has.
@@ -396,7 +396,7 @@ impl ShareCoordinator {
 
     /// Closes the batches whose linger time is over, and fails the calls that have waited for too long.
     pub(crate) fn on_wake(&mut self, env: &Env<'_>) {
-        let error = ErrorCode::from(coordinator::told(KafkaError::RequestTimedOut));
+        let error = coordinator::told(ErrorCode::REQUEST_TIMED_OUT);
         self.results.extend(self.runtime.on_wake(env.now).into_iter().map(|(id, _)| (id, Err(error))));
     }
 
@@ -440,6 +440,6 @@ impl ShareCoordinator {
         self.owned.resign(number);
         self.shards.remove(&number);
         let entries = self.runtime.unload(number);
-        self.fail(entries, KafkaError::NotCoordinator);
+        self.fail(entries, ErrorCode::NOT_COORDINATOR);
     }
 }

@@ -26,8 +26,6 @@
 //! `broker/share/` connects both to requests and logs, and `group/share/` has the membership.
 //!
 //! Left out: dead-letter topics (KIP-1191).
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod acknowledge;
 mod acquire;

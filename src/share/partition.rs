@@ -24,6 +24,7 @@ pub(crate) struct Context<'a, 'e> {
 /// The state of an offset between the start offset and the end (`InFlightState`).
 #[derive(Clone, Debug)]
 pub struct InFlight {
+    /// The state of the records.
     pub state: RecordState,
     /// The delivery count.
     pub count: i16,
@@ -65,6 +66,7 @@ pub(super) struct Run {
 #[derive(Clone, Debug)]
 pub struct SharePartition {
     pub(super) key: SharePartitionKey,
+    /// The partition whose records are shared.
     pub partition: TopicPartition,
     /// The leader epoch at the time of loading.
     pub leader_epoch: LeaderEpoch,

@@ -11,20 +11,27 @@ use crate::messages::schema::{Malformed, Reader, Writer};
 use crate::time::Timestamp;
 use bytes::Bytes;
 
+/// A record of `__share_group_state`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Record {
+    /// The whole state of a share-partition.
     Snapshot(Snapshot),
     /// A change to the snapshot with this epoch. Its state epoch is not stored.
     Update(i32, StoredState),
+    /// The state was deleted.
     Tombstone,
 }
 
+/// The whole state of a share-partition, as its coordinator stores it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Snapshot {
+    /// The snapshot epoch, which later updates name.
     pub epoch: i32,
-    /// When the state was last changed by a snapshot, and when this record was written.
+    /// When the state was last changed by a snapshot.
     pub created_at: Timestamp,
+    /// When this record was written.
     pub written_at: Timestamp,
+    /// The start offset and the states of the records.
     pub state: StoredState,
 }
 

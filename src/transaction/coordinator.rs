@@ -20,7 +20,7 @@ use crate::coordinator::{
     partition_for,
 };
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::hash_order::HashOrder;
 use crate::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -117,9 +117,6 @@ impl TransactionCoordinator {
     }
 
     /// Returns `transactional.id.expiration.ms`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn id_expiration(&self) -> crate::time::Micros {
         self.config.transactions.id_expiration
     }
@@ -146,9 +143,6 @@ impl TransactionCoordinator {
     }
 
     /// Returns the order in which the transactional ids were last changed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn revisions(&self) -> &Revisions {
         self.ids.revisions()
     }
@@ -186,16 +180,16 @@ impl TransactionCoordinator {
     /// - INVALID_REQUEST if the transactional id is not valid.
     /// - NOT_COORDINATOR if this broker is not the id's coordinator.
     /// - COORDINATOR_LOAD_IN_PROGRESS if this broker is still loading the id's partition.
-    pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
+    pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, ErrorCode> {
         let owned = self.owned.get(partition_for(id, self.partitions));
         let (state, epoch) = owned.unwrap_or((LoadState::Failed, LeaderEpoch(0)));
         match state {
-            _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
+            _ if !is_valid_id(id) => Err(ErrorCode::INVALID_REQUEST),
             LoadState::Failed if TransactionCheck::NotCoordinator.decides(true) => {
-                Err(KafkaError::NotCoordinator)
+                Err(ErrorCode::NOT_COORDINATOR)
             }
             LoadState::Loading | LoadState::Stuck if TransactionCheck::StillLoading.decides(true) => {
-                Err(KafkaError::CoordinatorLoadInProgress)
+                Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
             }
             _ => Ok(epoch),
         }
@@ -262,12 +256,12 @@ impl TransactionCoordinator {
     }
 
     /// Handles the result of an append to the transaction log: applies the pending change, or reports the error.
-    pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
+    pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, ErrorCode>, env: &mut Env<'_>) {
         let Some(Pending { id, epoch, next, response }) = self.writes.complete(ticket) else { return };
         // Apply the result of the append only if the coordinator epoch is unchanged. During the append, this broker
         // may have lost the leadership of the partition and regained it.
         if TransactionCheck::AppendOfOldCoordinatorEpoch.decides(self.epoch_for(&id) != Ok(epoch)) {
-            return self.respond(response, Err(KafkaError::NotCoordinator), env);
+            return self.respond(response, Err(ErrorCode::NOT_COORDINATOR), env);
         }
         let error = stored.err().filter(|_| TransactionCheck::FailedStateAppend.decides(true));
         let stored = error.map(append_error).map_or(Ok(()), Err);
@@ -309,7 +303,7 @@ impl TransactionCoordinator {
                     matches!(next.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort);
                 if completes
                     && TransactionCheck::FailedCompletion
-                        .decides(error == KafkaError::CoordinatorNotAvailable)
+                        .decides(error == ErrorCode::COORDINATOR_NOT_AVAILABLE)
                 {
                     // All transaction markers are written, so the transaction must complete. The coordinator retries
                     // the failed append of the CompleteCommit or CompleteAbort record.
@@ -319,7 +313,7 @@ impl TransactionCoordinator {
                 }
                 // After NOT_COORDINATOR, the next coordinator loads the transaction and completes it.
                 if completes
-                    && !matches!(error, KafkaError::CoordinatorNotAvailable | KafkaError::NotCoordinator)
+                    && !matches!(error, ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::NOT_COORDINATOR)
                 {
                     flaw::mark(
                         "refused-completion",
@@ -343,7 +337,7 @@ impl TransactionCoordinator {
         let partitions = self.partitions;
         self.failed_completions.retain(|(id, ..)| partition_for(id, partitions) != partition);
         for pending in self.writes.abandon(|pending| partition_for(&pending.id, partitions) == partition) {
-            self.respond(pending.response, Err(KafkaError::CoordinatorLoadInProgress), env);
+            self.respond(pending.response, Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS), env);
         }
     }
 
@@ -409,7 +403,7 @@ impl TransactionCoordinator {
     fn respond(
         &self,
         response: PendingResponse,
-        result: Result<ProducerIdAndEpoch, KafkaError>,
+        result: Result<ProducerIdAndEpoch, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         match response {
@@ -417,7 +411,7 @@ impl TransactionCoordinator {
             PendingResponse::Init(requester) => requests::send_init_response(requester, result, env),
             // The previous producer's transaction is being aborted, so the new producer must retry.
             PendingResponse::Successor(requester) => {
-                let error = result.err().unwrap_or(KafkaError::ConcurrentTransactions);
+                let error = result.err().unwrap_or(ErrorCode::CONCURRENT_TRANSACTIONS);
                 requests::send_init_response(requester, Err(error), env);
             }
             PendingResponse::Add(requester, adds) => {
@@ -434,13 +428,13 @@ impl TransactionCoordinator {
 }
 
 /// Maps the error of an append to the transaction log to the error that the client receives.
-fn append_error(error: KafkaError) -> KafkaError {
+fn append_error(error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::UnknownTopicOrPartition
-        | KafkaError::NotEnoughReplicas
-        | KafkaError::NotEnoughReplicasAfterAppend
-        | KafkaError::RequestTimedOut => KafkaError::CoordinatorNotAvailable,
-        KafkaError::NotLeaderOrFollower | KafkaError::KafkaStorageError => KafkaError::NotCoordinator,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_ENOUGH_REPLICAS
+        | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND
+        | ErrorCode::REQUEST_TIMED_OUT => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::KAFKA_STORAGE_ERROR => ErrorCode::NOT_COORDINATOR,
         other => other,
     }
 }
@@ -479,7 +473,7 @@ mod tests {
     #[test]
     fn a_listed_transaction_passes_all_filters() {
         use crate::error::ErrorCode;
-        use crate::messages::complete_list_transactions::CompleteListTransactionsRequest as Filters;
+        use crate::messages::list_transactions::ListTransactionsRequest as Filters;
         let era = Era::parse("4.1").expect("a release");
         let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
         let mut coordinator = TransactionCoordinator::new(&Arc::new(config), &Arc::new(era));
@@ -535,7 +529,7 @@ mod tests {
         let refuse = |coordinator: &mut TransactionCoordinator, env: &mut TestEnv| {
             let stores = coordinator.take_stores();
             assert_eq!(stores.len(), 1);
-            coordinator.on_stored(stores[0].ticket, Err(KafkaError::NotEnoughReplicas), &mut env.env());
+            coordinator.on_stored(stores[0].ticket, Err(ErrorCode::NOT_ENOUGH_REPLICAS), &mut env.env());
             assert!(!coordinator.wants_to_store(), "the retry waits for its timer");
             assert_eq!(coordinator.ids[&id].pending, Some(TransactionState::CompleteCommit));
         };

@@ -10,7 +10,7 @@
 //! 4. When all partitions have acknowledged their markers, the transaction is complete.
 
 use crate::collections::SortedMap;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::rules::marker_answer::MarkerAnswer;
@@ -160,7 +160,7 @@ impl Markers {
             };
             for (partition, error) in &answer.markers[place].1 {
                 match error {
-                    Some(KafkaError::InvalidProducerEpoch | KafkaError::TransactionCoordinatorFenced)
+                    Some(ErrorCode::INVALID_PRODUCER_EPOCH | ErrorCode::TRANSACTION_COORDINATOR_FENCED)
                         if TransactionCheck::FencedMarker.decides(true) =>
                     {
                         self.pending.remove(id);

@@ -6,7 +6,7 @@
 
 use super::records::{TransactionLogValue, TransactionState};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::safety::TransactionCheck;
 use crate::time::{Micros, Timestamp};
@@ -187,7 +187,7 @@ impl TransactionMetadata {
         timeout: Micros,
         now: Timestamp,
         new_id: impl FnOnce() -> Option<i64>,
-    ) -> Result<TransitMetadata, KafkaError> {
+    ) -> Result<TransitMetadata, ErrorCode> {
         let (id, epoch) = self.now.producer;
         let is_ours = |(known_id, known_epoch): ProducerIdAndEpoch| {
             epoch == NO_EPOCH
@@ -195,9 +195,9 @@ impl TransactionMetadata {
                 || Some(known_id) == self.now.previous_id && known_epoch >= LAST_EPOCH
         };
         if TransactionCheck::InitDuringTransition.decides(self.pending.is_some()) {
-            return Err(KafkaError::ConcurrentTransactions);
+            return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
         } else if TransactionCheck::InitOfOtherProducerId.decides(!known.is_none_or(is_ours)) {
-            return Err(KafkaError::ProducerFenced);
+            return Err(ErrorCode::PRODUCER_FENCED);
         }
         let empty = TransitMetadata {
             state: TransactionState::Empty,
@@ -212,7 +212,7 @@ impl TransactionMetadata {
             TransactionState::PrepareCommit | TransactionState::PrepareAbort
                 if TransactionCheck::InitDuringCompletion.decides(true) =>
             {
-                Err(KafkaError::ConcurrentTransactions)
+                Err(ErrorCode::CONCURRENT_TRANSACTIONS)
             }
             TransactionState::Ongoing if TransactionCheck::InitAbortsOpenTransaction.decides(true) => {
                 Ok(TransitMetadata { state: TransactionState::PrepareEpochFence, ..self.now.clone() })
@@ -221,14 +221,14 @@ impl TransactionMetadata {
                 && TransactionCheck::InitWithExhaustedEpoch
                     .decides(known.is_none_or(|(_, known)| known == epoch)) =>
             {
-                let new = new_id().ok_or(KafkaError::CoordinatorLoadInProgress)?;
+                let new = new_id().ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?;
                 let last_epoch = if known.is_some() { epoch } else { NO_EPOCH };
                 Ok(TransitMetadata { producer: (new, 0), last_epoch, previous_id: Some(id), ..empty })
             }
             // This InitProducerId request has an old producer epoch, and the current epoch has reached its maximum. The
             // request fails even if it is only a retry, because Kafka's `prepareIncrementProducerEpoch` throws an
             // exception in this case.
-            _ if self.now.is_exhausted() => Err(KafkaError::UnknownServerError),
+            _ if self.now.is_exhausted() => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             _ => {
                 let (epoch, last_epoch) = match known {
                     Some((_, known)) if epoch == NO_EPOCH || known == epoch => (epoch + 1, epoch),
@@ -240,7 +240,7 @@ impl TransactionMetadata {
                         (epoch, self.now.last_epoch)
                     }
                     Some(_) if TransactionCheck::InitOfOldEpoch.decides(true) => {
-                        return Err(KafkaError::ProducerFenced);
+                        return Err(ErrorCode::PRODUCER_FENCED);
                     }
                     _ if epoch == NO_EPOCH || TransactionCheck::InitBumpsEpoch.decides(true) => {
                         (epoch + 1, NO_EPOCH)
@@ -258,25 +258,25 @@ impl TransactionMetadata {
         &self,
         producer: ProducerIdAndEpoch,
         (old_epoch, completing): (TransactionCheck, TransactionCheck),
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let is_prepared =
             matches!(self.now.state, TransactionState::PrepareCommit | TransactionState::PrepareAbort);
         if TransactionCheck::AddOfOtherProducerId.decides(producer.0 != self.now.producer.0) {
-            Err(KafkaError::InvalidProducerIdMapping)
+            Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         } else if old_epoch.decides(producer.1 != self.now.producer.1 || producer.1 == NO_EPOCH) {
             // A transactional id has `NO_EPOCH` until its first InitProducerId succeeds. No producer is valid before
             // then.
-            Err(KafkaError::ProducerFenced)
+            Err(ErrorCode::PRODUCER_FENCED)
         } else if completing.decides(is_prepared) {
-            Err(KafkaError::ConcurrentTransactions)
+            Err(ErrorCode::CONCURRENT_TRANSACTIONS)
         } else {
             Ok(())
         }
     }
 
     /// Checks that no transition is pending. `check` is the safety check of the caller's request type.
-    fn check_not_pending(&self, check: TransactionCheck) -> Result<(), KafkaError> {
-        if check.decides(self.pending.is_some()) { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) }
+    fn check_not_pending(&self, check: TransactionCheck) -> Result<(), ErrorCode> {
+        if check.decides(self.pending.is_some()) { Err(ErrorCode::CONCURRENT_TRANSACTIONS) } else { Ok(()) }
     }
 
     /// Computes the transition that adds partitions, and starts a transaction if none is open. Returns `None` if the
@@ -291,7 +291,7 @@ impl TransactionMetadata {
         client_version: i16,
         now: Timestamp,
         pending_first: bool,
-    ) -> Result<Option<TransitMetadata>, KafkaError> {
+    ) -> Result<Option<TransitMetadata>, ErrorCode> {
         if pending_first {
             self.check_not_pending(TransactionCheck::AddDuringTransition)?;
         }
@@ -318,11 +318,7 @@ impl TransactionMetadata {
     ///
     /// # Errors
     /// If the producer id or epoch is not the current one, or the transaction is being committed or aborted.
-    pub fn verify(
-        &self,
-        producer: ProducerIdAndEpoch,
-        partition: TopicPartition,
-    ) -> Result<bool, KafkaError> {
+    pub fn verify(&self, producer: ProducerIdAndEpoch, partition: TopicPartition) -> Result<bool, ErrorCode> {
         self.check(
             producer,
             (TransactionCheck::VerificationOfOldEpoch, TransactionCheck::VerificationDuringCompletion),
@@ -348,7 +344,7 @@ impl TransactionMetadata {
         ending: Ending,
         now: Timestamp,
         new_id: impl FnOnce() -> Option<i64>,
-    ) -> Result<Ended, KafkaError> {
+    ) -> Result<Ended, ErrorCode> {
         let Ending { producer: (id, epoch), committed, by_producer, bumps } = ending;
         let (own_id, own_epoch) = self.now.producer;
         if bumps {
@@ -363,7 +359,7 @@ impl TransactionMetadata {
             has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
         let is_retry = has_own_epochs && (rotated || id == own_id && epoch.checked_add(1) == Some(own_epoch));
         if TransactionCheck::EndOfOtherProducerId.decides(id != own_id && !rotated) {
-            return Err(KafkaError::InvalidProducerIdMapping);
+            return Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING);
         }
         use TransactionState::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
         let is_valid_epoch = match self.now.state {
@@ -373,7 +369,7 @@ impl TransactionMetadata {
             _ => epoch >= own_epoch,
         };
         if TransactionCheck::EndOfOldEpoch.decides(!is_valid_epoch) {
-            return Err(KafkaError::ProducerFenced);
+            return Err(ErrorCode::PRODUCER_FENCED);
         }
         self.check_not_pending(TransactionCheck::EndDuringTransition)?;
         let has_same_result =
@@ -383,7 +379,7 @@ impl TransactionMetadata {
             (PrepareCommit, true) | (PrepareAbort, false)
                 if TransactionCheck::EndDuringCompletion.decides(true) =>
             {
-                return Err(KafkaError::ConcurrentTransactions);
+                return Err(ErrorCode::CONCURRENT_TRANSACTIONS);
             }
             (CompleteCommit | CompleteAbort, _)
                 if TransactionCheck::RetriedEnd.decides(has_same_result && (is_retry || !has_own_epochs)) =>
@@ -393,7 +389,7 @@ impl TransactionMetadata {
             // With `transaction.version` 2, a producer may abort when no transaction is open. The abort then only bumps
             // the producer epoch.
             (Empty | CompleteCommit | CompleteAbort, false) if has_own_epochs && !is_retry => {}
-            _ if TransactionCheck::EndInWrongState.decides(true) => return Err(KafkaError::InvalidTxnState),
+            _ if TransactionCheck::EndInWrongState.decides(true) => return Err(ErrorCode::INVALID_TXN_STATE),
             _ => return Ok(Ended::Already(self.now.producer)),
         }
         let state = if committed { PrepareCommit } else { PrepareAbort };
@@ -406,10 +402,10 @@ impl TransactionMetadata {
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             // With `transaction.version` 2, a commit must bump the producer epoch. If the epoch is already 32767, Kafka
             // throws an exception, so return UNKNOWN_SERVER_ERROR.
-            true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
+            true if committed && epoch == i16::MAX => return Err(ErrorCode::UNKNOWN_SERVER_ERROR),
             true => {
                 let next_id = match TransactionCheck::EndWithExhaustedEpoch.decides(self.now.is_exhausted()) {
-                    true => Some(new_id().ok_or(KafkaError::CoordinatorLoadInProgress)?),
+                    true => Some(new_id().ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?),
                     false => None,
                 };
                 let client_version = next.client_version.max(2);
@@ -493,8 +489,8 @@ mod tests {
             (Empty, Ok((Empty, (7, 4)))),
             (CompleteCommit, Ok((Empty, (7, 4)))),
             (CompleteAbort, Ok((Empty, (7, 4)))),
-            (PrepareCommit, Err(KafkaError::ConcurrentTransactions)),
-            (PrepareAbort, Err(KafkaError::ConcurrentTransactions)),
+            (PrepareCommit, Err(ErrorCode::CONCURRENT_TRANSACTIONS)),
+            (PrepareAbort, Err(ErrorCode::CONCURRENT_TRANSACTIONS)),
             // The coordinator aborts the open transaction before it bumps the producer epoch.
             (Ongoing, Ok((TransactionState::PrepareEpochFence, (7, 3)))),
         ] {
@@ -513,7 +509,7 @@ mod tests {
         let again = next.init(Some((7, 3)), MINUTE, NOW, none);
         assert_eq!(again.map(|next| next.producer), Ok((7, 4)), "a retry gets the same epoch");
         for zombie in [(7, 2), (6, 4)] {
-            assert_eq!(next.init(Some(zombie), MINUTE, NOW, none), Err(KafkaError::ProducerFenced));
+            assert_eq!(next.init(Some(zombie), MINUTE, NOW, none), Err(ErrorCode::PRODUCER_FENCED));
         }
     }
 
@@ -521,7 +517,7 @@ mod tests {
     fn exhausted_epochs_rotate_the_producer_id() {
         let mut last = known(Empty, 0);
         last.now.producer.1 = LAST_EPOCH;
-        assert_eq!(last.init(None, MINUTE, NOW, none), Err(KafkaError::CoordinatorLoadInProgress));
+        assert_eq!(last.init(None, MINUTE, NOW, none), Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
         let next = last.init(None, MINUTE, NOW, || Some(9)).expect("there is another id");
         assert_eq!((next.producer, next.previous_id), ((9, 0), Some(7)));
         let mut open = known(Ongoing, 2);
@@ -537,8 +533,8 @@ mod tests {
 
     #[test]
     fn the_result_of_commit_and_abort_in_each_state() {
-        let refused = |error| Err::<Option<TransactionState>, KafkaError>(error);
-        let (busy, wrong) = (KafkaError::ConcurrentTransactions, KafkaError::InvalidTxnState);
+        let refused = |error| Err::<Option<TransactionState>, ErrorCode>(error);
+        let (busy, wrong) = (ErrorCode::CONCURRENT_TRANSACTIONS, ErrorCode::INVALID_TXN_STATE);
         for (state, commit, abort) in [
             (Empty, refused(wrong), refused(wrong)),
             (Ongoing, Ok(Some(PrepareCommit)), Ok(Some(PrepareAbort))),
@@ -568,8 +564,8 @@ mod tests {
         };
         assert_eq!((prepared.producer, prepared.client_version), ((7, 3), 0));
         open.pending = Some(Ongoing);
-        assert_eq!(open.end(ending(2), NOW, none), Err(KafkaError::ProducerFenced));
-        assert_eq!(open.end(ending(3), NOW, none), Err(KafkaError::ConcurrentTransactions));
+        assert_eq!(open.end(ending(2), NOW, none), Err(ErrorCode::PRODUCER_FENCED));
+        assert_eq!(open.end(ending(3), NOW, none), Err(ErrorCode::CONCURRENT_TRANSACTIONS));
     }
 
     #[test]
@@ -584,9 +580,9 @@ mod tests {
         assert_eq!((prepared.producer, prepared.last_epoch), ((7, 4), 3));
         // The coordinator has producer epoch 3. The next three EndTxn requests are late, and still have epoch 2. Only
         // the retry of the completed commit succeeds.
-        assert_eq!(end(&known(Ongoing, 2), 2, false), Err(KafkaError::ProducerFenced));
+        assert_eq!(end(&known(Ongoing, 2), 2, false), Err(ErrorCode::PRODUCER_FENCED));
         assert_eq!(end(&known(CompleteCommit, 2), 2, true), Ok(Ended::Already((7, 3))));
-        assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(KafkaError::InvalidTxnState));
+        assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(ErrorCode::INVALID_TXN_STATE));
         // After a commit, the producer may abort without having added any partition. It does so to get a new producer
         // epoch.
         assert!(matches!(end(&known(CompleteCommit, 2), 3, false), Ok(Ended::Prepare(_))));
@@ -609,10 +605,10 @@ mod tests {
             add(&open, (7, 3), b).expect("the request is valid").map(|next| next.partitions.len()),
             Some(2)
         );
-        assert_eq!(add(&open, (7, 2), b), Err(KafkaError::ProducerFenced));
-        assert_eq!(add(&open, (8, 3), b), Err(KafkaError::InvalidProducerIdMapping));
+        assert_eq!(add(&open, (7, 2), b), Err(ErrorCode::PRODUCER_FENCED));
+        assert_eq!(add(&open, (8, 3), b), Err(ErrorCode::INVALID_PRODUCER_ID_MAPPING));
         open.pending = Some(PrepareCommit);
-        assert_eq!(add(&open, (7, 3), b), Err(KafkaError::ConcurrentTransactions));
+        assert_eq!(add(&open, (7, 3), b), Err(ErrorCode::CONCURRENT_TRANSACTIONS));
     }
 
     #[test]

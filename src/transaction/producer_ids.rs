@@ -12,7 +12,7 @@
 //! broker claims its first block when it starts. From 3.0 on, it requests the next block when the current one is 90
 //! percent used.
 
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::init_producer_id::InitProducerIdResponse;
 use crate::node::{Env, ReplyTo};
 use crate::time::{Micros, Time};
@@ -45,7 +45,7 @@ pub(crate) struct ProducerIds {
     last_event_at: Time,
     /// The newly allocated producer ids (or allocation errors) that the transaction coordinator has not collected yet.
     /// Each comes with a number that identifies the request that is waiting for it.
-    for_coordinator: Vec<(u64, Result<i64, KafkaError>)>,
+    for_coordinator: Vec<(u64, Result<i64, ErrorCode>)>,
 }
 
 impl ProducerIds {
@@ -77,7 +77,7 @@ impl ProducerIds {
 
     /// Removes and returns the results of the producer id allocations that have finished since the last call. Each
     /// result is a producer id or an error, for the transaction coordinator.
-    pub(crate) fn take_for_coordinator(&mut self) -> Vec<(u64, Result<i64, KafkaError>)> {
+    pub(crate) fn take_for_coordinator(&mut self) -> Vec<(u64, Result<i64, ErrorCode>)> {
         std::mem::take(&mut self.for_coordinator)
     }
 
@@ -101,7 +101,7 @@ impl ProducerIds {
 
     /// Fails all waiting requests with `error` if the broker's request for a block of producer ids has timed out.
     #[inline]
-    pub(crate) fn on_wake(&mut self, timeout: Micros, error: KafkaError, env: &mut Env<'_>) {
+    pub(crate) fn on_wake(&mut self, timeout: Micros, error: ErrorCode, env: &mut Env<'_>) {
         if self.gives_up_at(timeout).is_none_or(|at| at > env.now) {
             return;
         }
@@ -120,14 +120,14 @@ impl ProducerIds {
 
     /// Handles the AllocateProducerIds response. After an error the waiting producers get a retriable error, and their
     /// next InitProducerId makes the broker request a block again.
-    pub(crate) fn on_allocated(&mut self, block: Result<Range<i64>, KafkaError>, env: &mut Env<'_>) {
+    pub(crate) fn on_allocated(&mut self, block: Result<Range<i64>, ErrorCode>, env: &mut Env<'_>) {
         if block.is_err() {
-            self.fail_waiting(KafkaError::CoordinatorLoadInProgress, env);
+            self.fail_waiting(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, env);
         }
         self.on_block(block.ok(), env);
     }
 
-    fn fail_waiting(&mut self, error: KafkaError, env: &mut Env<'_>) {
+    fn fail_waiting(&mut self, error: ErrorCode, env: &mut Env<'_>) {
         for wanted in std::mem::take(&mut self.waiting) {
             self.respond(wanted, Err(error), env);
         }
@@ -142,7 +142,7 @@ impl ProducerIds {
         }
     }
 
-    fn respond(&mut self, wanted: Wanted, id: Result<i64, KafkaError>, env: &mut Env<'_>) {
+    fn respond(&mut self, wanted: Wanted, id: Result<i64, ErrorCode>, env: &mut Env<'_>) {
         match wanted {
             Wanted::ByProducer(reply_to, epoch) => {
                 env.reply(reply_to, InitProducerIdResponse { producer: id.map(|id| (id, epoch)) }.into());

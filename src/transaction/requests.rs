@@ -15,20 +15,19 @@ use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
 use crate::collections::{Collect, SortedSet};
 use crate::coordinator::{LoadState, Requester};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
 };
-use crate::messages::complete_list_transactions::{
-    CompleteListTransactionsRequest, CompleteListTransactionsResponse,
-};
 use crate::messages::describe_transactions::{DescribeTransactionsResponse, TransactionDescription};
 use crate::messages::end_txn::{BUMPS_EPOCH, EndTxnRequest, EndTxnResponse};
 use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use crate::messages::list_transactions::TransactionListing;
+use crate::messages::list_transactions::{
+    ListTransactionsRequest, ListTransactionsResponse, TransactionListing,
+};
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::safety::TransactionCheck;
@@ -65,9 +64,9 @@ impl TransactionCoordinator {
         let id = request.transactional_id.clone().unwrap_or_default();
         let longest = self.config.transactions.max_timeout;
         let accepted = match self.epoch_for(&id) {
-            Err(KafkaError::InvalidRequest) => Err(KafkaError::InvalidRequest),
+            Err(ErrorCode::INVALID_REQUEST) => Err(ErrorCode::INVALID_REQUEST),
             _ if request.timeout == Micros::ZERO || request.timeout > longest => {
-                Err(KafkaError::InvalidTransactionTimeout)
+                Err(ErrorCode::INVALID_TRANSACTION_TIMEOUT)
             }
             other => other,
         };
@@ -86,7 +85,7 @@ impl TransactionCoordinator {
     pub(crate) fn on_producer_id(
         &mut self,
         ticket: u64,
-        given: Result<i64, KafkaError>,
+        given: Result<i64, ErrorCode>,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
     ) {
@@ -120,7 +119,7 @@ impl TransactionCoordinator {
             next.producer.1 = self.config.transactions.first_producer_epoch;
         }
         match (next, self.epoch_for(&id)) {
-            (Err(KafkaError::CoordinatorLoadInProgress), _) => return false,
+            (Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS), _) => return false,
             (Err(error), _) | (_, Err(error)) => send_init_response(requester, Err(error), env),
             (Ok(next), _) if next.state == TransactionState::PrepareEpochFence => {
                 env.note(|| Note::Transaction(id.clone(), TransactionNote::TakenOver));
@@ -144,9 +143,9 @@ impl TransactionCoordinator {
         response: PendingResponse,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let epoch = self.epoch_for(id)?;
-        let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+        let metadata = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
         let rule = self.era.rules.failed_fence;
         let mut producer = metadata.now.producer;
         // The coordinator aborts this transaction itself, so there is no EndTxn request that indicates a transaction
@@ -160,12 +159,12 @@ impl TransactionCoordinator {
                     "last-epoch",
                     Subject::cluster().with_transactional_id(id).with_producer(producer.0),
                 );
-                return Err(KafkaError::UnknownServerError);
+                return Err(ErrorCode::UNKNOWN_SERVER_ERROR);
             }
             let rotates =
                 env.decide(last_epoch, |rule| rule.rotates_id(metadata.now.is_exhausted(), version));
             if TransactionCheck::AbortWithExhaustedEpoch.decides(rotates) {
-                next_id = Some(ids.take(env.now).ok_or(KafkaError::CoordinatorLoadInProgress)?);
+                next_id = Some(ids.take(env.now).ok_or(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)?);
             }
             producer = metadata.fence(|epoch, failed| rule.next(epoch, failed));
             producer.1 =
@@ -225,7 +224,7 @@ impl TransactionCoordinator {
     ) {
         let pending_first = self.era.rules.pending_transition.is_checked_first();
         let next = self.epoch_for(id).and_then(|epoch| {
-            let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+            let metadata = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
             let next = metadata.add(producer, partitions, client_version, env.wall, pending_first)?;
             Ok(next.map(|next| (epoch, next)))
         });
@@ -242,11 +241,11 @@ impl TransactionCoordinator {
         request: &AddPartitionsToTxnRequest,
     ) -> AddPartitionsToTxnResponse {
         let metadata = self.epoch_for(&request.transactional_id).and_then(|_| {
-            self.ids.get(&request.transactional_id).ok_or(KafkaError::InvalidProducerIdMapping)
+            self.ids.get(&request.transactional_id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)
         });
         let missing = match requester.version >= ABORTABLE_SINCE {
-            true => KafkaError::TransactionAbortable,
-            false => KafkaError::InvalidTxnState,
+            true => ErrorCode::TRANSACTION_ABORTABLE,
+            false => ErrorCode::INVALID_TXN_STATE,
         };
         let one = |partition: &TopicPartition| {
             let is_in = metadata.and_then(|metadata| metadata.verify(request.producer, *partition));
@@ -256,12 +255,8 @@ impl TransactionCoordinator {
     }
 
     /// Handles ListTransactions: returns the transactional ids of this coordinator that pass the filters.
-    pub(crate) fn list(
-        &self,
-        request: &CompleteListTransactionsRequest,
-        now: Timestamp,
-    ) -> CompleteListTransactionsResponse {
-        let refused = |error| CompleteListTransactionsResponse { error: Some(error), ..Default::default() };
+    pub(crate) fn list(&self, request: &ListTransactionsRequest, now: Timestamp) -> ListTransactionsResponse {
+        let refused = |error| ListTransactionsResponse { error: Some(error), ..Default::default() };
         if self.owned.states().any(|state| state != LoadState::Active) {
             return refused(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         }
@@ -289,13 +284,13 @@ impl TransactionCoordinator {
             TransactionState::WRITTEN.iter().chain(&unwritten).any(|state| state.name() == name)
         };
         let unknown_states = states.into_iter().filter(|name| !is_state(name)).map(Name::from).collect();
-        CompleteListTransactionsResponse { error: None, unknown_states, transactions }
+        ListTransactionsResponse { error: None, unknown_states, transactions }
     }
 
     /// Handles DescribeTransactions for one transactional id.
     pub(crate) fn describe(&self, id: &str) -> DescribeTransactionsResponse {
         let transaction = self.epoch_for(id).and_then(|_| {
-            let now = &self.ids.get(id).ok_or(KafkaError::TransactionalIdNotFound)?.now;
+            let now = &self.ids.get(id).ok_or(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND)?.now;
             let partitions = match now.state {
                 TransactionState::Ongoing => now.partitions.iter().copied().collect(),
                 _ => self.markers.left_of(id).collect(),
@@ -318,11 +313,11 @@ impl TransactionCoordinator {
         let bumps = requester.version >= BUMPS_EPOCH;
         let ending = Ending { producer: *producer, committed: *committed, by_producer: true, bumps };
         let ended = self.epoch_for(id).and_then(|epoch| {
-            let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+            let metadata = self.ids.get(id).ok_or(ErrorCode::INVALID_PRODUCER_ID_MAPPING)?;
             let ended = metadata.end(ending, env.wall, || ids.take(env.now))?;
             let raises = bumps && matches!(ended, Ended::Prepare(_));
             match raises && !env.decide(self.era.rules.last_epoch, |rule| rule.can_abort(producer.1)) {
-                true => Err(KafkaError::UnknownServerError),
+                true => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
                 false => Ok((epoch, ended)),
             }
         });
@@ -344,16 +339,16 @@ fn whole_match(pattern: &str) -> Result<Regex, regex_lite::Error> {
 
 /// Converts PRODUCER_FENCED to INVALID_PRODUCER_EPOCH if the request's `version` is too old for PRODUCER_FENCED.
 /// `since` is the first request version that supports that error.
-fn error_for_version(version: i16, since: i16, error: KafkaError) -> KafkaError {
+fn error_for_version(version: i16, since: i16, error: ErrorCode) -> ErrorCode {
     match error {
-        KafkaError::ProducerFenced if version < since => KafkaError::InvalidProducerEpoch,
+        ErrorCode::PRODUCER_FENCED if version < since => ErrorCode::INVALID_PRODUCER_EPOCH,
         other => other,
     }
 }
 
 pub(super) fn send_init_response(
     requester: Requester,
-    producer: Result<ProducerIdAndEpoch, KafkaError>,
+    producer: Result<ProducerIdAndEpoch, ErrorCode>,
     env: &mut Env<'_>,
 ) {
     let producer = producer.map_err(|error| error_for_version(requester.version, INIT_FENCED_SINCE, error));
@@ -363,7 +358,7 @@ pub(super) fn send_init_response(
 pub(super) fn send_add_response(
     requester: Requester,
     adds: Adds,
-    error: Option<KafkaError>,
+    error: Option<ErrorCode>,
     env: &mut Env<'_>,
 ) {
     let error = error.map(|error| error_for_version(requester.version, OTHERS_FENCED_SINCE, error));
@@ -381,7 +376,7 @@ pub(super) fn send_add_response(
 
 pub(super) fn send_end_response(
     requester: Requester,
-    result: Result<ProducerIdAndEpoch, KafkaError>,
+    result: Result<ProducerIdAndEpoch, ErrorCode>,
     env: &mut Env<'_>,
 ) {
     let result = result.map_err(|error| error_for_version(requester.version, OTHERS_FENCED_SINCE, error));

@@ -7,7 +7,7 @@
 use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::producer_ids::ProducerIds;
 use super::records::TransactionState;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::safety::TransactionCheck;
@@ -108,7 +108,7 @@ impl TransactionCoordinator {
                 }
             }
             Ok(next) => return self.store(&id, epoch, next, PendingResponse::NoResponse),
-            Err(KafkaError::ConcurrentTransactions) => {}
+            Err(ErrorCode::CONCURRENT_TRANSACTIONS) => {}
             Err(_) => return,
         }
         self.to_fence.insert(id);

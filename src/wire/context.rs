@@ -3,7 +3,7 @@
 
 use crate::collections::{SortedMap, SortedSet};
 use crate::era::{Era, Release};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
 use std::collections::BTreeMap;
@@ -102,11 +102,11 @@ impl Context<'_> {
     /// APIs report both as UNKNOWN_TOPIC_OR_PARTITION.
     pub fn topic(&mut self, name: &str) -> Result<Topic, ErrorCode> {
         if !Topic::is_legal_name(name) {
-            return Err(KafkaError::InvalidTopic.into());
+            return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
         let names = &mut self.cluster.names;
         if (names.len() >= MOST_TOPIC_NAMES || self.cluster.is_before_login) && !names.contains(name) {
-            return Err(KafkaError::PolicyViolation.into());
+            return Err(ErrorCode::POLICY_VIOLATION);
         }
         let topic = Topic::new(name);
         names.insert(topic.name());
@@ -182,7 +182,7 @@ impl Context<'_> {
     /// Returns an error for a request that would add to the cluster's metadata at the memory limit.
     pub fn check_memory(&self) -> Result<(), ApiError> {
         let message = "Trial has reached its memory limit, and adds nothing to the cluster's metadata.";
-        if self.is_memory_full() { Err(ApiError::new(KafkaError::PolicyViolation, message)) } else { Ok(()) }
+        if self.is_memory_full() { Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message)) } else { Ok(()) }
     }
 
     /// Returns whether the cluster uses ZooKeeper instead of KRaft.

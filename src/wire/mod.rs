@@ -8,8 +8,6 @@
 //! 4. The API's function turns the responses into fields, and `encode` writes them.
 //!
 //! This module decides nothing that a broker decides. It refuses only what the messages cannot represent.
-//!
-//! Internal: not covered by the compatibility promise.
 
 #[macro_use]
 mod value;

@@ -5,7 +5,6 @@ use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId};
 use crate::messages::api_versions::ApiVersionsRequest;
-use crate::messages::error_codes::ErrorField;
 use crate::messages::{ApiKey, Request, Response};
 use crate::wire::apis::{self, Respond, Translation};
 use crate::wire::context::{Address, Cluster, Context, Origin, Software};
@@ -28,7 +27,6 @@ pub struct Translator {
 }
 
 /// A decoded request frame.
-#[non_exhaustive]
 pub struct Call {
     /// The API of the client's request.
     pub api: ApiKey,
@@ -162,19 +160,8 @@ impl Translator {
         responses.truncate(requests);
         let version = origin.version;
         self.last_errors.clear();
-        let of_whole_request = responses
-            .iter()
-            .flat_map(|response| response.parts().1.iter())
-            .find(|(field, _)| *field == ErrorField::Every);
         match respond(responses, &mut Context::new(origin, &mut self.cluster))? {
-            Some(mut body) => {
-                match of_whole_request {
-                    Some((_, code)) if schema.name == "ApiVersionsResponse" => {
-                        body = fields! { ErrorCode: code }
-                    }
-                    Some((_, code)) => body.replace_error(code.for_client().into(), code),
-                    None => {}
-                }
+            Some(body) => {
                 body.error_codes(&mut |code| {
                     let error = (schema.name.trim_end_matches("Response"), code);
                     if !self.last_errors.contains(&error) {

@@ -1,6 +1,6 @@
 //! The contents of a message, as fields under the names of Kafka's schemas.
 
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -19,14 +19,19 @@ pub enum Value {
     Null,
     /// An integer of any width, or a boolean as 0 or 1.
     Int(i64),
+    /// A `uuid` field.
     Uuid(u128),
+    /// A `string` field.
     Str(Arc<str>),
+    /// A field of bytes or records.
     Bytes(Bytes),
     /// Bytes in several pieces, such as record batches, which are written without being copied.
     Pieces(Vec<Bytes>),
     /// An array of integers, strings or UUIDs.
     Array(Vec<Value>),
+    /// An array of structs.
     Structs(Vec<Struct>),
+    /// A single nested struct.
     Struct(Struct),
 }
 
@@ -42,6 +47,7 @@ pub struct Struct(pub Vec<(&'static str, Value)>);
 /// Defines a method that reads a field of an integer type.
 macro_rules! integer_getters {
     ($($integer:ident),*) => {$(
+        /// Returns the value of an integer field.
         pub fn $integer(&self, name: &str) -> $integer {
             self.read(name, |value| value.int()?.try_into().ok())
         }
@@ -51,6 +57,7 @@ macro_rules! integer_getters {
 impl Struct {
     integer_getters!(i8, i16, i32, i64);
 
+    /// Returns the value of a field, if the struct has it.
     pub fn find(&self, name: &str) -> Option<&Value> {
         self.0.iter().find(|(known, _)| *known == name).map(|(_, value)| value)
     }
@@ -75,26 +82,17 @@ impl Struct {
         }
     }
 
-    /// Replaces the error `old` with `new`, in this struct and in those within it.
-    pub fn replace_error(&mut self, old: ErrorCode, new: ErrorCode) {
-        for (name, value) in &mut self.0 {
-            match value {
-                Value::Int(_) if name.ends_with("ErrorCode") && *value == old.into() => *value = new.into(),
-                Value::Structs(all) => all.iter_mut().for_each(|one| one.replace_error(old, new)),
-                Value::Struct(one) => one.replace_error(old, new),
-                _ => {}
-            }
-        }
-    }
-
+    /// Returns whether a field is null.
     pub fn is_null(&self, name: &str) -> bool {
         self.read(name, |value| Some(matches!(value, Value::Null)))
     }
 
+    /// Returns the value of a boolean field.
     pub fn bool(&self, name: &str) -> bool {
         self.i64(name) != 0
     }
 
+    /// Returns the value of a `uuid` field.
     pub fn uuid(&self, name: &str) -> u128 {
         self.read(name, |value| if let Value::Uuid(id) = value { Some(*id) } else { None })
     }
@@ -104,6 +102,7 @@ impl Struct {
         self.nullable_str(name).unwrap_or_default()
     }
 
+    /// Returns the value of a string field, or `None` if it is null.
     pub fn nullable_str(&self, name: &str) -> Option<Arc<str>> {
         self.read_nullable(name, Value::str)
     }
@@ -125,18 +124,22 @@ impl Struct {
             .unwrap_or_default()
     }
 
+    /// Returns the elements of an `int8` array.
     pub fn i8s(&self, name: &str) -> Vec<i8> {
         self.array(name, |value| value.int()?.try_into().ok())
     }
 
+    /// Returns the elements of an `int32` array.
     pub fn i32s(&self, name: &str) -> Vec<i32> {
         self.array(name, |value| value.int()?.try_into().ok())
     }
 
+    /// Returns the elements of an `int64` array.
     pub fn i64s(&self, name: &str) -> Vec<i64> {
         self.array(name, Value::int)
     }
 
+    /// Returns the elements of a string array.
     pub fn strs(&self, name: &str) -> Vec<Arc<str>> {
         self.array(name, Value::str)
     }
@@ -196,8 +199,7 @@ conversions! {
     BrokerId => |id| id.0.into();
     LeaderEpoch => |epoch| epoch.0.into();
     Offset => |offset| offset.0.into();
-    ErrorCode => |error| error.known().map_or(error, KafkaError::of_client).code().into();
-    KafkaError => |error| error.of_client().code().into();
+    ErrorCode => |error| error.code().into();
     TopicId => |id| Value::Uuid(id.0);
     Topic => |topic| topic.name().into();
     &str => |text| Value::Str(text.into());

@@ -2,11 +2,12 @@
 
 use super::ZooKeeper;
 use crate::collections::{SortedMap, SortedSet};
+use crate::command::NodeCommand;
 use crate::era::{Era, RELEASES};
 use crate::ids::{CallId, ConnectionId, NodeId};
 use crate::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use crate::messages::{Request, Response};
-use crate::node::{Channel, ChannelEvent, Command, Delivery, Disconnected, Effect, Input, Node, ReplyTo};
+use crate::node::{Channel, ChannelEvent, Delivery, Disconnected, Effect, Input, Node, ReplyTo};
 use crate::note::{Note, ZooKeeperNote};
 use crate::testing::TestEnv;
 use crate::time::{Micros, Time};
@@ -77,8 +78,8 @@ impl<N: Node> Bench<N> {
     }
 
     /// Passes an application command to a test node, and delivers all resulting messages.
-    pub fn command(&mut self, client: usize, command: Command) {
-        self.step_client(client, Input::Command(command));
+    pub fn command(&mut self, client: usize, command: NodeCommand) {
+        self.step_client(client, command.into());
         self.run_until_idle();
     }
 
@@ -93,7 +94,7 @@ impl<N: Node> Bench<N> {
 
     /// Expires a test node's ZooKeeper sessions.
     pub fn expire(&mut self, client: usize) {
-        self.step_server(Input::Command(Command::ExpireSession(NodeId(client as u16 + 1))));
+        self.step_server(NodeCommand::ExpireSession(NodeId(client as u16 + 1)).into());
         self.run_until_idle();
     }
 

@@ -80,9 +80,6 @@ impl ZooKeeper {
 
     /// Makes an unused server continue with the zxids of `epoch`, which is the upper half of a zxid, and marks the
     /// producer ids below `first_producer_id` as allocated.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn continue_at(&mut self, epoch: u32, first_producer_id: i64) {
         self.zxid += (i64::from(epoch) << 32) + 1;
         let data =
@@ -493,6 +490,17 @@ impl ZooKeeper {
     }
 }
 
+impl ZooKeeper {
+    fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        let NodeCommand::ExpireSession(node) = command else {
+            unreachable!("ZooKeeper cannot handle this command: {command:?}")
+        };
+        for session in self.sessions.of(node) {
+            self.end_session(session, true, env);
+        }
+    }
+}
+
 impl Node for ZooKeeper {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         // ZooKeeper expires sessions in a separate thread, so expiry does not wait for queued requests.
@@ -505,19 +513,9 @@ impl Node for ZooKeeper {
                 self.watches.forget(connection);
                 self.sessions.disconnect(connection);
             }
-            Input::Command(command) => self.step_command(command.into(), env),
+            Input::Command(command) => self.on_command(*command, env),
             Input::Start | Input::Wake => {}
             other => unreachable!("ZooKeeper cannot handle this input: {other:?}"),
-        }
-    }
-
-    fn step_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
-        let NodeCommand::ExpireSession(node) = command else {
-            unreachable!("ZooKeeper cannot handle this command: {command:?}")
-        };
-        self.expire(env);
-        for session in self.sessions.of(node) {
-            self.end_session(session, true, env);
         }
     }
 

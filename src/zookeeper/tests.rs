@@ -1,7 +1,7 @@
 //! Tests of the ZooKeeper server: the znode tree, watches and sessions.
 
 use super::*;
-use crate::command::Command;
+use crate::command::NodeCommand;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch};
 use crate::testing::TestEnv;
 
@@ -335,7 +335,7 @@ fn ending_a_session_deletes_its_ephemeral_znodes_and_fires_watches() {
         let effects = match by {
             "expiry" => server.at(6000).step(Input::Wake),
             "close" => server.effects(1, ZooKeeperRequest::Close),
-            _ => server.step(Input::Command(Command::ExpireSession(NodeId(1)))),
+            _ => server.step(NodeCommand::ExpireSession(NodeId(1)).into()),
         };
         assert_eq!(
             pushed(&effects),

@@ -2,7 +2,7 @@
 //! faults are chosen with their own seed, which is independent of the simulation's seed.
 
 use super::world;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use simulator::base::facts::{MessageFate, MessageMatch, Side, Survives};
@@ -18,7 +18,7 @@ pub fn workload(seed: u64) -> World {
     let mut at = 0;
     let mut order = |node: u64, words: String| {
         at += 137;
-        world.command_at(Time(at), NodeId(node as u16), Command::DeleteZnode(words));
+        world.submit_at(Time(at), NodeId(node as u16), NodeCommand::DeleteZnode(words));
     };
     for node in 0..NODES {
         for other in (0..NODES).filter(|other| *other != node) {

@@ -1,6 +1,6 @@
 //! A probe is a node for tests. It executes its commands, and logs every input with its time.
 //!
-//! Commands are passed as text in [`Command::DeleteZnode`], the only command that carries free text:
+//! Commands are passed as text in [`NodeCommand::DeleteZnode`], the only command that carries free text:
 //!
 //! | command                      | effect                                                            |
 //! |------------------------------|-------------------------------------------------------------------|
@@ -19,7 +19,7 @@
 pub mod busy;
 
 use bytes::Bytes;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::disk::Extent;
 use kafka::era::Era;
 use kafka::ids::{CallId, ConnectionId, NodeId, Topic};
@@ -115,8 +115,7 @@ impl Node for Probe {
             Input::Pushed { from, event, .. } => format!("pushed {} from {from}", event.path),
             Input::PeerGone { .. } => "peer gone".to_owned(),
             Input::Wake => "wake".to_owned(),
-            Input::Command(Command::DeleteZnode(words)) => format!("told {words}"),
-            Input::Command(other) => panic!("a probe does not support {other:?}"),
+            Input::Command(command) => format!("told {}", words_of(command)),
         };
         match input {
             Input::Wake => {
@@ -128,7 +127,7 @@ impl Node for Probe {
                 }
                 return;
             }
-            Input::Command(Command::DeleteZnode(words)) => self.obey(&words, env),
+            Input::Command(command) => self.obey(words_of(&command), env),
             Input::Request { reply_to, request, .. } => {
                 let response = response(&request);
                 self.newest = Some(reply_to.connection);
@@ -158,7 +157,7 @@ fn response(request: &Request) -> Response {
     let topic = Topic::new(name_of(request));
     let topics =
         vec![kafka::messages::metadata::TopicMetadata { topic, topic_id: None, partitions: Ok(Vec::new()) }];
-    MetadataResponse { brokers: Vec::new(), racks: Vec::new(), controller: None, topics }.into()
+    MetadataResponse { topics, ..Default::default() }.into()
 }
 
 fn name_of(request: &Request) -> &'static str {
@@ -224,7 +223,7 @@ pub fn world_with(nodes: usize, seed: u64, network: NetworkSpec) -> World {
 
 /// Sends a text command to a test node at the current simulated time.
 pub fn tell(world: &mut World, node: u16, words: &str) {
-    world.command(NodeId(node), Command::DeleteZnode(words.to_owned()));
+    world.submit(NodeId(node), NodeCommand::DeleteZnode(words.to_owned()));
 }
 
 /// Advances the simulation by `micros` microseconds.
@@ -254,4 +253,10 @@ pub fn log(world: &World, node: u16) -> Vec<&str> {
 pub fn when(world: &World, node: u16, line: &str) -> u64 {
     let found = probe(world, node).log.iter().find(|(_, written)| written == line);
     found.unwrap_or_else(|| panic!("{line}: {:?}", probe(world, node).log)).0.0
+}
+
+/// Returns the instruction that a test has given a probe.
+fn words_of(command: &NodeCommand) -> &str {
+    let NodeCommand::DeleteZnode(words) = command else { panic!("a probe does not support {command:?}") };
+    words
 }

@@ -6,7 +6,7 @@
 
 use crate::probe::busy::{run, workload};
 use crate::probe::*;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use simulator::engine::kernel::host::host;
@@ -59,7 +59,7 @@ fn a_fork_at_any_event_does_not_affect_the_original() {
 fn running_in_small_time_slices_gives_the_same_hash() {
     for seed in [0, 4] {
         let mut whole = workload(seed);
-        whole.command_at(Time(5_000), NodeId(1), Command::DeleteZnode("spin 60000".to_owned()));
+        whole.submit_at(Time(5_000), NodeId(1), NodeCommand::DeleteZnode("spin 60000".to_owned()));
         let mut pieces = whole.clone();
         pass(&mut whole, 100_000);
         for _ in 0..1000 {

@@ -1,8 +1,8 @@
 //! Tests the hash that identifies a simulation run: messages that differ in any relevant field must hash differently.
 
 use bytes::Bytes;
-use kafka::command::{Command, Placement, ProducerRecord, SendId, StartAt};
-use kafka::error::KafkaError;
+use kafka::command::{NodeCommand, Placement, ProducerRecord, SendId, StartAt};
+use kafka::error::ErrorCode;
 use kafka::ids::*;
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::messages::alter_partition::*;
@@ -131,6 +131,7 @@ fn fetches() -> Vec<FetchRequest> {
         last_fetched_epoch: None,
     };
     let request = FetchRequest {
+        cluster_id: None,
         isolation: Default::default(),
         replica_epoch: None,
         replica: BrokerId(1),
@@ -413,8 +414,8 @@ fn responses() -> Vec<Response> {
         produce,
         partitions[0].partition = partition(1),
         partitions[0].result = Ok(Offset(2)),
-        partitions[0].result = Err(KafkaError::OffsetOutOfRange),
-        partitions[0].result = Err(KafkaError::CorruptMessage),
+        partitions[0].result = Err(ErrorCode::OFFSET_OUT_OF_RANGE),
+        partitions[0].result = Err(ErrorCode::CORRUPT_MESSAGE),
         partitions[0].log_append_time = Some(Timestamp(1)),
         partitions[0].log_start_offset = Some(Offset(1)),
     );
@@ -438,10 +439,10 @@ fn responses() -> Vec<Response> {
         fetch,
         session = 1,
         session = 2,
-        error = Some(KafkaError::FetchSessionIdNotFound),
-        error = Some(KafkaError::InvalidFetchSessionEpoch),
+        error = Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND),
+        error = Some(ErrorCode::INVALID_FETCH_SESSION_EPOCH),
         partitions[0].partition = partition(1),
-        partitions[0].error = Some(KafkaError::OffsetOutOfRange),
+        partitions[0].error = Some(ErrorCode::OFFSET_OUT_OF_RANGE),
         partitions[0].high_watermark = Offset(2),
         partitions[0].log_start_offset = Some(Offset(-1)),
         partitions[0].snapshot = Some(OffsetAndEpoch { epoch: LeaderEpoch(1), offset: Offset(1) }),
@@ -477,13 +478,14 @@ fn responses() -> Vec<Response> {
     let partitions = variations!(
         described,
         partition = 1,
-        error = Some(KafkaError::LeaderNotAvailable),
+        error = Some(ErrorCode::LEADER_NOT_AVAILABLE),
         leader = Some(BrokerId(0)),
         leader_epoch = Some(LeaderEpoch(0)),
         replicas = Vec::new(),
         isr = vec![BrokerId(1)],
     );
     let metadata = |partitions, controller, node| MetadataResponse {
+        details: None,
         racks: Vec::new(),
         brokers: vec![(BrokerId(1), NodeId(node))],
         controller,
@@ -494,8 +496,8 @@ fn responses() -> Vec<Response> {
     }
     all.push(metadata(Ok(Vec::new()), Some(BrokerId(1)), 1).into());
     all.push(metadata(Ok(Vec::new()), None, 2).into());
-    all.push(metadata(Err(KafkaError::InvalidTopic), None, 1).into());
-    for error in [None, Some(KafkaError::StaleControllerEpoch)] {
+    all.push(metadata(Err(ErrorCode::INVALID_TOPIC_EXCEPTION), None, 1).into());
+    for error in [None, Some(ErrorCode::STALE_CONTROLLER_EPOCH)] {
         all.push(LeaderAndIsrResponse { error, partitions: Vec::new() }.into());
         all.push(LeaderAndIsrResponse { error: None, partitions: vec![(partition(0), error)] }.into());
         all.push(StopReplicaResponse { error, partitions: Vec::new() }.into());
@@ -505,7 +507,7 @@ fn responses() -> Vec<Response> {
         all.push(ControlledShutdownResponse { error, remaining: vec![partition(0)] }.into());
         all.push(AlterPartitionResponse { error, partitions: Vec::new() }.into());
     }
-    let unknown = KafkaError::UnknownLeaderEpoch;
+    let unknown = ErrorCode::UNKNOWN_LEADER_EPOCH;
     for low_watermark in [Ok(Offset(1)), Ok(Offset(2)), Err(unknown)] {
         all.push(DeleteRecordsResponse { partitions: vec![(partition(0), low_watermark)] }.into());
     }
@@ -531,7 +533,7 @@ fn responses() -> Vec<Response> {
         let partitions = vec![(partition(0), Ok(altered))];
         all.push(AlterPartitionResponse { error: None, partitions }.into());
     }
-    let (error, leader) = (Some(KafkaError::FencedLeaderEpoch), Some(BrokerId(1)));
+    let (error, leader) = (Some(ErrorCode::FENCED_LEADER_EPOCH), Some(BrokerId(1)));
     for (error, leader, epoch) in [(None, None, 1), (error, None, 1), (None, leader, 1), (None, None, 2)] {
         let epoch = LeaderEpoch(epoch);
         all.push(VoteResponse { error, leader, epoch, granted: false }.into());
@@ -606,7 +608,7 @@ fn zookeeper_responses() -> Vec<ZooKeeperResponse> {
     all.into_iter().map(|answer| ZooKeeperResponse { zxid: 1, answer }).chain([later]).collect()
 }
 
-fn commands() -> Vec<Command> {
+fn commands() -> Vec<NodeCommand> {
     let bytes = |text: &'static str| Some(Bytes::from_static(text.as_bytes()));
     let record = ProducerRecord { key: None, value: bytes("v"), headers: Vec::new() };
     let records = variations!(
@@ -617,61 +619,63 @@ fn commands() -> Vec<Command> {
         headers = vec![("h".to_owned(), None)],
         headers = vec![("h".to_owned(), bytes(""))],
     );
-    let produce = |send, number, records| Command::Produce {
+    let produce = |send, number, records| NodeCommand::Produce {
+        timestamp: None,
         send: SendId(send),
         partition: partition(number),
         records,
     };
-    let mut all: Vec<Command> = records.into_iter().map(|record| produce(1, 0, vec![record])).collect();
+    let mut all: Vec<NodeCommand> = records.into_iter().map(|record| produce(1, 0, vec![record])).collect();
     let settings = |value: &str| BTreeMap::from([("a".to_owned(), value.to_owned())]);
     let counted = |partitions, replication_factor| Placement::Counted { partitions, replication_factor };
-    let create = |placement, settings| Command::CreateTopic { topic: Topic::new("t"), placement, settings };
+    let create =
+        |placement, settings| NodeCommand::CreateTopic { topic: Topic::new("t"), placement, settings };
     let held = ReplicaAssignment { replicas: vec![BrokerId(1)], ..ReplicaAssignment::default() };
     all.extend([
         produce(2, 0, Vec::new()),
         produce(1, 1, Vec::new()),
-        Command::ShutDown,
-        Command::ExpireSession(NodeId(1)),
-        Command::ExpireSession(NodeId(2)),
-        Command::Assign(Vec::new()),
-        Command::Assign(vec![(partition(0), StartAt::Reset)]),
-        Command::Assign(vec![(partition(0), StartAt::Earliest)]),
-        Command::Seek(partition(0), StartAt::Latest),
-        Command::Seek(partition(0), StartAt::Ago(Micros(1))),
-        Command::Seek(partition(0), StartAt::Ago(Micros(2))),
-        Command::Seek(partition(0), StartAt::Offset(Offset(1))),
-        Command::Seek(partition(0), StartAt::Offset(Offset(2))),
+        NodeCommand::ShutDown,
+        NodeCommand::ExpireSession(NodeId(1)),
+        NodeCommand::ExpireSession(NodeId(2)),
+        NodeCommand::Assign(Vec::new()),
+        NodeCommand::Assign(vec![(partition(0), StartAt::Reset)]),
+        NodeCommand::Assign(vec![(partition(0), StartAt::Earliest)]),
+        NodeCommand::Seek(partition(0), StartAt::Latest),
+        NodeCommand::Seek(partition(0), StartAt::Ago(Micros(1))),
+        NodeCommand::Seek(partition(0), StartAt::Ago(Micros(2))),
+        NodeCommand::Seek(partition(0), StartAt::Offset(Offset(1))),
+        NodeCommand::Seek(partition(0), StartAt::Offset(Offset(2))),
         create(counted(1, 2), BTreeMap::new()),
         create(counted(2, 1), BTreeMap::new()),
         create(counted(1, 2), settings("b")),
         create(counted(1, 2), settings("c")),
         create(Placement::Assigned(BTreeMap::from([(0, held.clone())])), BTreeMap::new()),
         create(Placement::Assigned(BTreeMap::from([(1, held)])), BTreeMap::new()),
-        Command::AlterTopicConfig {
+        NodeCommand::AlterTopicConfig {
             topic: Topic::new("t"),
             settings: BTreeMap::from([("a".to_owned(), None)]),
         },
-        Command::AlterTopicConfig {
+        NodeCommand::AlterTopicConfig {
             topic: Topic::new("t"),
             settings: BTreeMap::from([("a".to_owned(), Some(String::new()))]),
         },
-        Command::ElectPreferredLeaders(Vec::new()),
-        Command::ElectPreferredLeaders(vec![partition(0)]),
-        Command::ReassignPartitions(BTreeMap::from([(partition(0), vec![BrokerId(1)])])),
-        Command::ElectUncleanLeaders(vec![partition(0)]),
-        Command::CancelReassignments(vec![partition(0)]),
-        Command::ListReassignments,
-        Command::AlterBrokerConfig { broker: None, settings: BTreeMap::from([("a".to_owned(), None)]) },
-        Command::AlterBrokerConfig {
+        NodeCommand::ElectPreferredLeaders(Vec::new()),
+        NodeCommand::ElectPreferredLeaders(vec![partition(0)]),
+        NodeCommand::ReassignPartitions(BTreeMap::from([(partition(0), vec![BrokerId(1)])])),
+        NodeCommand::ElectUncleanLeaders(vec![partition(0)]),
+        NodeCommand::CancelReassignments(vec![partition(0)]),
+        NodeCommand::ListReassignments,
+        NodeCommand::AlterBrokerConfig { broker: None, settings: BTreeMap::from([("a".to_owned(), None)]) },
+        NodeCommand::AlterBrokerConfig {
             broker: Some((BrokerId(1), NodeId(1))),
             settings: BTreeMap::from([("a".to_owned(), None)]),
         },
-        Command::DeleteZnode("/a".to_owned()),
-        Command::DeleteTopic(Topic::new("a")),
-        Command::DeleteTopic(Topic::new("b")),
-        Command::DeleteRecords { partition: partition(0), before: Offset(1) },
-        Command::DeleteRecords { partition: partition(0), before: Offset(-1) },
-        Command::DeleteRecords { partition: partition(1), before: Offset(1) },
+        NodeCommand::DeleteZnode("/a".to_owned()),
+        NodeCommand::DeleteTopic(Topic::new("a")),
+        NodeCommand::DeleteTopic(Topic::new("b")),
+        NodeCommand::DeleteRecords { partition: partition(0), before: Offset(1) },
+        NodeCommand::DeleteRecords { partition: partition(0), before: Offset(-1) },
+        NodeCommand::DeleteRecords { partition: partition(1), before: Offset(1) },
     ]);
     all
 }

@@ -1,7 +1,7 @@
 //! Tests the simulation kernel: wake-ups, inboxes, CPU time, busy loops, commands, clocks and incarnations.
 
 use crate::probe::*;
-use kafka::command::Command;
+use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time, Timestamp};
 use simulator::base::facts::{DiskFault, Survives};
@@ -11,7 +11,7 @@ use simulator::simulation::World;
 const ONE: NodeId = NodeId(1);
 
 fn told_at(world: &mut World, at: u64, node: u16, words: &str) {
-    world.command_at(Time(at), NodeId(node), Command::DeleteZnode(words.to_owned()));
+    world.submit_at(Time(at), NodeId(node), NodeCommand::DeleteZnode(words.to_owned()));
 }
 
 #[test]

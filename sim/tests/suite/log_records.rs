@@ -4,7 +4,7 @@ use crate::log_support::{hex, lines, number};
 use bytes::Bytes;
 use kafka::disk::HEADER_LENGTH;
 use kafka::era::Release;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{LeaderEpoch, Offset};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::records::{self, COMPRESSION, ControlRecord, Record, RecordsError};
@@ -168,7 +168,7 @@ fn message_sets_of_kafka_pass_validation_with_the_same_records() {
         let validated =
             ClientRecords::parse(&bytes, 2, Release::new(3, 9, 0)).and_then(|it| it.validate(&mut 0));
         if batches.iter().any(|batch| batch["timestamp_type"] == "LogAppendTime") {
-            assert_eq!(validated, Err(KafkaError::InvalidTimestamp), "{id}");
+            assert_eq!(validated, Err(ErrorCode::INVALID_TIMESTAMP), "{id}");
             continue;
         }
         let set = validated.unwrap_or_else(|error| panic!("{id}: {error}"));

@@ -3,7 +3,7 @@
 use crate::log_support::{batch, config, disk, new_log, orders, rules, vector, write};
 use kafka::disk::Disk;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::hash_order::HashOrder;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordBatch};
@@ -208,13 +208,13 @@ fn stale_producer_and_coordinator_epochs_are_rejected() {
     send(&mut log, (7, 1), 0, &mut disk).expect("the producer's first batch is accepted");
     let refused = |error| Err(LogError::Sequence(error));
     let plain = records::numbered(&batch(1, "plain", 1), (7, 1), 1);
-    assert_eq!(append(&mut log, plain, &mut disk), refused(KafkaError::InvalidTxnState));
-    assert_eq!(end(&mut log, (7, 0), ABORT, &mut disk), refused(KafkaError::InvalidProducerEpoch));
+    assert_eq!(append(&mut log, plain, &mut disk), refused(ErrorCode::INVALID_TXN_STATE));
+    assert_eq!(end(&mut log, (7, 0), ABORT, &mut disk), refused(ErrorCode::INVALID_PRODUCER_EPOCH));
     end(&mut log, (7, 2), ABORT, &mut disk).expect("a newer epoch");
     let old = ControlRecord::Abort { coordinator_epoch: 2 };
-    assert_eq!(end(&mut log, (7, 2), old, &mut disk), refused(KafkaError::TransactionCoordinatorFenced));
-    assert_eq!(send(&mut log, (7, 1), 1, &mut disk), refused(KafkaError::InvalidProducerEpoch));
-    assert_eq!(send(&mut log, (7, 2), 1, &mut disk), refused(KafkaError::OutOfOrderSequenceNumber));
+    assert_eq!(end(&mut log, (7, 2), old, &mut disk), refused(ErrorCode::TRANSACTION_COORDINATOR_FENCED));
+    assert_eq!(send(&mut log, (7, 1), 1, &mut disk), refused(ErrorCode::INVALID_PRODUCER_EPOCH));
+    assert_eq!(send(&mut log, (7, 2), 1, &mut disk), refused(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
     assert_eq!(send(&mut log, (7, 2), 0, &mut disk), Ok(Offset(2)));
     // The producer's transaction from epoch 2 is still open. The next batch has epoch 3, but joins that open
     // transaction instead of starting a new one.
@@ -223,7 +223,7 @@ fn stale_producer_and_coordinator_epochs_are_rejected() {
 
     let mut old = new_log("2.4.0", &config(), &mut disk);
     end(&mut old, (7, 2), ABORT, &mut disk).expect("a marker of an unknown producer is accepted");
-    assert_eq!(send(&mut old, (7, 2), 1, &mut disk), refused(KafkaError::UnknownProducerId));
+    assert_eq!(send(&mut old, (7, 2), 1, &mut disk), refused(ErrorCode::UNKNOWN_PRODUCER_ID));
 }
 
 #[test]
@@ -235,7 +235,7 @@ fn the_offsets_topic_does_not_check_sequence_numbers() {
     let mut log = made.expect("no fault");
     assert_eq!(send(&mut log, (7, 1), 0, &mut disk), Ok(Offset(0)));
     assert_eq!(send(&mut log, (7, 1), 0, &mut disk), Ok(Offset(1)));
-    let refused = LogError::Sequence(KafkaError::InvalidProducerEpoch);
+    let refused = LogError::Sequence(ErrorCode::INVALID_PRODUCER_EPOCH);
     assert_eq!(send(&mut log, (7, 0), 0, &mut disk), Err(refused));
 }
 

@@ -2,7 +2,7 @@
 
 use kafka::admin::placement::{BrokerMetadata, Start, assign_replicas};
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::BrokerId;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -47,10 +47,10 @@ fn every_placement_equals_kafkas() {
             }
             Err(refused) => {
                 let error = match case["error"].as_str() {
-                    Some("InvalidPartitionsException") => KafkaError::InvalidPartitions,
-                    Some("InvalidReplicationFactorException") => KafkaError::InvalidReplicationFactor,
+                    Some("InvalidPartitionsException") => ErrorCode::INVALID_PARTITIONS,
+                    Some("InvalidReplicationFactorException") => ErrorCode::INVALID_REPLICATION_FACTOR,
                     // `AdminOperationException` has no error code of its own in the Kafka protocol.
-                    Some("AdminOperationException") => KafkaError::UnknownServerError,
+                    Some("AdminOperationException") => ErrorCode::UNKNOWN_SERVER_ERROR,
                     other => panic!("{}: {other:?}, not {refused:?}", case["id"]),
                 };
                 assert_eq!(refused.error, error, "{}", case["id"]);

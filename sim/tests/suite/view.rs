@@ -3,7 +3,7 @@
 //! - The trace must match the state of the simulated cluster after every event.
 //! - The HTML page must be one self-contained file that escapes the user's text.
 
-use kafka::broker::view::Role;
+use kafka::broker::replica::view::Role;
 use kafka::ids::NodeId;
 use serde_json::{Value, json};
 use simulator::base::nodes::Status;

@@ -1,4 +1,4 @@
-//! Tests the error codes that `KafkaError` lacks, as brokers and controllers return them.
+//! Tests the errors of topic ids, cluster ids and authorization, as brokers and controllers return them.
 
 use super::refusals::{ask, with_kraft, with_zookeeper};
 use super::requests::{alter_isr, assigned, counted, create, fetch_from, produce_to, reassign};
@@ -10,12 +10,9 @@ use crate::ids::{
 };
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
-use crate::messages::complete_create_partitions::*;
-use crate::messages::complete_fetch::CompleteFetchRequest;
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::*;
 use crate::messages::delete_topics::DeleteTopicsRequest;
-use crate::messages::error_codes::ErrorField;
-use crate::messages::fetch::FetchResponse;
+use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::messages::{Request, Response};
@@ -26,23 +23,12 @@ const OTHER_ID: TopicId = TopicId(7);
 
 /// Returns the error of each partition in a response.
 fn codes(response: Option<Response>) -> Vec<Option<ErrorCode>> {
-    let response = response.expect("a response");
-    match response.parts() {
-        (Response::Produce(it), _) => it.partitions.iter().map(|one| it.result_of(one).err()).collect(),
-        (Response::Fetch(it), _) => it.partitions.iter().map(|one| it.error_of(one)).collect(),
-        (Response::LeaderAndIsr(it), codes) => {
-            it.partitions.iter().map(|(tp, error)| error.map(|error| codes.code(*tp, error))).collect()
-        }
-        (Response::AlterPartition(it), codes) => it
-            .partitions
-            .iter()
-            .map(|(tp, result)| result.as_ref().err().map(|error| codes.code(*tp, *error)))
-            .collect(),
-        (Response::AssignReplicasToDirs(AssignReplicasToDirsResponse { partitions: Ok(all) }), codes) => all
-            .iter()
-            .enumerate()
-            .map(|(at, error)| error.map(|error| codes.code(ErrorField::Entry(at), error)))
-            .collect(),
+    match response.expect("a response") {
+        Response::Produce(it) => it.partitions.iter().map(|one| one.result.err()).collect(),
+        Response::Fetch(it) => it.partitions.iter().map(|one| one.error).collect(),
+        Response::LeaderAndIsr(it) => it.partitions.iter().map(|(_, error)| *error).collect(),
+        Response::AlterPartition(it) => it.partitions.into_iter().map(|(_, result)| result.err()).collect(),
+        Response::AssignReplicasToDirs(AssignReplicasToDirsResponse { partitions: Ok(errors) }) => errors,
         other => panic!("{other:?}"),
     }
 }
@@ -92,7 +78,7 @@ fn a_fetch_session_keeps_the_name_of_a_deleted_topic() {
     let Some(Response::Fetch(first)) = ask(&mut cluster.network, 1, in_session((0, 0))) else {
         panic!("no response")
     };
-    ask(&mut cluster.network, 1, DeleteTopicsRequest { topic: Topic::new("t") }.into());
+    ask(&mut cluster.network, 1, DeleteTopicsRequest::of_one(Topic::new("t")).into());
     cluster.network.run(3_000);
     let mut code = |request| codes(ask(&mut cluster.network, 1, request));
     assert_eq!(code(in_session((first.session, 1))), [Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]);
@@ -104,7 +90,7 @@ fn an_existing_name_is_reported_before_an_invalid_assignment() {
     let mut cluster = with_kraft("4.3");
     let active = cluster.controller().expect("a controller");
     let response = ask(&mut cluster.network, active, create("t", assigned(&[(1, &[1])]), &[]));
-    let error = response.expect("a response").refusal().map(|refusal| refusal.code());
+    let error = response.expect("a response").refusal().map(|refusal| refusal.error);
     assert_eq!(error, Some(ErrorCode::TOPIC_ALREADY_EXISTS));
 }
 
@@ -193,10 +179,10 @@ fn a_topic_gets_no_partitions_during_a_reassignment() {
     cluster.kill(target);
     ask(&mut cluster.network, active, reassign("t-0", Some(&[target as i32])));
     let topic = Topic::new("t");
-    let topics = [(topic, CreatePartitionsRequest { topic, count: 2, assignment: None })].into();
-    let request = CompleteCreatePartitionsRequest { topics, ..Default::default() };
+    let topics = [(topic, NewPartitions { topic, count: 2, assignment: None })].into();
+    let request = CreatePartitionsRequest { topics, ..Default::default() };
     let response = ask(&mut cluster.network, active, request.into()).expect("a response");
-    let mut response = CompleteCreatePartitionsResponse::try_from(response).unwrap();
+    let mut response = CreatePartitionsResponse::try_from(response).unwrap();
     assert_eq!(
         response.topics.remove(&topic).unwrap().unwrap_err().code,
         ErrorCode::REASSIGNMENT_IN_PROGRESS
@@ -207,10 +193,10 @@ fn a_topic_gets_no_partitions_during_a_reassignment() {
 fn a_controller_refuses_a_fetch_from_another_cluster() {
     for release in ["3.3", "4.3"] {
         let Request::Fetch(fetch) = fetch("__cluster_metadata-0") else { unreachable!() };
-        let request = CompleteFetchRequest { cluster_id: Some("other"), ..CompleteFetchRequest::new(fetch) };
-        let response = ask(&mut with_kraft(release).network, 4, Request::CompleteFetch(Box::new(request)));
+        let request = FetchRequest { cluster_id: Some("other"), ..fetch };
+        let response = ask(&mut with_kraft(release).network, 4, request.into());
         let response = FetchResponse::try_from(response.expect("a response")).unwrap();
-        assert_eq!(response.error_code(), Some(ErrorCode::INCONSISTENT_CLUSTER_ID), "{release}");
+        assert_eq!(response.error, Some(ErrorCode::INCONSISTENT_CLUSTER_ID), "{release}");
     }
 }
 
@@ -223,7 +209,7 @@ fn the_name_of_the_metadata_log_is_unauthorized_up_to_3_8() {
         let active = cluster.controller().expect("a controller");
         let response = ask(&mut cluster.network, active, create("__cluster_metadata", counted(1, 1), &[]));
         assert_eq!(
-            response.expect("a response").refusal().map(|error| error.code()),
+            response.expect("a response").refusal().map(|refusal| refusal.error),
             Some(code),
             "{release}"
         );

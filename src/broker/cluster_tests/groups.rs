@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::group::OFFSETS_TOPIC;
 use crate::group::metadata::GroupState;
 use crate::ids::{ControllerEpoch, LeaderEpoch, Offset, ZkVersion};
@@ -28,7 +28,7 @@ impl Cluster {
         self.replies.pop()
     }
 
-    fn coordinator(&mut self, node: usize) -> Result<usize, KafkaError> {
+    fn coordinator(&mut self, node: usize) -> Result<usize, ErrorCode> {
         match self.answer(node, FindCoordinatorRequest::of_group(&"g".into()), 0) {
             Some(Response::FindCoordinator(answer)) => {
                 answer.coordinator.map(|(_, node)| usize::from(node.0))
@@ -55,7 +55,7 @@ impl Cluster {
         }
     }
 
-    fn commit(&mut self, node: usize, member: &str, partition: &str, offset: i64) -> Option<KafkaError> {
+    fn commit(&mut self, node: usize, member: &str, partition: &str, offset: i64) -> Option<ErrorCode> {
         let committed = OffsetCommitPartition {
             partition: tp(partition),
             offset: Offset(offset),
@@ -76,7 +76,7 @@ impl Cluster {
         }
     }
 
-    fn committed(&mut self, node: usize) -> Result<i64, KafkaError> {
+    fn committed(&mut self, node: usize) -> Result<i64, ErrorCode> {
         let partitions = Some(vec![tp("orders-0")]);
         let request =
             OffsetFetchRequest { member: None, group: "g".into(), partitions, require_stable: false };
@@ -106,20 +106,20 @@ fn a_group_is_stored_in_the_offsets_topic_and_survives_a_coordinator_crash() {
         let mut cluster = three(release, &[]);
         cluster.create_topic("orders", &[1, 2, 3]);
         // Two brokers create the offsets topic concurrently. The second creation fails, which is harmless.
-        assert_eq!(cluster.coordinator(1), Err(KafkaError::CoordinatorNotAvailable), "{release}: none yet");
-        assert_eq!(cluster.coordinator(2), Err(KafkaError::CoordinatorNotAvailable), "{release}: none yet");
+        assert_eq!(cluster.coordinator(1), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE), "{release}: none yet");
+        assert_eq!(cluster.coordinator(2), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE), "{release}: none yet");
         cluster.run(3_000);
         let coordinator = cluster.coordinator(1).expect("the offsets topic exists");
         let partition = crate::group::partition_for("g", 4);
         let partition = format!("{OFFSETS_TOPIC}-{partition}");
         assert_eq!(cluster.leader(&partition), Some(coordinator), "{release}");
         let other = if coordinator == 1 { 2 } else { 1 };
-        assert_eq!(cluster.join(other, "").error, Some(KafkaError::NotCoordinator), "{release}");
+        assert_eq!(cluster.join(other, "").error, Some(ErrorCode::NOT_COORDINATOR), "{release}");
 
         let mut joined = cluster.join(coordinator, "");
         let member = joined.member.clone();
         if joined.error.is_some() {
-            assert_eq!(joined.error, Some(KafkaError::MemberIdRequired), "{release}");
+            assert_eq!(joined.error, Some(ErrorCode::MEMBER_ID_REQUIRED), "{release}");
             joined = cluster.join(coordinator, &member);
         }
         assert_eq!((joined.error, joined.generation, &joined.leader), (None, 1, &member), "{release}");
@@ -137,7 +137,7 @@ fn a_group_is_stored_in_the_offsets_topic_and_survives_a_coordinator_crash() {
         };
         assert_eq!((synced.error, &synced.assignment[..]), (None, &b"all"[..]), "{release}");
         assert_eq!(cluster.commit(coordinator, &member, "orders-0", 42), None, "{release}");
-        let unknown = Some(KafkaError::UnknownTopicOrPartition);
+        let unknown = Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         assert_eq!(cluster.commit(coordinator, &member, "nowhere-0", 42), unknown, "{release}");
         assert_eq!(cluster.committed(coordinator), Ok(42), "{release}");
 
@@ -159,7 +159,7 @@ fn a_group_is_stored_in_the_offsets_topic_and_survives_a_coordinator_crash() {
         // The old coordinator restarts as a follower and rejects requests for the group.
         cluster.start(coordinator);
         cluster.run(5_000);
-        assert_eq!(cluster.committed(coordinator), Err(KafkaError::NotCoordinator), "{release}");
+        assert_eq!(cluster.committed(coordinator), Err(ErrorCode::NOT_COORDINATOR), "{release}");
     }
 }
 
@@ -188,7 +188,7 @@ fn a_coordinator_resigns_only_for_a_live_leader_and_drops_offsets_of_deleted_top
     // Send the group coordinator two LeaderAndIsr requests that move the leadership of the group's offsets partition.
     // The first names broker 9, which is not alive, so the coordinator must keep the group. The second names a live
     // broker, so the coordinator must resign.
-    for (leader, epoch, committed) in [(9, 20, Ok(42)), (next, 21, Err(KafkaError::NotCoordinator))] {
+    for (leader, epoch, committed) in [(9, 20, Ok(42)), (next, 21, Err(ErrorCode::NOT_COORDINATOR))] {
         if leader == next {
             let deleted = state(tp("orders-0"), LEADER_DURING_DELETE.0, 9);
             let update = UpdateMetadataRequest {
@@ -244,10 +244,10 @@ fn an_offset_commit_fails_without_enough_replicas() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(commit(&mut cluster), Some(KafkaError::RequestTimedOut), "a dead follower is in the ISR");
+    assert_eq!(commit(&mut cluster), Some(ErrorCode::REQUEST_TIMED_OUT), "a dead follower is in the ISR");
     assert_eq!(cluster.committed(coordinator), Ok(-1));
     cluster.run(40_000);
-    assert_eq!(commit(&mut cluster), Some(KafkaError::CoordinatorNotAvailable), "NOT_ENOUGH_REPLICAS");
+    assert_eq!(commit(&mut cluster), Some(ErrorCode::COORDINATOR_NOT_AVAILABLE), "NOT_ENOUGH_REPLICAS");
     assert_eq!(cluster.committed(coordinator), Ok(-1));
 }
 

@@ -3,17 +3,18 @@
 use super::{is_acked, tp};
 use crate::broker::Broker;
 use crate::broker::replica::view::Role;
+use crate::command::NodeCommand;
 use crate::command::Placement;
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::messages::create_topics::CreateTopicsRequest;
 use crate::messages::delete_topics::DeleteTopicsRequest;
 use crate::messages::produce::{Acks, ProduceRequest};
-use crate::messages::update_features::{UpdateFeaturesRequest, UpgradeType};
+use crate::messages::update_features::{FeatureUpdate, UpdateFeaturesRequest, UpgradeType};
 use crate::messages::{Request, Response};
-use crate::node::{Command, Env, ExitReason, Input, Node};
+use crate::node::{Env, ExitReason, Input, Node};
 use crate::quorum::server::ControllerServer;
 use crate::raft::{QuorumConfig, Voter};
 use crate::testing::batch;
@@ -138,9 +139,9 @@ impl Cluster {
         let replicas = replicas.iter().map(|id| BrokerId(*id)).collect();
         let held = ReplicaAssignment { replicas, ..ReplicaAssignment::default() };
         let placement = Placement::Assigned(BTreeMap::from([(0, held)]));
-        let request = CreateTopicsRequest { topic: Topic::new(topic), placement, settings: BTreeMap::new() };
+        let request = CreateTopicsRequest::of_one(Topic::new(topic), placement, BTreeMap::new());
         match self.ask(2, request.into(), 3_000) {
-            Some(Response::CreateTopics(answer)) => assert_eq!(answer.outcome, Ok(())),
+            Some(Response::CreateTopics(answer)) => assert_eq!(Response::from(answer).refusal(), None),
             other => panic!("{other:?}"),
         }
     }
@@ -199,7 +200,7 @@ fn controlled_shutdown_moves_leadership_first_in_every_era() {
     for release in RELEASES {
         let mut cluster = Cluster::new(release);
         cluster.create_topic("t", &[1, 2, 3]);
-        cluster.network.step(1, Input::Command(Command::ShutDown));
+        cluster.network.step(1, NodeCommand::ShutDown.into());
         cluster.network.run(200);
         assert_eq!(cluster.partition(2, "t-0"), (2, 1, vec![2, 3]), "{release}: at once");
         cluster.network.run(6_000);
@@ -220,9 +221,9 @@ fn the_cluster_survives_a_crash_of_the_active_controller() {
         assert!(is_acked(cluster.produce(3, "u-0")), "{release}");
         cluster.start(first);
         cluster.network.run(5_000);
-        let deleted = cluster.ask(1, DeleteTopicsRequest { topic: Topic::new("t") }.into(), 3_000);
+        let deleted = cluster.ask(1, DeleteTopicsRequest::of_one(Topic::new("t")).into(), 3_000);
         assert!(
-            matches!(deleted, Some(Response::DeleteTopics(answer)) if answer.outcome.is_ok()),
+            matches!(deleted, Some(ref answer @ Response::DeleteTopics(_)) if answer.refusal().is_none()),
             "{release}"
         );
         assert!(cluster.broker(2).replica(tp("t-0")).is_none(), "{release}");
@@ -253,7 +254,7 @@ fn a_crash_of_a_combined_node_moves_both_controller_and_leader() {
         cluster.network.run(20_000);
         assert_eq!(cluster.partition(second, "t-0").2.len(), 3, "{release}: the broker rejoined the ISR");
         // A combined node shuts down its broker first, then its controller.
-        cluster.network.step(second, Input::Command(Command::ShutDown));
+        cluster.network.step(second, NodeCommand::ShutDown.into());
         cluster.network.run(8_000);
         assert_eq!(cluster.network.exits, [(second, ExitReason::ShutDown)], "{release}");
         assert!(cluster.controller().is_some(), "{release}");
@@ -267,14 +268,17 @@ fn a_feature_upgrade_needs_support_on_all_nodes_and_lossy_downgrades_are_refused
         cluster.broker(1).metadata_image().expect("there is no ZooKeeper").metadata_version().feature_level()
     };
     let set = |cluster: &mut Cluster, feature: &str, level, upgrade_type| {
-        let request = UpdateFeaturesRequest { feature: feature.into(), level, upgrade_type };
+        let request = UpdateFeaturesRequest {
+            updates: vec![FeatureUpdate { feature: feature.into(), level, upgrade_type }],
+            validate_only: false,
+        };
         match cluster.ask(2, request.into(), 2_000) {
-            Some(Response::UpdateFeatures(answer)) => answer.outcome.err().map(|refusal| refusal.error),
+            Some(answer @ Response::UpdateFeatures(_)) => answer.refusal().map(|refusal| refusal.error),
             other => panic!("{other:?}"),
         }
     };
     assert_eq!(level(&cluster), 11, "the binaries alone change nothing");
-    let refused = Some(KafkaError::InvalidUpdateVersion);
+    let refused = Some(ErrorCode::INVALID_UPDATE_VERSION);
     for (feature, wanted, how, outcome) in [
         ("metadata.version", 26, UpgradeType::Upgrade, refused),
         ("eligible.leader.replicas.version", 1, UpgradeType::Upgrade, refused),
@@ -301,7 +305,7 @@ fn the_oldest_metadata_version_supports_failover_and_controlled_shutdown() {
     cluster.start(1);
     cluster.network.run(20_000);
     assert_eq!(cluster.partition(3, "t-0").2.len(), 3);
-    cluster.network.step(2, Input::Command(Command::ShutDown));
+    cluster.network.step(2, NodeCommand::ShutDown.into());
     cluster.network.run(10_000);
     assert_eq!(cluster.network.exits, [(2, ExitReason::ShutDown)]);
     assert_ne!(cluster.partition(3, "t-0").0, 2, "leadership moved before the exit");

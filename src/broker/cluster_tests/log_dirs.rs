@@ -1,13 +1,14 @@
 //! Tests of brokers with two log directories, in a cluster with ZooKeeper.
 
 use super::{Cluster, Process, is_acked, tp};
+use crate::command::NodeCommand;
 use crate::disk::{Disk, DiskError};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::log::log_manager::{CLEAN_SHUTDOWN, HIGH_WATERMARKS};
 use crate::messages::Response;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
-use crate::node::{Command, ExitReason, Input};
+use crate::node::ExitReason;
 
 const RELEASES: [&str; 4] = ["1.1", "2.3", "2.8", "3.9"];
 
@@ -38,7 +39,7 @@ fn fail(cluster: &mut Cluster, directory: usize) {
 
 /// Asks broker 2 to move `a-0` to the log directory `to`, at about one batch a second. Returns the error in the
 /// broker's response.
-fn start_move(cluster: &mut Cluster, to: &str) -> Option<KafkaError> {
+fn start_move(cluster: &mut Cluster, to: &str) -> Option<ErrorCode> {
     let request =
         AlterReplicaLogDirsRequest { partition: tp("a-0"), directory: to.into(), throttle: Some(70) };
     cluster.ask(2, 0, request.into());
@@ -59,7 +60,7 @@ fn copies(cluster: &mut Cluster, directory: &str) -> Vec<String> {
 fn each_directory_has_its_own_checkpoint_and_clean_shutdown_file() {
     let mut cluster = cluster("2.8");
     assert_eq!([directory(&cluster, "a-0"), directory(&cluster, "b-0")], [Some("/a"), Some("/b")]);
-    cluster.step(2, Input::Command(Command::ShutDown));
+    cluster.step(2, NodeCommand::ShutDown.into());
     cluster.run(2_000);
     let disk = &mut cluster.envs[2].disk;
     for name in ["a", "b"] {
@@ -79,7 +80,7 @@ fn a_failed_directory_loses_its_leaders_and_the_last_one_halts_the_broker() {
         assert!(is_acked(cluster.produce("b-0", "m1")), "{release}");
         cluster.create_topic("c", &[2]);
         assert_eq!(directory(&cluster, "c-0"), Some("/a"), "{release}");
-        assert_eq!(start_move(&mut cluster, "/b"), Some(KafkaError::KafkaStorageError), "{release}");
+        assert_eq!(start_move(&mut cluster, "/b"), Some(ErrorCode::KAFKA_STORAGE_ERROR), "{release}");
         fail(&mut cluster, 0);
         assert_eq!(cluster.exits, [(2, ExitReason::LogDirectoryFailed)], "{release}");
     }

@@ -3,23 +3,21 @@
 
 use super::{Cluster, is_acked, kraft, tp};
 use crate::broker::Broker;
+use crate::command::NodeCommand;
 use crate::command::OperatorError;
 use crate::config::TopicConfig;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Topic};
 use crate::messages::alter_configs::AlterConfigsRequest;
-use crate::messages::complete_alter_partition_reassignments::CompleteAlterPartitionReassignmentsRequest;
-use crate::messages::complete_elect_leaders::{CompleteElectLeadersRequest, PartitionResults};
-use crate::messages::complete_incremental_alter_configs::CompleteIncrementalAlterConfigsRequest;
-use crate::messages::complete_incremental_alter_configs::ConfigOperation::{
-    self, Append, Delete, Set, Subtract,
-};
+use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use crate::messages::describe_configs::{ConfigEntry, ConfigSource, ConfigType, DescribeConfigsRequest};
 use crate::messages::describe_log_dirs::DescribeLogDirsRequest;
-use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::messages::elect_leaders::{ElectLeadersRequest, PartitionResults};
+use crate::messages::incremental_alter_configs::ConfigOperation::{self, Append, Delete, Set, Subtract};
+use crate::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
 use crate::messages::{Request, Response};
-use crate::node::{Command, Input, Node};
+use crate::node::Node;
 use crate::testing::network::Network;
 use crate::time::Micros;
 
@@ -68,7 +66,7 @@ impl AnyCluster {
     }
 
     /// Sends a request to the controller, and returns the error of each partition in the order of the partitions.
-    fn ask_controller(&mut self, request: impl Into<Request>) -> Vec<Option<KafkaError>> {
+    fn ask_controller(&mut self, request: impl Into<Request>) -> Vec<Option<ErrorCode>> {
         let response = match self {
             AnyCluster::ZooKeeper(cluster) => {
                 let is_active = |node: &usize| cluster.broker(*node).unwrap().controller_epoch().is_some();
@@ -78,8 +76,8 @@ impl AnyCluster {
             AnyCluster::KRaft(cluster) => ask(&mut cluster.network, 1, request.into()),
         };
         let mut results: PartitionResults = match response {
-            Response::CompleteElectLeaders(response) => response.partitions,
-            Response::CompleteAlterPartitionReassignments(response) => response.partitions,
+            Response::ElectLeaders(response) => response.partitions,
+            Response::AlterPartitionReassignments(response) => response.partitions,
             other => panic!("{other:?}"),
         };
         results.sort_by_key(|(partition, _)| *partition);
@@ -124,9 +122,8 @@ impl AnyCluster {
         resource: ConfigResource,
         name: &str,
         operation: ConfigOperation,
-    ) -> Option<KafkaError> {
-        let request =
-            CompleteIncrementalAlterConfigsRequest::new(resource, [(name.into(), operation)].into(), false);
+    ) -> Option<ErrorCode> {
+        let request = IncrementalAlterConfigsRequest::new(resource, [(name.into(), operation)].into(), false);
         self.ask(request).refusal().map(|refusal| refusal.error)
     }
 
@@ -135,17 +132,17 @@ impl AnyCluster {
         resource: ConfigResource,
         setting: (&str, &str),
         validate_only: bool,
-    ) -> Option<KafkaError> {
+    ) -> Option<ErrorCode> {
         let request =
             AlterConfigsRequest::new(resource, [(setting.0.into(), setting.1.into())].into(), validate_only);
         self.ask(request).refusal().map(|refusal| refusal.error)
     }
 
-    fn reassign(&mut self, targets: &[(&str, &[i32])], allows_change: bool) -> Vec<Option<KafkaError>> {
+    fn reassign(&mut self, targets: &[(&str, &[i32])], allows_change: bool) -> Vec<Option<ErrorCode>> {
         let targets = targets
             .iter()
             .map(|(partition, ids)| (tp(partition), Some(ids.iter().copied().map(BrokerId).collect())));
-        self.ask_controller(CompleteAlterPartitionReassignmentsRequest::new(targets.collect(), allows_change))
+        self.ask_controller(AlterPartitionReassignmentsRequest::new(targets.collect(), allows_change))
     }
 }
 
@@ -187,12 +184,12 @@ fn topic_settings_are_validated_stored_and_applied() {
         assert!(cleanup.compact && !cleanup.delete);
         // Up to 3.2, a broker with ZooKeeper has another error for an invalid value.
         let of_value = match cluster {
-            AnyCluster::ZooKeeper(_) => KafkaError::InvalidRequest,
-            AnyCluster::KRaft(_) => KafkaError::InvalidConfig,
+            AnyCluster::ZooKeeper(_) => ErrorCode::INVALID_REQUEST,
+            AnyCluster::KRaft(_) => ErrorCode::INVALID_CONFIG,
         };
         assert_eq!(cluster.alter(t, "segment.ms", Set("x".into())), Some(of_value));
         assert_eq!(cluster.alter(t, "segment.ms", Append("1".into())), Some(of_value));
-        assert_eq!(cluster.alter(t, "none", Set("1".into())), Some(KafkaError::InvalidConfig));
+        assert_eq!(cluster.alter(t, "none", Set("1".into())), Some(ErrorCode::INVALID_CONFIG));
         assert_eq!(cluster.alter(t, "segment.ms", Delete), None);
         assert_eq!(cluster.replace(t, ("preallocate", "x"), true), Some(of_value));
         assert_eq!(cluster.replace(t, ("preallocate", "true"), true), None);
@@ -202,7 +199,7 @@ fn topic_settings_are_validated_stored_and_applied() {
         assert_eq!(cluster.value(t, "cleanup.policy"), ("delete".into(), ConfigSource::Default));
         assert_eq!(
             cluster.alter(topic("none"), "segment.ms", Delete),
-            Some(KafkaError::UnknownTopicOrPartition)
+            Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         );
     }
 }
@@ -224,7 +221,7 @@ fn dynamic_broker_settings_apply_to_topics() {
             (BROKER_1, "num.replica.fetchers", "2"),
         ] {
             let error = cluster.alter(resource, name, Set(value.into()));
-            assert_eq!(error, Some(KafkaError::InvalidRequest), "{name}={value}");
+            assert_eq!(error, Some(ErrorCode::INVALID_REQUEST), "{name}={value}");
         }
     }
 }
@@ -232,7 +229,7 @@ fn dynamic_broker_settings_apply_to_topics() {
 #[test]
 fn the_number_of_cleaner_threads_can_be_halved_or_doubled() {
     for mut cluster in both() {
-        let refused = Some(KafkaError::InvalidRequest);
+        let refused = Some(ErrorCode::INVALID_REQUEST);
         for (threads, error) in [("3", refused), ("0", refused), ("2", None), ("4", None), ("1", refused)] {
             assert_eq!(
                 cluster.alter(BROKER_1, "log.cleaner.threads", Set(threads.into())),
@@ -251,7 +248,7 @@ fn kafka_0_11_alters_only_topics_and_describes_unknown_topics() {
     assert_eq!(cluster.config_in_use().min_insync_replicas, 2);
     assert_eq!(
         cluster.replace(BROKER_1, ("min.insync.replicas", "2"), false),
-        Some(KafkaError::InvalidRequest)
+        Some(ErrorCode::INVALID_REQUEST)
     );
     assert!(cluster.entry(BROKER_1, "min.insync.replicas").read_only);
     assert_eq!(cluster.value(topic("none"), "min.insync.replicas").0, "1");
@@ -262,39 +259,39 @@ fn a_change_fails_if_the_zookeeper_session_expires() {
     let AnyCluster::ZooKeeper(mut cluster) = with_zookeeper("2.8", &[]) else { unreachable!() };
     cluster.replies.clear();
     cluster.ask(1, 2, AlterConfigsRequest::new(topic("t"), [].into(), false).into());
-    cluster.step(0, Input::Command(Command::ExpireSession(NodeId(1))));
+    cluster.step(0, NodeCommand::ExpireSession(NodeId(1)).into());
     cluster.run(30_000);
     let errors: Vec<_> =
         cluster.replies.iter().filter_map(|response| Some(response.refusal()?.error)).collect();
-    assert_eq!(errors, [KafkaError::UnknownServerError]);
+    assert_eq!(errors, [ErrorCode::UNKNOWN_SERVER_ERROR]);
 }
 
 #[test]
 fn reassignments_and_elections_have_a_result_for_each_partition() {
     for mut cluster in [with_zookeeper("2.4", &[]), with_zookeeper("2.8", &[]), with_kraft("4.4")] {
-        let unknown = Some(KafkaError::UnknownTopicOrPartition);
+        let unknown = Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         for invalid in [&[][..], &[1, 1], &[1, 9]] {
             assert_eq!(
                 cluster.reassign(&[("t-0", invalid)], true),
-                [Some(KafkaError::InvalidReplicaAssignment)]
+                [Some(ErrorCode::INVALID_REPLICA_ASSIGNMENT)]
             );
         }
         assert_eq!(cluster.reassign(&[("t-0", &[3, 1]), ("t-1", &[1])], true), [None, unknown]);
-        let named = || CompleteElectLeadersRequest::new(Some(vec![tp("t-0"), tp("t-1")]), false);
+        let named = || ElectLeadersRequest::new(Some(vec![tp("t-0"), tp("t-1")]), false);
         assert_eq!(cluster.ask_controller(named()), [None, unknown]);
         assert!(cluster.broker(2).replica(tp("t-0")).is_none());
         assert_eq!(cluster.broker(3).replica(tp("t-0")).expect("a replica").role, super::Role::Leader);
-        assert_eq!(cluster.ask_controller(named()), [Some(KafkaError::ElectionNotNeeded), unknown]);
-        assert_eq!(cluster.ask_controller(CompleteElectLeadersRequest::new(None, false)), []);
+        assert_eq!(cluster.ask_controller(named()), [Some(ErrorCode::ELECTION_NOT_NEEDED), unknown]);
+        assert_eq!(cluster.ask_controller(ElectLeadersRequest::new(None, false)), []);
         assert_eq!(cluster.reassign(&[("t-0", &[1, 3])], true), [None]);
-        assert_eq!(cluster.ask_controller(CompleteElectLeadersRequest::new(None, false)), [None]);
+        assert_eq!(cluster.ask_controller(ElectLeadersRequest::new(None, false)), [None]);
     }
 }
 
 #[test]
 fn a_reassignment_can_forbid_a_change_of_the_replication_factor() {
     let mut cluster = with_kraft("4.4");
-    assert_eq!(cluster.reassign(&[("t-0", &[1])], false), [Some(KafkaError::InvalidReplicationFactor)]);
+    assert_eq!(cluster.reassign(&[("t-0", &[1])], false), [Some(ErrorCode::INVALID_REPLICATION_FACTOR)]);
     assert_eq!(cluster.reassign(&[("t-0", &[1, 3])], false), [None]);
 }
 

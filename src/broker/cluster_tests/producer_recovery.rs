@@ -5,11 +5,11 @@ use super::kraft::Cluster;
 use super::refusals::with_kraft;
 use super::requests::{add_to_txn, init};
 use super::*;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::ProducerIdAndEpoch;
 use crate::log::records::{numbered, transactional};
 use crate::messages::end_txn::EndTxnRequest;
-use crate::messages::update_features::{UpdateFeaturesRequest, UpgradeType};
+use crate::messages::update_features::{FeatureUpdate, UpdateFeaturesRequest, UpgradeType};
 use crate::time::Timestamp;
 
 /// The requests of a producer with the transactional id `a`, in versions without `transaction.version` 2. Broker 1 is
@@ -22,7 +22,7 @@ impl Cluster {
         self.network.replies.pop().expect("a response")
     }
 
-    fn init_producer(&mut self, known: Option<ProducerIdAndEpoch>) -> Result<ProducerIdAndEpoch, KafkaError> {
+    fn init_producer(&mut self, known: Option<ProducerIdAndEpoch>) -> Result<ProducerIdAndEpoch, ErrorCode> {
         match self.call(4, init("a", Micros::from_millis(5_000), known)) {
             Response::InitProducerId(response) => response.producer,
             other => panic!("{other:?}"),
@@ -34,7 +34,7 @@ impl Cluster {
         assert!(matches!(response, Response::AddPartitionsToTxn(added) if added.partitions[0].1.is_none()));
     }
 
-    fn send_record(&mut self, producer: ProducerIdAndEpoch, sequence: i32) -> Option<KafkaError> {
+    fn send_record(&mut self, producer: ProducerIdAndEpoch, sequence: i32) -> Option<ErrorCode> {
         let records = transactional(&batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m")), producer);
         let request = ProduceRequest {
             topic_ids: Vec::new(),
@@ -77,15 +77,22 @@ fn with_transaction_version_2_a_producer_recovers_from_the_coordinators_abort() 
             let mut cluster = with_kraft(release);
             if downgrades {
                 let (feature, upgrade_type) = ("transaction.version".into(), UpgradeType::SafeDowngrade);
-                cluster.call(1, UpdateFeaturesRequest { feature, level: 1, upgrade_type }.into());
+                cluster.call(
+                    1,
+                    UpdateFeaturesRequest {
+                        updates: vec![FeatureUpdate { feature, level: 1, upgrade_type }],
+                        validate_only: false,
+                    }
+                    .into(),
+                );
             }
             let (id, epoch) = cluster.open_transaction();
             if times_out {
                 cluster.network.run(16_000);
             } else {
-                assert_eq!(cluster.init_producer(Some((id, epoch))), Err(KafkaError::ConcurrentTransactions));
+                assert_eq!(cluster.init_producer(Some((id, epoch))), Err(ErrorCode::CONCURRENT_TRANSACTIONS));
             }
-            let expected = if recovers { Ok((id, epoch + 1)) } else { Err(KafkaError::ProducerFenced) };
+            let expected = if recovers { Ok((id, epoch + 1)) } else { Err(ErrorCode::PRODUCER_FENCED) };
             assert_eq!(
                 cluster.init_producer(Some((id, epoch))),
                 expected,
@@ -99,11 +106,11 @@ fn with_transaction_version_2_a_producer_recovers_from_the_coordinators_abort() 
 fn a_new_producer_fences_one_that_has_recovered() {
     let mut cluster = with_kraft("4.4");
     let (id, epoch) = cluster.open_transaction();
-    assert_eq!(cluster.init_producer(None), Err(KafkaError::ConcurrentTransactions));
+    assert_eq!(cluster.init_producer(None), Err(ErrorCode::CONCURRENT_TRANSACTIONS));
     assert_eq!(cluster.init_producer(Some((id, epoch))), Ok((id, epoch + 1)));
     assert_eq!(cluster.init_producer(None), Ok((id, epoch + 2)));
     for old in [epoch, epoch + 1] {
-        assert_eq!(cluster.init_producer(Some((id, old))), Err(KafkaError::ProducerFenced));
+        assert_eq!(cluster.init_producer(Some((id, old))), Err(ErrorCode::PRODUCER_FENCED));
     }
 }
 
@@ -125,9 +132,13 @@ fn a_late_batch_blocks_higher_sequence_numbers_until_the_next_marker() {
         let mut cluster = with_kraft(release);
         let producer = cluster.open_transaction();
         cluster.end_transaction(producer, true);
-        assert_eq!(cluster.send_record(producer, 0), Some(KafkaError::InvalidTxnState), "{release}");
+        assert_eq!(cluster.send_record(producer, 0), Some(ErrorCode::INVALID_TXN_STATE), "{release}");
         cluster.add_partition(producer);
-        assert_eq!(cluster.send_record(producer, 1), Some(KafkaError::OutOfOrderSequenceNumber), "{release}");
+        assert_eq!(
+            cluster.send_record(producer, 1),
+            Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
+            "{release}"
+        );
         cluster.end_transaction(producer, false);
         cluster.add_partition(producer);
         assert_eq!([1, 2].map(|sequence| cluster.send_record(producer, sequence)), [None, None], "{release}");

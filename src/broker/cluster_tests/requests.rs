@@ -50,6 +50,7 @@ pub fn fetch_from(
         last_fetched_epoch: None,
     };
     fetch::FetchRequest {
+        cluster_id: None,
         isolation: fetch::IsolationLevel::ReadUncommitted,
         replica_epoch: None,
         replica: BrokerId::NONE,
@@ -247,16 +248,21 @@ pub fn assigned(lists: &[(i32, &[i32])]) -> Placement {
 
 pub fn create(topic: &str, placement: Placement, settings: &[(&str, &str)]) -> Request {
     let settings = settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-    create_topics::CreateTopicsRequest { topic: Topic::new(topic), placement, settings }.into()
+    create_topics::CreateTopicsRequest::of_one(Topic::new(topic), placement, settings).into()
 }
 
 pub fn add_partitions(topic: &str, count: i32, replicas: Option<&[i32]>) -> Request {
     let assignment = replicas.map(|replicas| vec![ids(replicas)]);
-    create_partitions::CreatePartitionsRequest { topic: Topic::new(topic), count, assignment }.into()
+    create_partitions::CreatePartitionsRequest::of_one(create_partitions::NewPartitions {
+        topic: Topic::new(topic),
+        count,
+        assignment,
+    })
+    .into()
 }
 
 pub fn elect(partition: &str) -> Request {
-    elect_leaders::ElectLeadersRequest { partitions: vec![tp(partition)], unclean: true }.into()
+    elect_leaders::ElectLeadersRequest { partitions: Some(vec![tp(partition)]), unclean: true }.into()
 }
 
 /// Builds an IncrementalAlterConfigs request for a topic, or for all brokers.
@@ -264,18 +270,22 @@ pub fn set(topic: Option<&str>, name: &str, value: &str) -> Request {
     use incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
     let resource =
         topic.map_or(ConfigResource::Broker(None), |topic| ConfigResource::Topic(Topic::new(topic)));
-    IncrementalAlterConfigsRequest { resource, settings: [(name.to_owned(), Some(value.to_owned()))].into() }
+    IncrementalAlterConfigsRequest::of_settings(resource, [(name.to_owned(), Some(value.to_owned()))].into())
         .into()
 }
 
 pub fn reassign(partition: &str, target: Option<&[i32]>) -> Request {
     let partitions = [(tp(partition), target.map(ids))].into();
-    alter_partition_reassignments::AlterPartitionReassignmentsRequest { partitions }.into()
+    alter_partition_reassignments::AlterPartitionReassignmentsRequest::new(partitions, true).into()
 }
 
 pub fn feature(name: &str, level: i16) -> Request {
     let upgrade_type = update_features::UpgradeType::Upgrade;
-    update_features::UpdateFeaturesRequest { feature: name.into(), level, upgrade_type }.into()
+    update_features::UpdateFeaturesRequest {
+        updates: vec![update_features::FeatureUpdate { feature: name.into(), level, upgrade_type }],
+        validate_only: false,
+    }
+    .into()
 }
 
 /// Builds an AlterPartition request from broker 1.

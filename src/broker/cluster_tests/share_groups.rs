@@ -4,7 +4,7 @@
 use super::kraft::Cluster;
 use super::refusals::{ask, with_kraft};
 use super::requests::{feature, produce_to};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Topic};
 use crate::messages::alter_share_group_offsets::AlterShareGroupOffsetsRequest;
 use crate::messages::delete_share_group_offsets::DeleteShareGroupOffsetsRequest;
@@ -177,9 +177,6 @@ fn a_write_with_an_earlier_leader_epoch_or_state_epoch_is_fenced() {
     let write = |leader_epoch, state_epoch| {
         StateCall::Write(StoredState { leader_epoch, state_epoch, ..stored.clone() })
     };
-    assert_eq!(
-        bench.call(write(LeaderEpoch(1), stored.state_epoch)),
-        Err(KafkaError::FencedLeaderEpoch.into())
-    );
+    assert_eq!(bench.call(write(LeaderEpoch(1), stored.state_epoch)), Err(ErrorCode::FENCED_LEADER_EPOCH));
     assert_eq!(bench.call(write(LeaderEpoch(2), stored.state_epoch - 1)), Err(ErrorCode::FENCED_STATE_EPOCH));
 }

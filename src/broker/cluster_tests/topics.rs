@@ -4,22 +4,19 @@ use super::{Cluster, kraft, tp};
 use crate::admin::MAX_PARTITIONS;
 use crate::collections::SortedSet;
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_create_partitions::*;
-use crate::messages::complete_create_topics::*;
-use crate::messages::complete_delete_topics::*;
-use crate::messages::complete_metadata::*;
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::*;
+use crate::messages::create_topics::*;
+use crate::messages::delete_topics::*;
 use crate::messages::describe_cluster::*;
 use crate::messages::describe_topic_partitions::*;
-use crate::messages::metadata::MetadataRequest;
+use crate::messages::metadata::*;
 use crate::messages::{Request, Response};
 use crate::node::Node;
 use crate::testing::network::Network;
 use crate::time::Micros;
-use KafkaError::*;
 
 const TIMEOUT: Micros = Micros::from_millis(500);
 
@@ -33,9 +30,9 @@ fn code<T>(result: &Result<T, ApiError>) -> Option<ErrorCode> {
     result.as_ref().err().map(|error| error.code)
 }
 
-fn creation(topics: &[(&str, NewTopic)]) -> CompleteCreateTopicsRequest {
+fn creation(topics: &[(&str, NewTopic)]) -> CreateTopicsRequest {
     let topics = topics.iter().map(|(name, new)| (Topic::new(name), new.clone())).collect();
-    CompleteCreateTopicsRequest { topics, timeout: TIMEOUT, validate_only: false }
+    CreateTopicsRequest { topics, timeout: TIMEOUT, ..Default::default() }
 }
 
 impl<N: Node> Client<'_, N> {
@@ -49,29 +46,29 @@ impl<N: Node> Client<'_, N> {
         R::try_from(self.network.replies.pop().expect("a response")).expect("the response of the request")
     }
 
-    fn create(&mut self, request: CompleteCreateTopicsRequest) -> Vec<Result<CreatedTopic, ApiError>> {
-        self.ask::<CompleteCreateTopicsResponse>(request).topics.into_values().collect()
+    fn create(&mut self, request: CreateTopicsRequest) -> Vec<Result<CreatedTopic, ApiError>> {
+        self.ask::<CreateTopicsResponse>(request).topics.into_values().collect()
     }
 
     fn enlarge(&mut self, name: &str, count: i32, validate_only: bool) -> Option<ErrorCode> {
         let topic = Topic::new(name);
-        let topics = [(topic, CreatePartitionsRequest { topic, count, assignment: None })].into();
-        let request = CompleteCreatePartitionsRequest { topics, timeout: TIMEOUT, validate_only };
-        code(&self.ask::<CompleteCreatePartitionsResponse>(request).topics[&topic])
+        let topics = [(topic, NewPartitions { topic, count, assignment: None })].into();
+        let request = CreatePartitionsRequest { topics, timeout: TIMEOUT, validate_only };
+        code(&self.ask::<CreatePartitionsResponse>(request).topics[&topic])
     }
 
     fn delete(&mut self, key: TopicKey) -> Option<ErrorCode> {
-        let request = CompleteDeleteTopicsRequest { topics: [key].into(), timeout: TIMEOUT };
-        code(&self.ask::<CompleteDeleteTopicsResponse>(request).topics[&key])
+        let request = DeleteTopicsRequest { topics: [key].into(), timeout: TIMEOUT };
+        code(&self.ask::<DeleteTopicsResponse>(request).topics[&key])
     }
 
-    fn metadata(&mut self, name: &str, allow_auto_topic_creation: bool) -> CompleteMetadataResponse {
-        let named = CompleteMetadataRequest::new(MetadataRequest::of(Some(vec![Topic::new(name)])));
-        self.ask(CompleteMetadataRequest { allow_auto_topic_creation, ..named })
+    fn metadata(&mut self, name: &str, allow_auto_topic_creation: bool) -> MetadataResponse {
+        let named = MetadataRequest::of(Some(vec![Topic::new(name)]));
+        self.ask(MetadataRequest { allow_auto_topic_creation, wants_details: true, ..named })
     }
 
-    fn partitions(&mut self, name: &str, allow_creation: bool) -> Result<usize, KafkaError> {
-        self.metadata(name, allow_creation).metadata.topics.remove(0).partitions.map(|all| all.len())
+    fn partitions(&mut self, name: &str, allow_creation: bool) -> Result<usize, ErrorCode> {
+        self.metadata(name, allow_creation).topics.remove(0).partitions.map(|all| all.len())
     }
 }
 
@@ -93,13 +90,18 @@ fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
     ]);
     let counts = |results: &[Result<CreatedTopic, ApiError>]| -> Vec<_> {
         let counts = |created: &CreatedTopic| (created.partitions, created.replication_factor);
-        results.iter().map(|result| result.as_ref().map(counts).map_err(|error| error.code.known())).collect()
+        results.iter().map(|result| result.as_ref().map(counts).map_err(|error| error.code)).collect()
     };
-    let expected =
-        [Ok((2, 3)), Ok((1, 1)), Ok((1, 2)), Err(Some(InvalidReplicationFactor)), Err(Some(InvalidRequest))];
-    let validated = client.create(CompleteCreateTopicsRequest { validate_only: true, ..request.clone() });
+    let expected = [
+        Ok((2, 3)),
+        Ok((1, 1)),
+        Ok((1, 2)),
+        Err(ErrorCode::INVALID_REPLICATION_FACTOR),
+        Err(ErrorCode::INVALID_REQUEST),
+    ];
+    let validated = client.create(CreateTopicsRequest { validate_only: true, ..request.clone() });
     assert_eq!(counts(&validated), expected);
-    assert_eq!(client.partitions("a", false), Err(UnknownTopicOrPartition));
+    assert_eq!(client.partitions("a", false), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     let created = client.create(request.clone());
     assert_eq!(counts(&created), expected);
     let retention = |result: &Result<CreatedTopic, ApiError>| {
@@ -109,25 +111,24 @@ fn create_enlarge_and_delete<N: Node>(mut client: Client<'_, N>) {
         [retention(&created[0]), retention(&created[1])],
         [Some("5".into()), Some("604800000".into())]
     );
-    assert_eq!(code(&client.create(request)[0]), Some(TopicAlreadyExists.into()));
+    assert_eq!(code(&client.create(request)[0]), Some(ErrorCode::TOPIC_ALREADY_EXISTS));
 
     assert_eq!((client.enlarge("a", 3, true), client.partitions("a", false)), (None, Ok(2)));
     assert_eq!((client.enlarge("a", 3, false), client.partitions("a", false)), (None, Ok(3)));
-    assert_eq!(client.enlarge("a", 3, false), Some(InvalidPartitions.into()));
-    assert_eq!(client.enlarge("none", i32::MAX, false), Some(UnknownTopicOrPartition.into()));
+    assert_eq!(client.enlarge("a", 3, false), Some(ErrorCode::INVALID_PARTITIONS));
+    assert_eq!(client.enlarge("none", i32::MAX, false), Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
 
     let id = created[0].as_ref().ok().and_then(|created| created.topic_id).expect("a topic id");
-    let all = CompleteMetadataRequest::new(MetadataRequest::of(None));
-    let by_id: CompleteMetadataResponse =
-        client.ask(CompleteMetadataRequest { by_id: vec![id, TopicId(1)], ..all });
-    let names: Vec<&str> = by_id.metadata.topics.iter().map(|listed| listed.topic.name()).collect();
-    assert_eq!((names, by_id.unknown_ids), (vec!["a"], vec![TopicId(1)]));
+    let all = MetadataRequest { wants_details: true, ..MetadataRequest::of(None) };
+    let by_id: MetadataResponse = client.ask(MetadataRequest { by_id: vec![id, TopicId(1)], ..all });
+    let names: Vec<&str> = by_id.topics.iter().map(|listed| listed.topic.name()).collect();
+    assert_eq!((names, by_id.details.unwrap().unknown_ids), (vec!["a"], vec![TopicId(1)]));
 
     assert_eq!(client.delete(TopicKey::Id(id)), None);
     assert_eq!(client.delete(TopicKey::Id(id)), Some(ErrorCode::UNKNOWN_TOPIC_ID));
     assert_eq!(client.delete(TopicKey::Name(Topic::new("b"))), None);
-    assert_eq!(client.delete(TopicKey::Name(Topic::new("b"))), Some(UnknownTopicOrPartition.into()));
-    assert_eq!(client.partitions("a", false), Err(UnknownTopicOrPartition));
+    assert_eq!(client.delete(TopicKey::Name(Topic::new("b"))), Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
+    assert_eq!(client.partitions("a", false), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
 }
 
 #[test]
@@ -181,7 +182,7 @@ fn with_zookeeper_a_topic_that_is_being_deleted_is_reported_as_such_from_3_1() {
         client.delete(TopicKey::Name(Topic::new("t")));
         let refused =
             client.create(creation(&[("t", topic)])).remove(0).expect_err("the deletion is not complete");
-        assert_eq!(refused, ApiError::new(TopicAlreadyExists, expected), "{release}");
+        assert_eq!(refused, ApiError::new(ErrorCode::TOPIC_ALREADY_EXISTS, expected), "{release}");
     }
 }
 
@@ -192,25 +193,25 @@ fn with_zookeeper_only_the_controller_accepts_topic_requests() {
     client.broker = client.broker % 3 + 1;
     let created = code(&client.create(creation(&[("t", NewTopic::new(1, 1))]))[0]);
     let errors = [created, client.enlarge("t", 2, false), client.delete(TopicKey::Name(Topic::new("t")))];
-    assert_eq!(errors, [Some(NotController.into()); 3]);
+    assert_eq!(errors, [Some(ErrorCode::NOT_CONTROLLER); 3]);
 }
 
 #[test]
 fn with_zookeeper_a_request_times_out_but_the_topic_is_created() {
     let mut cluster = Cluster::of("2.8");
     let mut client = at_controller(&mut cluster);
-    let at_once =
-        CompleteCreateTopicsRequest { timeout: Micros::ZERO, ..creation(&[("t", NewTopic::new(1, 1))]) };
-    assert_eq!(code(&client.create(at_once)[0]), Some(RequestTimedOut.into()));
+    let at_once = CreateTopicsRequest { timeout: Micros::ZERO, ..creation(&[("t", NewTopic::new(1, 1))]) };
+    assert_eq!(code(&client.create(at_once)[0]), Some(ErrorCode::REQUEST_TIMED_OUT));
     assert_eq!(client.partitions("t", false), Ok(1));
     let leaderless = NewTopic { assignment: [(0, vec![BrokerId(9)])].into(), ..NewTopic::new(-1, -1) };
     let results = client.create(creation(&[("u", leaderless), ("v", NewTopic::new(1, 1))]));
-    assert_eq!((code(&results[0]), code(&results[1])), (Some(RequestTimedOut.into()), None));
+    assert_eq!((code(&results[0]), code(&results[1])), (Some(ErrorCode::REQUEST_TIMED_OUT), None));
 }
 
 #[test]
 fn disabled_deletion_is_rejected_from_2_1_on_and_times_out_before() {
-    for (release, error) in [("0.10.2", RequestTimedOut.into()), ("2.1", ErrorCode::TOPIC_DELETION_DISABLED)]
+    for (release, error) in
+        [("0.10.2", ErrorCode::REQUEST_TIMED_OUT), ("2.1", ErrorCode::TOPIC_DELETION_DISABLED)]
     {
         let era = Era::parse(release).expect("a release");
         let mut cluster = Cluster::new(era, 3, &[("delete.topic.enable", "false")]);
@@ -230,22 +231,27 @@ fn the_partitions_of_a_cluster_are_limited() {
     let mut client = at_controller(&mut cluster);
     for count in [MAX_PARTITIONS as i32, i32::MAX - 1] {
         let created = code(&client.create(creation(&[("u", NewTopic::new(count, 1))]))[0]);
-        assert_eq!([created, client.enlarge("t", count + 1, false)], [Some(PolicyViolation.into()); 2]);
+        assert_eq!([created, client.enlarge("t", count + 1, false)], [Some(ErrorCode::POLICY_VIOLATION); 2]);
     }
 }
 
 #[test]
 fn metadata_creates_a_topic_if_the_client_and_the_broker_allow_it() {
     for (release, setting, first, second) in [
-        ("0.10.2", ("num.partitions", "2"), LeaderNotAvailable, Ok(2)),
-        ("2.8", ("num.partitions", "2"), LeaderNotAvailable, Ok(2)),
+        ("0.10.2", ("num.partitions", "2"), ErrorCode::LEADER_NOT_AVAILABLE, Ok(2)),
+        ("2.8", ("num.partitions", "2"), ErrorCode::LEADER_NOT_AVAILABLE, Ok(2)),
         (
             "2.8",
             ("auto.create.topics.enable", "false"),
-            UnknownTopicOrPartition,
-            Err(UnknownTopicOrPartition),
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
         ),
-        ("2.8", ("default.replication.factor", "4"), InvalidReplicationFactor, Err(UnknownTopicOrPartition)),
+        (
+            "2.8",
+            ("default.replication.factor", "4"),
+            ErrorCode::INVALID_REPLICATION_FACTOR,
+            Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+        ),
     ] {
         let mut cluster = Cluster::new(Era::parse(release).expect("a release"), 3, &[setting]);
         let mut client = Client { network: &mut cluster.network, broker: 2 };
@@ -255,12 +261,15 @@ fn metadata_creates_a_topic_if_the_client_and_the_broker_allow_it() {
     let mut cluster = kraft::Cluster::new("4.3");
     let mut client = Client { network: &mut cluster.network, broker: 2 };
     let results = [false, true, false].map(|allow| client.partitions("t", allow));
-    assert_eq!(results, [Err(UnknownTopicOrPartition), Err(UnknownTopicOrPartition), Ok(1)]);
+    assert_eq!(
+        results,
+        [Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), Ok(1)]
+    );
 }
 
 #[test]
 fn up_to_2_7_metadata_creates_an_internal_topic_without_permission() {
-    for (release, expected) in [("2.7", Ok(2)), ("2.8", Err(UnknownTopicOrPartition))] {
+    for (release, expected) in [("2.7", Ok(2)), ("2.8", Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION))] {
         let era = Era::parse(release).expect("a release");
         let mut cluster = Cluster::new(era, 3, &[("offsets.topic.num.partitions", "2")]);
         let mut client = Client { network: &mut cluster.network, broker: 2 };
@@ -276,7 +285,10 @@ fn a_fenced_broker_is_listed_on_request_and_its_replicas_are_offline() {
     cluster.network.kill(3);
     cluster.network.run(15_000);
     let mut client = Client { network: &mut cluster.network, broker: 2 };
-    assert_eq!(client.metadata("t", false).offline_replicas, [(tp("t-0"), vec![BrokerId(3)])].into());
+    assert_eq!(
+        client.metadata("t", false).details.unwrap().offline_replicas,
+        [(tp("t-0"), vec![BrokerId(3)])].into()
+    );
     for (include_fenced_brokers, expected) in [(false, &[false, false][..]), (true, &[false, false, true])] {
         let response: DescribeClusterResponse = client.ask(DescribeClusterRequest { include_fenced_brokers });
         assert_eq!(response.brokers.iter().map(|broker| broker.is_fenced).collect::<Vec<_>>(), expected);
@@ -289,7 +301,7 @@ fn with_kraft_metadata_names_a_random_live_broker_as_the_controller() {
     cluster.network.kill(3);
     cluster.network.run(15_000);
     let mut client = Client { network: &mut cluster.network, broker: 2 };
-    let named: SortedSet<_> = (0..20).map(|_| client.metadata("t", false).metadata.controller).collect();
+    let named: SortedSet<_> = (0..20).map(|_| client.metadata("t", false).controller).collect();
     assert_eq!(named, [Some(BrokerId(1)), Some(BrokerId(2))].into());
 }
 
@@ -314,7 +326,9 @@ fn partitions_are_described_page_by_page() {
     }
     assert_eq!(request.cursor, None);
     request.topics = [String::new(), "a".to_owned()].into();
-    for (cursor, error) in [(None, UnknownServerError), (Some(("b".to_owned(), 0)), InvalidRequest)] {
+    for (cursor, error) in
+        [(None, ErrorCode::UNKNOWN_SERVER_ERROR), (Some(("b".to_owned(), 0)), ErrorCode::INVALID_REQUEST)]
+    {
         let response: DescribeTopicPartitionsResponse =
             client.ask(DescribeTopicPartitionsRequest { cursor, ..request.clone() });
         assert_eq!(response.error, Some(error));
@@ -329,5 +343,5 @@ fn a_forwarded_request_times_out_without_a_quorum() {
     network.ask(2, 7, creation(&[("t", NewTopic::new(1, 1))]).into());
     network.run(61_000);
     let errors: Vec<_> = network.replies.iter().map(|reply| reply.refusal().map(|it| it.error)).collect();
-    assert_eq!(errors, [Some(RequestTimedOut)]);
+    assert_eq!(errors, [Some(ErrorCode::REQUEST_TIMED_OUT)]);
 }

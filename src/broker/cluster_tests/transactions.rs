@@ -2,7 +2,7 @@
 //! and coordinator failover.
 
 use super::*;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::ProducerIdAndEpoch;
 use crate::log::records::{numbered, transactional};
 use crate::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
@@ -42,7 +42,7 @@ impl Cluster {
         panic!("no transaction coordinator was found")
     }
 
-    fn init(&mut self, node: usize) -> Result<ProducerIdAndEpoch, KafkaError> {
+    fn init(&mut self, node: usize) -> Result<ProducerIdAndEpoch, ErrorCode> {
         let request = InitProducerIdRequest {
             transactional_id: Some("a".into()),
             timeout: Micros::from_millis(60_000),
@@ -54,7 +54,7 @@ impl Cluster {
         }
     }
 
-    fn add(&mut self, node: usize, producer: ProducerIdAndEpoch) -> Option<KafkaError> {
+    fn add(&mut self, node: usize, producer: ProducerIdAndEpoch) -> Option<ErrorCode> {
         let request = AddPartitionsToTxnRequest {
             transactional_id: "a".into(),
             producer,
@@ -68,7 +68,7 @@ impl Cluster {
     }
 
     /// Produces one transactional record to `orders-0`. Its sequence number is 0 if `is_first`, and 1 otherwise.
-    fn write(&mut self, producer: ProducerIdAndEpoch, is_first: bool) -> Result<Offset, KafkaError> {
+    fn write(&mut self, producer: ProducerIdAndEpoch, is_first: bool) -> Result<Offset, ErrorCode> {
         let leader = self.leader("orders-0").expect("the partition has a leader");
         let records = batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m"));
         let records = transactional(&records, producer);
@@ -86,7 +86,7 @@ impl Cluster {
         }
     }
 
-    fn end(&mut self, node: usize, producer: ProducerIdAndEpoch, committed: bool) -> Option<KafkaError> {
+    fn end(&mut self, node: usize, producer: ProducerIdAndEpoch, committed: bool) -> Option<ErrorCode> {
         let request = EndTxnRequest { transactional_id: "a".into(), producer, committed };
         match self.ask_as_producer(node, request.into(), 1_000) {
             Some(Response::EndTxn(answer)) => answer.result.err(),
@@ -151,7 +151,7 @@ fn a_new_coordinator_loads_the_transaction_and_fences_the_old_producer() {
         assert_eq!(cluster.state(second), Some(TransactionState::Ongoing), "{release}: loaded from the log");
         // The first InitProducerId aborts the open transaction, which bumps the producer epoch to 1, and fails with
         // CONCURRENT_TRANSACTIONS. The retry gives the new producer epoch 2.
-        assert_eq!(cluster.init(second), Err(KafkaError::ConcurrentTransactions), "{release}");
+        assert_eq!(cluster.init(second), Err(ErrorCode::CONCURRENT_TRANSACTIONS), "{release}");
         let next = cluster.init(second);
         assert_eq!(next, Ok((producer.0, 2)), "{release}");
         assert!(cluster.write(producer, false).is_err(), "{release}: the old producer is fenced");

@@ -14,7 +14,7 @@
 
 use crate::broker::replica::leader::IsrProposal;
 use crate::collections::SortedMap;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
@@ -64,7 +64,7 @@ struct InFlight {
 }
 
 /// The controller's response to one ISR change: the partition, the proposed change, and the result.
-pub type Answered = (TopicPartition, QueuedChange, Result<AlteredPartition, KafkaError>);
+pub type Answered = (TopicPartition, QueuedChange, Result<AlteredPartition, ErrorCode>);
 
 impl AlterPartitionQueue {
     /// Returns whether this partition has an ISR change that is waiting for a response.
@@ -168,7 +168,7 @@ impl AlterPartitionQueue {
     ) -> (Vec<Answered>, bool) {
         let Some(mut in_flight) = self.in_flight.take() else { return (Vec::new(), false) };
         match answer {
-            Err(Disconnected) | Ok(AlterPartitionResponse { error: Some(KafkaError::NotController), .. }) => {
+            Err(Disconnected) | Ok(AlterPartitionResponse { error: Some(ErrorCode::NOT_CONTROLLER), .. }) => {
                 in_flight.sent = false;
                 self.in_flight = Some(in_flight);
                 (Vec::new(), false)
@@ -224,8 +224,8 @@ mod tests {
         queue.submit(t0(), &proposal, LeaderEpoch(epoch), ZkVersion(3))
     }
 
-    fn answer(error: Option<KafkaError>) -> Result<AlterPartitionResponse, Disconnected> {
-        Ok(AlterPartitionResponse { error, partitions: vec![(t0(), Err(KafkaError::FencedLeaderEpoch))] })
+    fn answer(error: Option<ErrorCode>) -> Result<AlterPartitionResponse, Disconnected> {
+        Ok(AlterPartitionResponse { error, partitions: vec![(t0(), Err(ErrorCode::FENCED_LEADER_EPOCH))] })
     }
 
     #[test]
@@ -235,7 +235,7 @@ mod tests {
         assert!(!submit(&mut queue, 1, 3), "one change per partition");
         assert_eq!(take(&mut queue), Some(vec![BrokerId(1), BrokerId(2)]));
         assert_eq!(take(&mut queue), None, "one request at a time");
-        for lost in [Err(Disconnected), answer(Some(KafkaError::NotController))] {
+        for lost in [Err(Disconnected), answer(Some(ErrorCode::NOT_CONTROLLER))] {
             assert!(queue.on_answer(lost, RULE).0.is_empty());
             assert_eq!(take(&mut queue), Some(vec![BrokerId(1), BrokerId(2)]));
         }
@@ -248,7 +248,7 @@ mod tests {
         let mut queue = AlterPartitionQueue::default();
         submit(&mut queue, 1, 2);
         take(&mut queue);
-        let (answered, back_off) = queue.on_answer(answer(Some(KafkaError::StaleBrokerEpoch)), RULE);
+        let (answered, back_off) = queue.on_answer(answer(Some(ErrorCode::STALE_BROKER_EPOCH)), RULE);
         assert!(answered.is_empty() && back_off && take(&mut queue).is_none());
         queue.on_retry();
         assert!(take(&mut queue).is_some());

@@ -10,7 +10,7 @@
 //! Left out: multiple listeners (a broker has one).
 
 use crate::collections::{Collect, SharedSort, SortedMap};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::group::topics::TopicInfo;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
@@ -185,6 +185,7 @@ impl MetadataCache {
             Some(named) => named.iter().map(|topic| self.topic(*topic, error, rules)).collect(),
         };
         MetadataResponse {
+            details: None,
             brokers: self.snapshot.live.clone(),
             racks: self.snapshot.racks.clone(),
             controller: self.snapshot.controller,
@@ -192,9 +193,9 @@ impl MetadataCache {
         }
     }
 
-    fn topic(&self, topic: Topic, leaderless: KafkaError, rules: &Rules) -> TopicMetadata {
+    fn topic(&self, topic: Topic, leaderless: ErrorCode, rules: &Rules) -> TopicMetadata {
         let partitions = match self.snapshot.topics.get(&topic) {
-            None => Err(KafkaError::UnknownTopicOrPartition),
+            None => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             Some(known) => Ok(known.values().map(|state| self.partition(state, leaderless, rules)).collect()),
         };
         TopicMetadata { topic, topic_id: self.snapshot.topic_ids.get(&topic).copied(), partitions }
@@ -203,7 +204,7 @@ impl MetadataCache {
     fn partition(
         &self,
         state: &LeaderAndIsrPartition,
-        leaderless: KafkaError,
+        leaderless: ErrorCode,
         rules: &Rules,
     ) -> PartitionMetadata {
         let leader = self.live_broker(state.leader).map(|_| state.leader);
@@ -273,11 +274,11 @@ mod tests {
         cache.update(update_request(&[1], vec![]));
         let response = answer(&cache, &all, Release::new(2, 7, 0));
         let partition = &response.topics[0].partitions.as_ref().expect("known")[0];
-        assert_eq!((partition.leader, partition.error), (None, Some(KafkaError::LeaderNotAvailable)));
+        assert_eq!((partition.leader, partition.error), (None, Some(ErrorCode::LEADER_NOT_AVAILABLE)));
         assert_eq!((partition.isr.len(), partition.leader_epoch), (2, Some(LeaderEpoch(4))));
         let older = answer(&cache, &all, Release::new(2, 6, 3));
         let partition = &older.topics[0].partitions.as_ref().expect("known")[0];
-        assert_eq!((partition.leader, partition.error), (None, Some(KafkaError::ListenerNotFound)));
+        assert_eq!((partition.leader, partition.error), (None, Some(ErrorCode::LISTENER_NOT_FOUND)));
         assert_eq!(cache.live_broker(BrokerId(2)), None);
     }
 
@@ -290,7 +291,7 @@ mod tests {
         let release = Release::new(2, 3, 0);
         assert!(answer(&cache, &MetadataRequest::of(None), release).topics.is_empty());
         let named = answer(&cache, &MetadataRequest::of(Some(vec![orders.topic])), release);
-        assert_eq!(named.topics[0].partitions, Err(KafkaError::UnknownTopicOrPartition));
+        assert_eq!(named.topics[0].partitions, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     }
 
     #[test]

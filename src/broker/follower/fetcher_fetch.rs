@@ -27,6 +27,7 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         let mut request = FetchRequest {
+            cluster_id: None,
             isolation: Default::default(),
             replica_epoch: replicas.registered_as,
             replica: self.config.id,
@@ -140,7 +141,7 @@ impl ReplicaFetcher {
                 has_ignored_data = true;
                 continue;
             }
-            match response.error_of(fetched) {
+            match fetched.error {
                 None => {
                     let cuts = truncation::cuts_on_fetch(era.rules.truncation);
                     let found = fetched.diverging_epoch.filter(|_| cuts);
@@ -164,12 +165,12 @@ impl ReplicaFetcher {
                         diverged.extend(found.map(|found| (partition, found)));
                     }
                 }
-                Some(code) => {
-                    let (leader, error) = (self.leader, code.closest());
+                Some(error) => {
+                    let leader = self.leader;
                     env.note(|| {
-                        Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error, code })
+                        Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error })
                     });
-                    match code {
+                    match error {
                         ErrorCode::OFFSET_OUT_OF_RANGE => {
                             self.out_of_range.push((partition, current_epoch(&asked)))
                         }

@@ -12,7 +12,7 @@ use crate::broker::follower::fetcher_manager::Calls;
 use crate::broker::follower::replica_fetcher::{Connection, ReplicaFetcher, RequestKind, Versions};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
 use crate::messages::offsets_for_leader_epoch::{
@@ -110,7 +110,7 @@ impl ReplicaFetcher {
             });
             match result {
                 Ok(end) => self.truncate_to_epoch_end(partition, end, false, era, replicas, env),
-                Err(KafkaError::FencedLeaderEpoch) => self.on_fenced(partition, requested_epoch, era, env),
+                Err(ErrorCode::FENCED_LEADER_EPOCH) => self.on_fenced(partition, requested_epoch, era, env),
                 Err(_) => self.delay(partition, env.now),
             }
         }
@@ -212,8 +212,8 @@ impl ReplicaFetcher {
             Ok(listed) => listed.offset,
             Err(error) => {
                 self.out_of_range.remove(0);
-                return match error {
-                    KafkaError::FencedLeaderEpoch => self.on_fenced(partition, epoch, &era, env),
+                return match *error {
+                    ErrorCode::FENCED_LEADER_EPOCH => self.on_fenced(partition, epoch, &era, env),
                     _ => self.delay(partition, env.now),
                 };
             }

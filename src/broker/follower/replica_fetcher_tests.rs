@@ -4,7 +4,7 @@ use super::fetcher_manager::{FetcherManager, ToFetch};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition, ZkVersion};
 use crate::log::batch::RecordBatch;
 use crate::messages::fetch::{DivergingEpoch, FetchResponse, FetchedPartition};
@@ -215,7 +215,7 @@ fn part(partition: &str, high_watermark: i64, records: Vec<RecordBatch>) -> Fetc
     }
 }
 
-fn refused(partition: &str, error: KafkaError) -> FetchedPartition {
+fn refused(partition: &str, error: ErrorCode) -> FetchedPartition {
     FetchedPartition { error: Some(error), ..part(partition, -1, vec![]) }
 }
 
@@ -314,7 +314,7 @@ fn a_partition_with_an_error_is_delayed_while_the_others_are_fetched() {
     fixture.follows("b-0", &[0], 0, 3);
     fixture.actions();
     assert_eq!(fixture.connected(), "Fetch a-0@1 e3 last 0, b-0@1 e3 last 0");
-    let answer = vec![refused("a-0", KafkaError::NotLeaderOrFollower), part("b-0", 0, vec![batch(1, 3)])];
+    let answer = vec![refused("a-0", ErrorCode::NOT_LEADER_OR_FOLLOWER), part("b-0", 0, vec![batch(1, 3)])];
     assert_eq!(fixture.fetched(answer), "Fetch b-0@2 e3 last 3");
     fixture.env.now += Micros::from_millis(400);
     assert_eq!(fixture.fetched(vec![part("b-0", 0, vec![])]), "Fetch b-0@2 e3 last 3");
@@ -430,7 +430,7 @@ fn a_fenced_partition_is_not_fetched_until_the_next_leader_and_isr() {
     fixture.follows("a-0", &[0], 0, 3);
     fixture.actions();
     fixture.connected();
-    assert_eq!(fixture.fetched(vec![refused("a-0", KafkaError::FencedLeaderEpoch)]), "");
+    assert_eq!(fixture.fetched(vec![refused("a-0", ErrorCode::FENCED_LEADER_EPOCH)]), "");
     assert_eq!(fixture.fetchers.deadline(), None);
     fixture.starts("a-0", 4);
     assert_eq!(fixture.actions(), "Fetch a-0@1 e4 last 0");
@@ -442,7 +442,10 @@ fn out_of_range_truncates_to_the_leaders_log_end() {
     fixture.follows("a-0", &[0, 0, 0], 1, 3);
     fixture.actions();
     fixture.connected();
-    assert_eq!(fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]), "ListOffsets a-0 Latest");
+    assert_eq!(
+        fixture.fetched(vec![refused("a-0", ErrorCode::OFFSET_OUT_OF_RANGE)]),
+        "ListOffsets a-0 Latest"
+    );
     assert_eq!(fixture.listed("a-0", 2), "Fetch a-0@2 e3 last 0");
     assert_eq!(fixture.log("a-0"), "0 0");
 }
@@ -456,7 +459,7 @@ fn out_of_range_exits_the_process_up_to_2_0_0_unless_unclean() {
         fixture.actions();
         fixture.connected();
         fixture.epoch_end("a-0", 0, 9);
-        fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+        fixture.fetched(vec![refused("a-0", ErrorCode::OFFSET_OUT_OF_RANGE)]);
         assert_eq!(fixture.listed("a-0", 2), expected);
     }
 }
@@ -467,7 +470,7 @@ fn out_of_range_restarts_the_log_only_below_the_leaders_log_start() {
     fixture.follows("a-0", &[0, 0], 1, 3);
     fixture.actions();
     fixture.connected();
-    fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+    fixture.fetched(vec![refused("a-0", ErrorCode::OFFSET_OUT_OF_RANGE)]);
     assert_eq!(fixture.listed("a-0", 9), "ListOffsets a-0 Earliest");
     assert_eq!(fixture.listed("a-0", 7), "Fetch a-0@7 e3 last -");
     assert_eq!(fixture.log("a-0"), "");
@@ -476,7 +479,7 @@ fn out_of_range_restarts_the_log_only_below_the_leaders_log_start() {
     fixture.follows("a-0", &[0, 0], 1, 3);
     fixture.actions();
     fixture.connected();
-    fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+    fixture.fetched(vec![refused("a-0", ErrorCode::OFFSET_OUT_OF_RANGE)]);
     fixture.listed("a-0", 9);
     assert_eq!(fixture.listed("a-0", 1), "Fetch a-0@2 e3 last 0");
     assert_eq!(fixture.log("a-0"), "0 0");
@@ -494,7 +497,7 @@ fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log
         if !fixture.connected().starts_with("Fetch") {
             fixture.epoch_end("a-0", 0, 2);
         }
-        fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+        fixture.fetched(vec![refused("a-0", ErrorCode::OFFSET_OUT_OF_RANGE)]);
         fixture.listed("a-0", 9);
         fixture.listed("a-0", 7);
         // The leader's log start offset is 7, which is in the middle of a batch with offsets 5 to 8.
@@ -559,12 +562,12 @@ fn an_incremental_fetch_lists_changes_and_forgets_delayed_partitions() {
     assert_eq!(fixture.answer(in_session(vec![part("t-0", 2, vec![batch(1, 3)])])), "Fetch t-0@2 e3 last 3");
     // After the error, the fetch of partition t-0 is delayed. The follower therefore removes t-0 from the fetch
     // session.
-    let refusal = refused("t-0", KafkaError::NotLeaderOrFollower);
+    let refusal = refused("t-0", ErrorCode::NOT_LEADER_OR_FOLLOWER);
     assert_eq!(fixture.answer(in_session(vec![refusal])), "Fetch -t-0");
     assert_eq!(fixture.fetched(vec![]), "");
     assert_eq!(fixture.wake(), "1000 ms: Fetch t-0@2 e3 last 3");
     // After FETCH_SESSION_ID_NOT_FOUND the follower immediately sends a full fetch.
     let unknown =
-        FetchResponse { error: Some(KafkaError::FetchSessionIdNotFound), ..FetchResponse::of(vec![]) };
+        FetchResponse { error: Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND), ..FetchResponse::of(vec![]) };
     assert_eq!(fixture.answer(Ok(unknown.into())), "Fetch t-0@2 e3 last 3");
 }

@@ -1,7 +1,7 @@
 //! Adds the partition's current leader to an error response for a client (KIP-951; `KafkaApis.getCurrentLeader`).
 
 use super::replica_manager::ReplicaManager;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
 
@@ -15,9 +15,9 @@ impl ReplicaManager {
     pub(in crate::broker) fn current_leader(
         &self,
         tp: TopicPartition,
-        error: KafkaError,
+        error: ErrorCode,
     ) -> Option<CurrentLeader> {
-        if !matches!(error, KafkaError::NotLeaderOrFollower | KafkaError::FencedLeaderEpoch) {
+        if !matches!(error, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH) {
             return None;
         }
         let (leader, epoch) = match self.partition(tp) {

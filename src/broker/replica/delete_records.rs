@@ -24,7 +24,7 @@
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::coordinator::is_internal;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::log::partition_log::LogError;
 use crate::messages::delete_records::{DeleteRecordsRequest, DeleteRecordsResponse, HIGH_WATERMARK};
@@ -48,7 +48,7 @@ struct PartitionStatus {
     /// The low watermark that the partition must reach.
     required: Offset,
     /// The low watermark or error that the DeleteRecords response currently holds for this partition.
-    outcome: Result<Offset, KafkaError>,
+    outcome: Result<Offset, ErrorCode>,
     /// Whether the DeleteRecords request is still waiting for this partition's low watermark to reach the requested
     /// offset.
     waits: bool,
@@ -92,7 +92,7 @@ impl ReplicaManager {
             let required = done.unwrap_or(Offset::NONE);
             let is_behind = outcome.is_ok_and(|low_watermark| low_watermark < required);
             let waits = ReplicaCheck::DeleteRecordsWaitsForFollowers.decides(is_behind);
-            let is_known = outcome != Err(KafkaError::UnknownTopicOrPartition);
+            let is_known = outcome != Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             partitions.push(PartitionStatus { partition: tp, required, outcome, waits, is_known });
         }
         let delayed = DelayedDeleteRecords { reply_to, partitions };
@@ -110,27 +110,27 @@ impl ReplicaManager {
         tp: TopicPartition,
         before: Offset,
         env: &mut Env<'_>,
-    ) -> Result<Offset, KafkaError> {
+    ) -> Result<Offset, ErrorCode> {
         if !self.metadata.contains(tp) {
-            return Err(KafkaError::UnknownTopicOrPartition);
+            return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         }
         if is_internal(tp.topic.name()) {
-            return Err(KafkaError::InvalidTopic);
+            return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
         }
         let rule = self.era.rules.deletion_policy;
         let partition = self.hosted(tp)?;
         if ReplicaCheck::DeleteRecordsOnFollower.decides(!partition.is_leader()) {
-            return Err(KafkaError::NotLeaderOrFollower);
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         let decision = deletion_policy::decide(rule, partition.log.config().cleanup.delete);
         if decision == Deletion::Refused {
-            return Err(KafkaError::PolicyViolation);
+            return Err(ErrorCode::POLICY_VIOLATION);
         }
         let start = if before == HIGH_WATERMARK { partition.high_watermark } else { before };
         if start < Offset::ZERO
             || ReplicaCheck::DeleteRecordsAboveHighWatermark.decides(start > partition.high_watermark)
         {
-            return Err(KafkaError::OffsetOutOfRange);
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         let decided = (decision == Deletion::DoneAndRefused).then(|| Decided::by(rule));
         let more = i64::from(self.era.rules.planted.deletes_one_more());
@@ -138,7 +138,7 @@ impl ReplicaManager {
         self.raise_log_start(tp, to, BrokerId::NONE, decided, env)
             .map_err(|error| self.replica_error(tp, error))?;
         match decision {
-            Deletion::DoneAndRefused => Err(KafkaError::PolicyViolation),
+            Deletion::DoneAndRefused => Err(ErrorCode::POLICY_VIOLATION),
             _ => Ok(start),
         }
     }
@@ -171,9 +171,9 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// If this broker does not lead the partition.
-    pub(in crate::broker) fn low_watermark(&self, tp: TopicPartition) -> Result<Offset, KafkaError> {
+    pub(in crate::broker) fn low_watermark(&self, tp: TopicPartition) -> Result<Offset, ErrorCode> {
         let partition = self.hosted(tp)?;
-        let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;
+        let leader = partition.leader().ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let is_live = |broker| self.metadata.live_broker(broker).is_some();
         Ok(leader.low_watermark(partition.log.start_offset(), is_live))
     }
@@ -199,7 +199,7 @@ impl ReplicaManager {
     /// Expires a delayed DeleteRecords request: the partitions that are still waiting get REQUEST_TIMED_OUT.
     pub(in crate::broker) fn expire_delete(&mut self, mut delayed: DelayedDeleteRecords, env: &mut Env<'_>) {
         for status in delayed.partitions.iter_mut().filter(|status| status.waits) {
-            status.outcome = Err(KafkaError::RequestTimedOut);
+            status.outcome = Err(ErrorCode::REQUEST_TIMED_OUT);
         }
         self.complete_delete(delayed, env);
     }

@@ -20,7 +20,7 @@ use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::collections::SortedMap;
 use crate::config::TopicConfig;
 use crate::disk::DiskError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{TopicId, TopicPartition};
 use crate::log::checkpoint::Written;
 use crate::log::log_manager::{LogManager, OpenError};
@@ -208,7 +208,7 @@ impl ReplicaManager {
         let directories = self.config.log_dirs.paths.iter().enumerate().map(|(directory, path)| {
             let logs = match self.is_online(directory) {
                 true => Ok(self.logs_in(directory).filter_map(&describe_log).collect()),
-                false => Err(KafkaError::KafkaStorageError),
+                false => Err(ErrorCode::KAFKA_STORAGE_ERROR),
             };
             let is_cordoned = self.config.log_dirs.cordoned.contains(path);
             let space = logs.is_ok().then(|| env.disk.space(path));
@@ -446,7 +446,7 @@ impl ReplicaManager {
 
     /// Returns KAFKA_STORAGE_ERROR if a replica in a LeaderAndIsr or StopReplica request is offline because of a failed
     /// log directory.
-    pub(in crate::broker) fn check_online(&self, tp: TopicPartition) -> Result<(), KafkaError> {
-        if self.is_offline(tp) { Err(KafkaError::KafkaStorageError) } else { Ok(()) }
+    pub(in crate::broker) fn check_online(&self, tp: TopicPartition) -> Result<(), ErrorCode> {
+        if self.is_offline(tp) { Err(ErrorCode::KAFKA_STORAGE_ERROR) } else { Ok(()) }
     }
 }

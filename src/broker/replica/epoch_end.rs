@@ -8,7 +8,7 @@
 
 use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
 use crate::messages::offsets_for_leader_epoch::{
     EpochEndOffset, EpochQuestion, OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse,
@@ -49,7 +49,7 @@ impl ReplicaManager {
             let end = self.epoch_end(question);
             if let Err(error) = end {
                 let (replica, offset) = (request.replica, Offset::NONE);
-                let note = ReplicaNote::ReadRefused { from, replica, offset, error, code: error.into() };
+                let note = ReplicaNote::ReadRefused { from, replica, offset, error };
                 env.note(|| Note::Replica(question.partition, note));
             }
             partitions.push((question.partition, end));
@@ -62,7 +62,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// The error that the response would contain.
-    pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
+    pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, ErrorCode> {
         let partition = self.hosted(question.partition)?;
         partition.serves_with(
             &self.era.rules,

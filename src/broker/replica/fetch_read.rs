@@ -9,13 +9,12 @@ use crate::broker::replica::fetch_sessions::FetchSession;
 use crate::broker::replica::partition::{EpochChecks, Partition};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::replica::throttle::Throttling;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset};
 use crate::log::batch::RecordBatch;
 use crate::log::compression::CompressionType;
 use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{
     AbortedTransaction, CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition,
     IsolationLevel,
@@ -164,7 +163,7 @@ impl ReplicaManager {
             && let Stranger::Refuse(error) =
                 rules.unassigned_replica.decide(requested.current_leader_epoch.is_some())
         {
-            return Err(error.into());
+            return Err(error);
         }
         let log_end = partition.log.end_offset();
         let log_start = partition.log.start_offset();
@@ -256,13 +255,13 @@ impl ReplicaManager {
         &self,
         partition: &Partition,
         requested: &FetchPartition,
-    ) -> Result<Option<DivergingEpoch>, KafkaError> {
+    ) -> Result<Option<DivergingEpoch>, ErrorCode> {
         let rules = &self.era.rules;
         let Some(fetched) = requested.last_fetched_epoch else { return Ok(None) };
         let (rule, end) = (self.era.rules.earliest_epoch, partition.log.end_offset());
         let found = earliest_epoch::end_offset_for(rule, partition.log.epochs(), end, fetched);
         if ReplicaCheck::UnknownLastFetchedEpoch.decides(found.is_none()) {
-            return Err(KafkaError::OffsetOutOfRange);
+            return Err(ErrorCode::OFFSET_OUT_OF_RANGE);
         }
         let Some((epoch, end_offset)) = found else { return Ok(None) };
         let ends_at_the_end = rules.planted.ends_epochs_at_the_log_end();
@@ -276,7 +275,7 @@ impl ReplicaManager {
     ///
     /// Some releases fail the request if the fetching broker is not a replica of every requested partition (rule
     /// `unassigned-replica`).
-    pub(super) fn request_error(&self, checked: &[CheckedPartition]) -> Option<(usize, KafkaError)> {
+    pub(super) fn request_error(&self, checked: &[CheckedPartition]) -> Option<(usize, ErrorCode)> {
         let unassigned =
             checked.iter().find(|checked| checked.state.is_ok_and(|state| state.is_unassigned))?;
         match self.era.rules.unassigned_replica.decide(false) {
@@ -288,14 +287,12 @@ impl ReplicaManager {
     pub(super) fn refuse_all(
         &self,
         fetch: &DelayedFetch,
-        error: KafkaError,
+        error: ErrorCode,
         env: &mut Env<'_>,
     ) -> FetchResponse {
         let requested = fetch.requested.partitions.iter();
-        let mut codes = ErrorCodes::NONE;
-        let partitions =
-            requested.map(|requested| self.refused(fetch, requested, error, &mut codes, env)).collect();
-        FetchResponse { codes, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+        let partitions = requested.map(|requested| self.refused(fetch, requested, error, env)).collect();
+        FetchResponse::of(partitions).for_version(fetch.version)
     }
 
     /// Reads the requested partitions and builds the response. Omits a partition if an earlier response in the fetch
@@ -310,18 +307,18 @@ impl ReplicaManager {
         let mut at_least_one = true;
         let mut partitions = Vec::new();
         let mut incomplete_batches = Vec::new();
-        let (mut cut_off, mut codes, mut withheld) = (0, ErrorCodes::NONE, Vec::new());
+        let (mut cut_off, mut withheld) = (0, Vec::new());
         for CheckedPartition { index, state } in checked.iter().filter(|checked| !checked.is_unchanged()) {
             let requested = &fetch.requested.partitions[*index];
             let max_bytes = left.min(requested.max_bytes);
             let mut fetched = match state {
                 _ if fetch.version < CARRIES_ZSTD && self.refuses_for_zstd(requested) => {
-                    self.refused(fetch, requested, KafkaError::UnsupportedCompressionType, &mut codes, env)
+                    self.refused(fetch, requested, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, env)
                 }
-                Err(error) => self.refused(fetch, requested, *error, &mut codes, env),
+                Err(error) => self.refused(fetch, requested, *error, env),
                 Ok(state) => match self.records(requested, state, max_bytes, at_least_one, env) {
                     Ok(records) => self.fetched(fetch, requested, state, records, env),
-                    Err(error) => self.refused(fetch, requested, error, &mut codes, env),
+                    Err(error) => self.refused(fetch, requested, error, env),
                 },
             };
             let bytes: u64 = fetched.records.iter().map(RecordBatch::size).sum();
@@ -365,15 +362,15 @@ impl ReplicaManager {
                     Ok(entries) => fetched.records = entries,
                     Err(error) => {
                         let error = match error {
-                            RecordsError::Corrupt => KafkaError::CorruptMessage,
-                            RecordsError::UnsupportedCompression => KafkaError::UnsupportedCompressionType,
+                            RecordsError::Corrupt => ErrorCode::CORRUPT_MESSAGE,
+                            RecordsError::UnsupportedCompression => ErrorCode::UNSUPPORTED_COMPRESSION_TYPE,
                         };
-                        *fetched = self.refused(fetch, requested, error, &mut codes, env);
+                        *fetched = self.refused(fetch, requested, error, env);
                     }
                 }
             }
         }
-        FetchResponse { cut_off, incomplete_batches, codes, withheld, ..FetchResponse::of(partitions) }
+        FetchResponse { cut_off, incomplete_batches, withheld, ..FetchResponse::of(partitions) }
             .for_version(fetch.version)
     }
 
@@ -424,7 +421,7 @@ impl ReplicaManager {
         max_bytes: u32,
         at_least_one: bool,
         env: &mut Env<'_>,
-    ) -> Result<Vec<RecordBatch>, KafkaError> {
+    ) -> Result<Vec<RecordBatch>, ErrorCode> {
         let nothing = state.is_unassigned || state.diverging.is_some() || state.preferred.is_some();
         if nothing || state.throttling == Throttling::NoRecords || requested.fetch_offset >= state.limit {
             return Ok(Vec::new());
@@ -480,15 +477,12 @@ impl ReplicaManager {
         &self,
         fetch: &DelayedFetch,
         requested: &FetchPartition,
-        code: impl Into<ErrorCode>,
-        codes: &mut ErrorCodes,
+        error: ErrorCode,
         env: &mut Env<'_>,
     ) -> FetchedPartition {
-        let code = code.into();
-        let error = codes.store(requested.partition, code);
         env.note(|| {
             let (replica, offset) = (fetch.request.replica, requested.fetch_offset);
-            let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error, code };
+            let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error };
             Note::Replica(requested.partition, note)
         });
         let names_leader = super::current_leader::is_in_fetch_response(fetch.request.replica, fetch.version);

@@ -623,6 +623,7 @@ mod tests {
             records: Vec::new(),
         };
         let mut request = FetchRequest {
+            cluster_id: None,
             isolation: Default::default(),
             replica_epoch: None,
             replica: BrokerId(replica),

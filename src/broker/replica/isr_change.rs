@@ -24,10 +24,9 @@
 use crate::broker::replica::leader::{IsrProposal, LeaderState, RemoteReplica};
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
-use crate::messages::error_codes::ErrorCodes;
 use crate::node::{Disconnected, Env};
 use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::isr_answer_error::Refused;
@@ -80,9 +79,8 @@ fn transition(tp: TopicPartition, leader: &mut LeaderState, to: Option<IsrPropos
     std::mem::replace(&mut leader.pending, to)
 }
 
-fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, code: ErrorCode, env: &mut Env<'_>) {
-    let error = code.closest();
-    env.note(|| Note::Replica(tp, ReplicaNote::IsrChangeRefused { wanted, error, code }));
+fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, error: ErrorCode, env: &mut Env<'_>) {
+    env.note(|| Note::Replica(tp, ReplicaNote::IsrChangeRefused { wanted, error }));
 }
 
 impl ReplicaManager {
@@ -263,14 +261,14 @@ impl ReplicaManager {
     pub fn on_isr_written(
         &mut self,
         write: &IsrWrite,
-        written: Result<ZkVersion, KafkaError>,
+        written: Result<ZkVersion, ErrorCode>,
         env: &mut Env<'_>,
     ) {
         if self.is_halted() {
             return;
         }
         let tp = write.partition;
-        if written == Err(KafkaError::UnknownServerError) && self.isr_writes.waits_at == Some(tp) {
+        if written == Err(ErrorCode::UNKNOWN_SERVER_ERROR) && self.isr_writes.waits_at == Some(tp) {
             // Abort the running check for lagging followers, because its ISR write has failed. In Kafka, the failed
             // write throws an exception that ends the check.
             self.isr_writes.round.clear();
@@ -281,7 +279,7 @@ impl ReplicaManager {
         if waits {
             match written {
                 Ok(version) => self.commit_isr(tp, write.isr.clone(), version, env),
-                Err(error) => self.withdraw_isr(tp, error.into(), env),
+                Err(error) => self.withdraw_isr(tp, error, env),
             }
             if self.raise_high_watermark(tp, env) {
                 self.complete_waiting(tp, env);
@@ -343,16 +341,6 @@ impl ReplicaManager {
         answer: Result<AlterPartitionResponse, Disconnected>,
         env: &mut Env<'_>,
     ) {
-        self.on_alter_partition_response(answer, &ErrorCodes::NONE, env);
-    }
-
-    /// Like [`ReplicaManager::on_alter_partition_answer`], for a response with these error codes.
-    pub(in crate::broker) fn on_alter_partition_response(
-        &mut self,
-        answer: Result<AlterPartitionResponse, Disconnected>,
-        codes: &ErrorCodes,
-        env: &mut Env<'_>,
-    ) {
         if self.is_halted() {
             return;
         }
@@ -369,7 +357,7 @@ impl ReplicaManager {
             if let Some(pending) = leader.and_then(|leader| leader.pending.as_ref())
                 && !ReplicaCheck::ResponseToOtherIsrChange.decides(*pending != change.proposal)
             {
-                self.on_isr_altered(tp, change.proposal, result.map_err(|error| codes.code(tp, error)), env);
+                self.on_isr_altered(tp, change.proposal, result, env);
             }
         }
         self.exit_if_failed(env);
@@ -399,7 +387,7 @@ impl ReplicaManager {
                     self.complete_delayed(tp, env);
                 }
             }
-            Err(error) => match self.era.rules.isr_answer_error.decide_for(error) {
+            Err(error) => match self.era.rules.isr_answer_error.decide(error) {
                 Refused::Pending if ReplicaCheck::UncertainIsrChangeKept.decides(true) => {
                     note_refusal(tp, proposal.to, error, env)
                 }

@@ -15,7 +15,7 @@
 use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::collections::{Collect, SortedSet};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, ListedOffset, OffsetQuery};
@@ -65,19 +65,11 @@ impl ReplicaManager {
         let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect_btree_set();
         for (tp, query, epoch) in request.partitions {
             let listed = match duplicates.contains(&tp) {
-                true => Err(KafkaError::InvalidRequest),
-                false => {
-                    self.list_offset(tp, query.normalized(), epoch, (replica, committed_only), version, env)
-                }
+                true => Err(ErrorCode::INVALID_REQUEST),
+                false => self.list_offset(tp, query, epoch, (replica, committed_only), version, env),
             };
             if let Err(error) = listed {
-                let note = ReplicaNote::ReadRefused {
-                    from,
-                    replica,
-                    offset: Offset::NONE,
-                    error,
-                    code: error.into(),
-                };
+                let note = ReplicaNote::ReadRefused { from, replica, offset: Offset::NONE, error };
                 env.note(|| Note::Replica(tp, note));
             }
             partitions.push((tp, listed));
@@ -128,7 +120,7 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> Result<Offset, crate::error::ErrorCode> {
         let listed = self.list_offset(tp, query, epoch, (BrokerId::NONE, false), i16::MAX, env)?;
-        Ok(Some(listed.offset).filter(|offset| offset.0 >= 0).ok_or(KafkaError::OffsetNotAvailable)?)
+        Some(listed.offset).filter(|offset| offset.0 >= 0).ok_or(ErrorCode::OFFSET_NOT_AVAILABLE)
     }
 
     fn list_offset(
@@ -139,7 +131,7 @@ impl ReplicaManager {
         (replica, committed_only): (BrokerId, bool),
         version: i16,
         env: &mut Env<'_>,
-    ) -> Result<ListedOffset, KafkaError> {
+    ) -> Result<ListedOffset, ErrorCode> {
         let rules = &self.era.rules;
         let partition = self.hosted(tp)?;
         partition.serves_with(rules, request_epoch, true, EpochChecks::LIST_OFFSETS)?;

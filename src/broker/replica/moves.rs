@@ -20,7 +20,7 @@
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::collections::SortedMap;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::CopyError;
 use crate::log::partition_log::{LogError, PartitionLog};
@@ -137,24 +137,24 @@ impl ReplicaManager {
         &mut self,
         request: &AlterReplicaLogDirsRequest,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let tp = request.partition;
         // If the AlterReplicaLogDirs request has no throttle, keep the current throttle while other replicas are
         // moving.
         self.moves.throttle = request.throttle.or(self.moves.throttle.filter(|_| !self.moves.all.is_empty()));
-        let to = self.config.log_dirs.position(&request.directory).ok_or(KafkaError::InvalidRequest)?;
+        let to = self.config.log_dirs.position(&request.directory).ok_or(ErrorCode::LOG_DIR_NOT_FOUND)?;
         if !self.is_online(to) || self.is_offline(tp) {
-            return Err(KafkaError::KafkaStorageError);
+            return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
         if self.config.log_dirs.cordoned.contains(&request.directory) {
-            return Err(KafkaError::InvalidReplicaAssignment);
+            return Err(ErrorCode::INVALID_REPLICA_ASSIGNMENT);
         }
         if self.moves.all.get(&tp).is_some_and(|moving| moving.to != to) {
             self.cancel_move(tp, env);
         }
         let Ok(replica) = self.hosted(tp) else {
             self.directories.preferred.insert(tp, to);
-            return Err(KafkaError::ReplicaNotAvailable);
+            return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
         };
         if self.moves.all.contains_key(&tp) {
             self.timers.set(TimerKey::MoveReplicas, env.now);
@@ -162,11 +162,12 @@ impl ReplicaManager {
             // Reject the move if any log directory is offline, because that directory may already contain a future log
             // of this replica.
             if self.has_offline_directory() {
-                return Err(KafkaError::KafkaStorageError);
+                return Err(ErrorCode::KAFKA_STORAGE_ERROR);
             }
             let created = self.manager(to).create_future(&replica.log, env.now, &mut *env.disk);
             let created = created.inspect_err(|error| self.fail_directory(to, *error));
-            let future = created.or(Err(KafkaError::KafkaStorageError))?.ok_or(KafkaError::InvalidTopic)?;
+            let future =
+                created.or(Err(ErrorCode::KAFKA_STORAGE_ERROR))?.ok_or(ErrorCode::INVALID_TOPIC_EXCEPTION)?;
             self.resume_move(future, to, env.now);
             let directory = Arc::clone(&request.directory);
             env.note(|| Note::Replica(tp, ReplicaNote::MoveStarted { directory }));

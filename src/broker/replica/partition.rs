@@ -17,7 +17,7 @@
 
 use crate::broker::replica::leader::LeaderState;
 use crate::broker::replica::view::{ReplicaView, Role};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, TopicPartition, ZkVersion};
 use crate::log::partition_log::PartitionLog;
 use crate::note::Decided;
@@ -157,7 +157,7 @@ impl Partition {
         rules: &Rules,
         request_epoch: Option<LeaderEpoch>,
         leader_only: bool,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         self.serves_with(rules, request_epoch, leader_only, EpochChecks::CONSUMER_FETCH)
     }
 
@@ -169,9 +169,9 @@ impl Partition {
         request_epoch: Option<LeaderEpoch>,
         leader_only: bool,
         checks: EpochChecks,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let fencing = rules.fencing.check(request_epoch, self.leader_epoch);
-        let check = if fencing == Err(KafkaError::FencedLeaderEpoch) { checks.older } else { checks.newer };
+        let check = if fencing == Err(ErrorCode::FENCED_LEADER_EPOCH) { checks.older } else { checks.newer };
         if check.decides(fencing.is_err()) {
             return fencing;
         }
@@ -180,7 +180,7 @@ impl Partition {
             PartitionRole::Follower { .. } => !ReplicaCheck::ReadFromFollower.decides(leader_only),
             PartitionRole::Idle => false,
         };
-        if may { Ok(()) } else { Err(KafkaError::NotLeaderOrFollower) }
+        if may { Ok(()) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER) }
     }
 
     /// Returns whether the controller has made this replica leader or follower since the broker started.

@@ -23,13 +23,12 @@ use crate::broker::replica::partition::Partition;
 use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::log::batch::RecordSet;
 use crate::log::partition_log::LogError;
 use crate::log::{RecordRequirements, Rejection};
 use crate::messages::Response;
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::produce::{Acks, ProduceOutcome, ProduceRequest, ProduceResponse};
 use crate::node::{Effect, Env, Purpose, ReplyTo};
 use crate::note::{Note, ReplicaNote};
@@ -49,8 +48,6 @@ const NAMES_LEADER: i16 = 10;
 pub(in crate::broker) struct DelayedProduce {
     recipient: Recipient,
     batches: Vec<PartitionStatus>,
-    /// The error codes that the outcomes of `batches` cannot hold.
-    codes: ErrorCodes,
 }
 
 /// Who requested a log append, and therefore gets its result: a producer, one of this broker's coordinators, or its
@@ -117,17 +114,17 @@ enum AppendResult {
 
 /// Returns whether the response for a batch that was not appended has the log start offset. Kafka omits it for expected
 /// errors, and if the batch `is_refused` before it reaches the partition.
-fn reports_log_start(error: KafkaError, is_refused: bool, era: &Era) -> bool {
+fn reports_log_start(error: ErrorCode, is_refused: bool, era: &Era) -> bool {
     match error {
         // Kafka finds this error in the log, also where the simulator finds it during the verification.
-        KafkaError::OutOfOrderSequenceNumber => true,
-        KafkaError::UnknownTopicOrPartition
-        | KafkaError::NotLeaderOrFollower
-        | KafkaError::MessageTooLarge
-        | KafkaError::RecordListTooLarge
-        | KafkaError::CorruptMessage
-        | KafkaError::KafkaStorageError => false,
-        KafkaError::InvalidTimestamp => era.rules.invalid_timestamp.reports_log_start(),
+        ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER => true,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+        | ErrorCode::NOT_LEADER_OR_FOLLOWER
+        | ErrorCode::MESSAGE_TOO_LARGE
+        | ErrorCode::RECORD_LIST_TOO_LARGE
+        | ErrorCode::CORRUPT_MESSAGE
+        | ErrorCode::KAFKA_STORAGE_ERROR => false,
+        ErrorCode::INVALID_TIMESTAMP => era.rules.invalid_timestamp.reports_log_start(),
         _ => !is_refused,
     }
 }
@@ -178,24 +175,24 @@ impl ReplicaManager {
     /// In ZooKeeper mode, a broker can lead a partition that is not in the cache. UpdateMetadata may not have added the
     /// partition yet, or may have removed it already.
     #[inline]
-    pub(in crate::broker) fn check_exists(&self, tp: TopicPartition) -> Result<(), KafkaError> {
+    pub(in crate::broker) fn check_exists(&self, tp: TopicPartition) -> Result<(), ErrorCode> {
         let has_topic = || self.metadata.partitions_of(tp.topic).is_some();
         let exists =
             self.metadata.contains(tp) || self.era.rules.not_hosted.checks_only_topic() && has_topic();
-        if exists { Ok(()) } else { Err(KafkaError::UnknownTopicOrPartition) }
+        if exists { Ok(()) } else { Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) }
     }
 
     /// Removes and returns the results of the completed log appends that `owner` requested. The owner is one of this
     /// broker's coordinators, or its WriteTxnMarkers handler.
     #[inline]
-    pub(in crate::broker) fn take_stored(&mut self, owner: Owner) -> Vec<(u64, Result<Offset, KafkaError>)> {
+    pub(in crate::broker) fn take_stored(&mut self, owner: Owner) -> Vec<(u64, Result<Offset, ErrorCode>)> {
         if self.stored.is_empty() {
             return Vec::new();
         }
         let is_mine = |(of, ..): &(Owner, u64, _)| *of == owner;
         let (mine, others) = std::mem::take(&mut self.stored).into_iter().partition(is_mine);
         self.stored = others;
-        let mine: Vec<(Owner, u64, Result<Offset, KafkaError>)> = mine;
+        let mine: Vec<(Owner, u64, Result<Offset, ErrorCode>)> = mine;
         mine.into_iter().map(|(_, ticket, result)| (ticket, result)).collect()
     }
 
@@ -213,7 +210,7 @@ impl ReplicaManager {
             return self.block(locked, Blocked::Produce { reply_to, from, version, request, refused });
         }
         let ProduceRequest { acks, timeout, partitions, topic_ids, .. } = request;
-        let (mut batches, mut codes) = (Vec::with_capacity(partitions.len()), ErrorCodes::NONE);
+        let mut batches = Vec::with_capacity(partitions.len());
         for (tp, records) in partitions {
             let refused = refused.iter().find(|(refused, _)| *refused == tp).map(|(_, error)| *error);
             let topic_id = topic_ids.iter().find(|(topic, _)| *topic == tp.topic).map(|(_, id)| *id);
@@ -221,13 +218,9 @@ impl ReplicaManager {
             let unauthorized =
                 refused.filter(|code| *code == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
             let refused = unauthorized.or(self.check_produced_id(tp, topic_id).err()).or(refused);
-            let mut batch = self.append(tp, records, acks, (from, version), refused, env);
-            if let Some(code) = refused {
-                batch.outcome.result = Err(codes.store(tp, code));
-            }
-            batches.push(batch);
+            batches.push(self.append(tp, records, acks, (from, version), refused, env));
         }
-        let produce = DelayedProduce { recipient: Recipient::Producer(reply_to), batches, codes };
+        let produce = DelayedProduce { recipient: Recipient::Producer(reply_to), batches };
         match acks {
             Acks::None if produce.batches.iter().any(|batch| batch.outcome.result.is_err()) => {
                 env.push(Effect::HangUp { connection: reply_to.connection });
@@ -263,8 +256,7 @@ impl ReplicaManager {
         }
         let ForCoordinator { owner, ticket, records, acks, timeout, own } = append;
         let batches = vec![self.append(tp, records, acks, (own, CARRIES_LOG_START), None, env)];
-        let produce =
-            DelayedProduce { recipient: Recipient::Owner(owner, ticket), batches, codes: ErrorCodes::NONE };
+        let produce = DelayedProduce { recipient: Recipient::Owner(owner, ticket), batches };
         match acks {
             Acks::All => self.complete_or_park(produce, timeout, env),
             Acks::None | Acks::Leader => self.complete_produce(produce, env),
@@ -280,9 +272,9 @@ impl ReplicaManager {
         records: RecordSet,
         own: NodeId,
         env: &mut Env<'_>,
-    ) -> Result<std::ops::Range<Offset>, KafkaError> {
+    ) -> Result<std::ops::Range<Offset>, ErrorCode> {
         if self.is_halted() {
-            return Err(KafkaError::KafkaStorageError);
+            return Err(ErrorCode::KAFKA_STORAGE_ERROR);
         }
         let status = self.append(tp, records, Acks::Leader, (own, CARRIES_LOG_START), None, env);
         self.exit_if_failed(env);
@@ -290,14 +282,14 @@ impl ReplicaManager {
     }
 
     /// Checks leadership and `min.insync.replicas` before an append.
-    fn validate_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
+    fn validate_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), ErrorCode> {
         if ReplicaCheck::ProduceToFollower.decides(!partition.is_leader()) {
-            return Err(KafkaError::NotLeaderOrFollower);
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         let Some(leader) = partition.leader() else { return Ok(()) };
         let is_too_small = partition.in_sync(leader.isr.len(), rules) < partition.min_insync_replicas(rules);
         if ReplicaCheck::NotEnoughReplicas.decides(acks == Acks::All && is_too_small) {
-            return Err(KafkaError::NotEnoughReplicas);
+            return Err(ErrorCode::NOT_ENOUGH_REPLICAS);
         }
         Ok(())
     }
@@ -312,10 +304,10 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> PartitionStatus {
         let rules = &self.era.rules;
-        let hosted = refused.map_or_else(|| self.hosted(tp), |code| Err(code.closest()));
+        let hosted = refused.map_or_else(|| self.hosted(tp), Err);
         let ready = hosted.and_then(|hosted| Self::validate_produce(hosted, rules, acks).map(|()| hosted));
         let afterwards =
-            matches!(ready, Err(KafkaError::NotEnoughReplicas)) && rules.planted.refuses_after_the_append();
+            matches!(ready, Err(ErrorCode::NOT_ENOUGH_REPLICAS)) && rules.planted.refuses_after_the_append();
         let planted = afterwards.then(|| records.clone());
         let accepted = ready
             .map_err(Rejection::from)
@@ -329,9 +321,8 @@ impl ReplicaManager {
         }
         let appended =
             accepted.map_err(|it| it.error).and_then(|records| self.append_to_log(tp, records, env));
-        if let Err(error) = &appended {
-            let (error, code) = (*error, refused.unwrap_or((*error).into()));
-            env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error, code }));
+        if let Err(error) = appended {
+            env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error }));
         }
         let is_new = matches!(&appended, Ok(AppendResult::Appended(..)));
         let appended = appended.map(|result| match result {
@@ -371,7 +362,8 @@ impl ReplicaManager {
                 false => appended.map_or(Offset::NONE, |(_, next_offset, _)| next_offset),
             },
             waits: appended.is_ok(),
-            is_known: appended.is_ok() || self.hosted(tp).err() != Some(KafkaError::UnknownTopicOrPartition),
+            is_known: appended.is_ok()
+                || self.hosted(tp).err() != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
             names_leader: version >= NAMES_LEADER,
             unmet,
             outcome: ProduceOutcome {
@@ -391,7 +383,7 @@ impl ReplicaManager {
         tp: TopicPartition,
         records: RecordSet,
         env: &mut Env<'_>,
-    ) -> Result<AppendResult, KafkaError> {
+    ) -> Result<AppendResult, ErrorCode> {
         let partition = self.partitions.get_mut(tp).expect("the partition was validated before the append");
         let epoch = if self.stamps_epochs { partition.leader_epoch } else { LeaderEpoch::NONE };
         let log = &mut Arc::make_mut(partition).log;
@@ -470,14 +462,14 @@ impl ReplicaManager {
 
     /// Returns whether produced records are replicated well enough to acknowledge them: the high watermark must have
     /// reached the offset `required` (`checkEnoughReplicasReachOffset`).
-    fn reached(&self, tp: TopicPartition, required: Offset) -> Result<bool, KafkaError> {
+    fn reached(&self, tp: TopicPartition, required: Offset) -> Result<bool, ErrorCode> {
         let partition = self.hosted(tp)?;
         let rules = &self.era.rules;
         if rules.planted.acknowledges_when_deposed() && !partition.is_leader() {
             return Ok(true);
         }
         if ReplicaCheck::LeadershipLostAfterAppend.decides(!partition.is_leader()) {
-            return Err(KafkaError::NotLeaderOrFollower);
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
         }
         let is_too_small = partition.leader().is_some_and(|leader| {
             partition.in_sync(leader.maximal_isr().len(), rules) < partition.min_insync_replicas(rules)
@@ -485,7 +477,7 @@ impl ReplicaManager {
         if ReplicaCheck::ProduceWaitsForHighWatermark.decides(partition.high_watermark < required) {
             Ok(false)
         } else if ReplicaCheck::NotEnoughReplicasAfterAppend.decides(is_too_small) {
-            Err(KafkaError::NotEnoughReplicasAfterAppend)
+            Err(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND)
         } else {
             Ok(true)
         }
@@ -495,7 +487,7 @@ impl ReplicaManager {
     pub(in crate::broker) fn expire_produce(&mut self, mut produce: DelayedProduce, env: &mut Env<'_>) {
         timer_notes::note_expired(&self.produces, &produce, env);
         for batch in produce.batches.iter_mut().filter(|batch| batch.waits) {
-            batch.outcome.result = Err(KafkaError::RequestTimedOut);
+            batch.outcome.result = Err(ErrorCode::REQUEST_TIMED_OUT);
         }
         self.complete_produce(produce, env);
     }
@@ -514,7 +506,7 @@ impl ReplicaManager {
                 let unmet = produce.batches.iter().filter_map(unmet).collect();
                 let partitions = produce.batches.into_iter().map(with_leader).collect();
                 let response = ProduceResponse { unmet, ..ProduceResponse::of(partitions) };
-                self.reply(reply_to, Response::with_codes(response, produce.codes), env);
+                self.reply(reply_to, response, env);
             }
             Recipient::Owner(owner, ticket) => {
                 let results = produce.batches.into_iter().map(|batch| (owner, ticket, batch.outcome.result));

@@ -34,7 +34,7 @@ use crate::broker::replica::throttle::Throttles;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::disk::DiskError;
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::log_manager::{LogManager, OpenError};
 use crate::log::partition_log::LogError;
@@ -81,7 +81,7 @@ pub struct ReplicaManager {
     pub(in crate::broker) deletes: Purgatory<DelayedDeleteRecords>,
     /// The results of completed log appends, kept until the coordinator that requested each append collects its result.
     /// Each entry is (coordinator, id of the append, offset or error).
-    pub(in crate::broker) stored: Vec<(Owner, u64, Result<Offset, KafkaError>)>,
+    pub(in crate::broker) stored: Vec<(Owner, u64, Result<Offset, ErrorCode>)>,
     pub(in crate::broker) cleaner: LogCleaner,
     /// The replication throttles. `None` until the broker first has a throttle rate.
     pub(in crate::broker) throttles: Option<Box<Throttles>>,
@@ -274,10 +274,10 @@ impl ReplicaManager {
     /// # Errors
     /// If there is no such replica, returns the Kafka error with which the broker must respond.
     #[inline]
-    pub(in crate::broker) fn hosted(&self, tp: TopicPartition) -> Result<&Partition, KafkaError> {
+    pub(in crate::broker) fn hosted(&self, tp: TopicPartition) -> Result<&Partition, ErrorCode> {
         match self.partition(tp) {
             Some(partition) if partition.hosted => Ok(partition),
-            _ if self.is_offline(tp) => Err(KafkaError::KafkaStorageError),
+            _ if self.is_offline(tp) => Err(ErrorCode::KAFKA_STORAGE_ERROR),
             _ => Err(self.era.rules.not_hosted.error(self.metadata.contains(tp))),
         }
     }
@@ -470,20 +470,20 @@ impl ReplicaManager {
     }
 
     /// Maps an error of a replica's log to Kafka's error code. A disk failure also fails the log's directory.
-    pub(in crate::broker) fn replica_error(&mut self, tp: TopicPartition, error: LogError) -> KafkaError {
+    pub(in crate::broker) fn replica_error(&mut self, tp: TopicPartition, error: LogError) -> ErrorCode {
         if let LogError::Disk(_) = error {
             self.fail_replica(tp, error);
         }
         match error {
-            LogError::OutOfRange => KafkaError::OffsetOutOfRange,
-            LogError::Corrupt => KafkaError::CorruptMessage,
-            LogError::TooLarge => KafkaError::MessageTooLarge,
-            LogError::LargerThanSegment => KafkaError::RecordListTooLarge,
-            LogError::InvalidTimestamp => KafkaError::InvalidTimestamp,
-            LogError::NotNext | LogError::SegmentExists => KafkaError::UnknownServerError,
-            LogError::Duplicate { .. } => KafkaError::DuplicateSequenceNumber,
+            LogError::OutOfRange => ErrorCode::OFFSET_OUT_OF_RANGE,
+            LogError::Corrupt => ErrorCode::CORRUPT_MESSAGE,
+            LogError::TooLarge => ErrorCode::MESSAGE_TOO_LARGE,
+            LogError::LargerThanSegment => ErrorCode::RECORD_LIST_TOO_LARGE,
+            LogError::InvalidTimestamp => ErrorCode::INVALID_TIMESTAMP,
+            LogError::NotNext | LogError::SegmentExists => ErrorCode::UNKNOWN_SERVER_ERROR,
+            LogError::Duplicate { .. } => ErrorCode::DUPLICATE_SEQUENCE_NUMBER,
             LogError::Sequence(error) => error,
-            LogError::Disk(_) => KafkaError::KafkaStorageError,
+            LogError::Disk(_) => ErrorCode::KAFKA_STORAGE_ERROR,
         }
     }
 }

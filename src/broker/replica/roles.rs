@@ -11,7 +11,7 @@ use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::TopicConfig;
 use crate::disk::DiskError;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicId, TopicPartition};
 use crate::log::partition_log::LogError;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
@@ -68,7 +68,7 @@ impl ReplicaManager {
         state: &LeaderAndIsrPartition,
         topic: &TopicConfig,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let tp = state.partition;
         let own = self.config.id;
         const OMITS_ADDING: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 5, 0), true)];
@@ -86,7 +86,7 @@ impl ReplicaManager {
         let enters_epoch = self.stamps_epochs
             && epoch_cache::enters_on_election(rules.epoch_cache)
             && !rules.planted.enters_no_epoch();
-        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
+        let partition = self.get_or_create(tp, topic, env).map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
         let epoch_start = partition.log.end_offset();
         let epoch_before = partition.leader_epoch;
         let keeps_followers =
@@ -118,7 +118,7 @@ impl ReplicaManager {
         }
         self.unlock(tp, env);
         self.exit_if_failed(env);
-        entered.map_err(|_| KafkaError::KafkaStorageError)
+        entered.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)
     }
 
     /// Applies a new replica list or ISR to a leader whose leader epoch is unchanged. This happens only in KRaft mode.
@@ -169,11 +169,11 @@ impl ReplicaManager {
         state: &LeaderAndIsrPartition,
         topic: &TopicConfig,
         env: &mut Env<'_>,
-    ) -> Result<bool, KafkaError> {
+    ) -> Result<bool, ErrorCode> {
         let (tp, own) = (state.partition, self.config.id);
         let rule = self.era.rules.same_leader;
         self.apply_deferred_fetch_times();
-        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
+        let partition = self.get_or_create(tp, topic, env).map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
         let keeps = partition.followed() == Some(state.leader)
             && same_leader::keeps_following(rule, partition.leader_epoch, state.leader_epoch);
         transition(partition, own, PartitionRole::Follower { leader: state.leader }, state, topic);

@@ -20,7 +20,6 @@ use crate::error::ErrorCode;
 use crate::ids::{ConnectionId, NodeId};
 use crate::messages::api_error::ApiError;
 use crate::messages::api_versions::ApiVersionsResponse;
-use crate::messages::error_codes::{ErrorCodes, ErrorField};
 use crate::messages::sasl_authenticate::{Claim, Progress, SaslAuthenticateResponse};
 use crate::messages::sasl_handshake::SaslHandshakeResponse;
 use crate::messages::{ApiKey, Request, Response};
@@ -214,9 +213,8 @@ impl Connection {
                 let response = match request {
                     Request::SaslHandshake(_) => Some(handshake_response(ErrorCode::ILLEGAL_SASL_STATE, &[])),
                     Request::ApiVersions(_) if stands_for.is_none() => {
-                        let mut codes = ErrorCodes::NONE;
-                        codes.store(ErrorField::Every, ErrorCode::ILLEGAL_SASL_STATE);
-                        Some(Response::WithCodes(Box::new(ApiVersionsResponse::default().into()), codes))
+                        let error = Some(ErrorCode::ILLEGAL_SASL_STATE);
+                        Some(ApiVersionsResponse { error, ..Default::default() }.into())
                     }
                     _ => request.error_response(ErrorCode::ILLEGAL_SASL_STATE, version),
                 };

@@ -16,7 +16,7 @@ use crate::error::ErrorCode;
 use crate::ids::{ConnectionId, Topic, TopicId};
 use crate::messages::disabled::{self, Rejection};
 use crate::messages::envelope::Envelope;
-use crate::messages::{ApiKey, Form, Request, Response, Route};
+use crate::messages::{ApiKey, Request, Response, Route};
 use crate::metadata::image::{MetadataImage, Settings};
 use crate::node::{Effect, Env, ReplyTo};
 use crate::security::{Access, Denial, KnownTopics, Stored, Withheld, screen};
@@ -93,7 +93,7 @@ impl DataPlane {
 
     /// Applies the ACLs, credentials and quotas of a KRaft broker's metadata.
     pub(in crate::broker) fn set_entities(&mut self, image: &MetadataImage) {
-        if Stored::update(&mut self.stored, image.entities()) {
+        if Stored::update(&mut self.stored, image.entities.iter()) {
             self.security.iter_mut().for_each(|security| security.reported.clear());
         }
         self.update_client_quotas();
@@ -156,17 +156,11 @@ pub(in crate::broker) fn read_error(access: Option<&Access>, topic: Topic) -> Op
 
 impl Broker {
     /// Sets the clients and users of the cluster.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_accounts(&mut self, accounts: Arc<Accounts>) {
         self.data.security.get_or_insert_default().accounts = accounts;
     }
 
     /// Tells the broker that a real client opens a connection, and which user its certificate names.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn accept(&mut self, connection: ConnectionId, certified: Option<Arc<str>>) {
         let security = self.data.security.get_or_insert_default();
         security.forget(connection);
@@ -174,33 +168,21 @@ impl Broker {
     }
 
     /// Tells the broker that `connection` is logged in as `original` is, but without a limit on its session.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn accept_as(&mut self, connection: ConnectionId, original: ConnectionId) {
         self.data.security.iter_mut().for_each(|security| security.logins.copy(original, connection));
     }
 
     /// Returns the broker's settings for SASL, TLS and ACLs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn security_config(&self) -> &crate::config::SecurityConfig {
         &self.data.config.security
     }
 
     /// Returns the ACLs, credentials and quotas that this broker applies.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn stored(&self) -> &Stored {
         &self.data.stored
     }
 
     /// Returns the number of this broker's connections on which a user is logged in, and whose session has not expired.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn sessions_of(&self, user: &str, now: Time) -> usize {
         self.data.security.as_ref().map_or(0, |security| security.logins.sessions_of(user, now))
     }
@@ -229,7 +211,7 @@ impl Broker {
         let Some(access) =
             self.data.user_of(context).filter(|_| !is_forwarded).and_then(|it| self.access_of(it))
         else {
-            return self.dispatch(context, Form::Complete, request, None, env);
+            return self.dispatch(context, request, None, env);
         };
         let first_effect = env.effects.len();
         match screen(&mut request, context.version, &access, &self.data) {
@@ -237,7 +219,7 @@ impl Broker {
                 if let Some(security) = self.data.security.as_mut().filter(|_| withheld.matters()) {
                     security.screened.insert(context.reply_to, (access.user.clone(), withheld));
                 }
-                self.dispatch(context, Form::Complete, request, Some(&access), env);
+                self.dispatch(context, request, Some(&access), env);
             }
             Err(Some(response)) => env.reply(context.reply_to, *response),
             Err(None) => context.close_connection(env),

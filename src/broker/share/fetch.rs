@@ -196,7 +196,7 @@ impl Shares {
                 Err(error) => {
                     let error = data.replicas.replica_error(partition, error);
                     data.replicas.exit_if_failed(env);
-                    return Err(error.into());
+                    return Err(error);
                 }
             };
         *may_exceed &= batches.is_empty();

@@ -201,27 +201,18 @@ impl Broker {
     }
 
     /// Returns what the broker's last step has changed in the state of share groups.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn share_changes(&self) -> &[Change] {
         self.data.shares.as_ref().map_or(&[], |shares| &shares.changes)
     }
 
     /// Returns the share-partitions that the broker leads and has loaded.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn share_partitions(&self) -> impl Iterator<Item = (&SharePartitionKey, &SharePartition)> {
         let all = self.data.shares.iter().flat_map(|shares| &shares.partitions);
         all.filter_map(|(key, led)| Some((key, led.active()?)))
     }
 
     /// Returns the settings that this broker applies to a share group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn share_group_config(&self, group: &str) -> crate::config::ShareGroupConfig {
         self.data.groups.share_config(group)
     }

@@ -96,7 +96,7 @@ impl Shares {
         if let Err(error) = replica.serves(&data.era.rules, None, true)
             && ShareCheck::FetchFromFollower.decides(true)
         {
-            return Err(error.into());
+            return Err(error);
         }
         if let Some(led) = self.partitions.get(&key) {
             return Ok(led.load);

@@ -168,14 +168,14 @@ impl Persister {
         }
         let Some((id, response)) = self.network.handle(input, env) else { return };
         for (index, call) in self.in_flight.remove(&id).unwrap_or_default().into_iter().enumerate() {
-            let result = match (&call.question, response.parts().0) {
+            let result = match (&call.question, &response) {
                 (Question::EndOffset(partition), Response::ListOffsets(response)) => {
                     let listed = response
                         .partitions
                         .iter()
                         .find(|(of, _)| of == partition)
                         .expect("each partition has a result");
-                    let end = listed.1.map(|it| it.offset).map_err(ErrorCode::from);
+                    let end = listed.1.map(|it| it.offset);
                     end.map(|end| {
                         self.complete(call.list, |results| {
                             _ = results.end_offsets.insert(*partition, Ok(end))

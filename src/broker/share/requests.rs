@@ -266,7 +266,7 @@ impl Shares {
             let leader = self
                 .resolve(partition, data)
                 .ok()
-                .and_then(|named| data.replicas.current_leader(named, error.closest()));
+                .and_then(|named| data.replicas.current_leader(named, error));
             response.leaders.extend(leader.map(|leader| (partition, leader)));
         }
         if response.error.is_none() {

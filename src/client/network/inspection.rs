@@ -6,9 +6,6 @@ use crate::ids::{CallId, NodeId};
 use crate::time::Time;
 
 /// Whether a client can send a request to a broker.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Link {
     /// There is no connection, and the client may open one.
@@ -29,9 +26,6 @@ pub enum Link {
 
 impl NetworkClient {
     /// Returns the state of a connection.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn link(&self, route: Route, now: Time) -> Link {
         let Ok(index) = self.connections.binary_search_by_key(&route, |connection| connection.route) else {
             return Link::Closed;
@@ -49,17 +43,11 @@ impl NetworkClient {
     }
 
     /// Returns the connection on which a request waits for its response.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn route_of(&self, call: CallId) -> Option<Route> {
         self.connection_of(call).map(|index| self.connections[index].route)
     }
 
     /// Returns the broker that has not answered the client's Metadata request yet.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn asked_for_metadata(&self) -> Option<NodeId> {
         self.metadata_call.map(|asked| asked.node)
     }

@@ -320,8 +320,5 @@ pub fn validate_cooperative(
     }
 }
 
-#[doc(hidden)]
-pub use crate::compat::names::Deals;
-
 #[cfg(test)]
 mod tests;

@@ -8,7 +8,7 @@ use crate::consumer::back_off::Failed;
 use crate::consumer::member::RequestPurpose;
 use crate::consumer::subscription_state::FetchState;
 use crate::consumer::{Consumer, PendingCall, Purpose};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, Offset, Topic, TopicPartition};
 use crate::messages::ApiKey;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
@@ -28,7 +28,7 @@ pub(super) struct Lookup {
     /// The version of the metadata when the call asked for a topic.
     metadata_version: Option<u64>,
     not_before: Time,
-    error: Option<KafkaError>,
+    error: Option<ErrorCode>,
 }
 
 impl Lookup {
@@ -157,7 +157,7 @@ impl Consumer {
                     self.lookup().found.extend(committed.ok().map(|committed| (partition, committed.offset)));
                 }
             }
-            Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+            Some(ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
                 self.member_mut().membership.on_lost(ApiKey::OffsetFetch, env.now);
             }
             Some(error) if error.is_retriable() => self.back_off(Failed::Offsets, env),

@@ -19,7 +19,7 @@ use super::subscription_state::{AssignedPartition, FetchState};
 use crate::collections::SortedMap;
 use crate::command::{ClientError, CommitError, Delivery};
 use crate::common::calls::{CallNumber, ConsumerCall, Offsets, PolledRecord, Results, Returned, Thrown};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::node::{Effect, Env};
 use crate::time::Time;
@@ -129,9 +129,6 @@ impl Caller {
 
 impl Consumer {
     /// Returns the results of the calls of a test's own code, if it has made any.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn call_results(&self) -> Option<&Results> {
         match &self.share {
             Some(share) => Some(share.call_results()),
@@ -140,9 +137,6 @@ impl Consumer {
     }
 
     /// Returns whether a test's own code has committed other offsets than the consumer's positions.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_chosen_offsets(&self) -> bool {
         self.caller.as_ref().is_some_and(|caller| caller.has_chosen_offsets)
     }
@@ -193,7 +187,7 @@ impl Consumer {
         };
         let stopped = self.subscriptions.partitions.iter().find(fails)?;
         // The only other reason is a batch that the consumer cannot read.
-        let unreadable = Thrown::Client(ClientError::Kafka(KafkaError::CorruptMessage));
+        let unreadable = Thrown::Client(ClientError::Kafka(ErrorCode::CORRUPT_MESSAGE));
         Some(caller.without_position.get(&stopped.partition).cloned().unwrap_or(unreadable))
     }
 

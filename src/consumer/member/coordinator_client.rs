@@ -16,10 +16,9 @@ use crate::command::CommitError;
 use crate::consumer::back_off::Failed;
 use crate::consumer::membership::Phase;
 use crate::consumer::{Consumer, protocol};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{CallId, Topic};
 use crate::messages::consumer_group_heartbeat::JOIN;
-use crate::messages::error_codes::ErrorField;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, Env};
@@ -117,7 +116,7 @@ impl Consumer {
         let api = request.api();
         let Some(version) = self.client.version(to, api) else {
             assert_eq!(api, ApiKey::ConsumerGroupHeartbeat, "every release supports the other group APIs");
-            return self.on_heartbeat_error(KafkaError::UnsupportedVersion.into(), env);
+            return self.on_heartbeat_error(ErrorCode::UNSUPPORTED_VERSION, env);
         };
         if !self.member_mut().membership.is_classic() {
             self.set_epoch(&mut request, &mut about);
@@ -176,7 +175,6 @@ impl Consumer {
         let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
         let (now, fenced_member) = (env.now, self.era.rules.fenced_member);
         let member = self.member_mut();
-        let (response, codes) = response.into_parts();
         match (about, response) {
             (RequestPurpose::Former, _) => {}
             (_, Response::ConsumerGroupHeartbeat(answer)) => self.on_consumer_heartbeat(answer, env),
@@ -206,7 +204,7 @@ impl Consumer {
                     });
                 }
                 match answer.error {
-                    Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+                    Some(ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
                         self.back_off_heartbeat(env)
                     }
                     _ => member.attempts.heartbeats = 0,
@@ -214,9 +212,7 @@ impl Consumer {
             }
             (_, Response::LeaveGroup(_)) => {}
             (RequestPurpose::Positions(generation), Response::OffsetFetch(answer)) => {
-                if let Some(error) = answer.error.map(|error| codes.code(ErrorField::TopLevel, error))
-                    && error == ErrorCode::STALE_MEMBER_EPOCH
-                {
+                if let Some(error @ ErrorCode::STALE_MEMBER_EPOCH) = answer.error {
                     let (api, epoch) = (ApiKey::OffsetFetch.name(), generation);
                     env.note(|| {
                         Note::Client(ClientNote::EpochRefused { api, epoch, error: error.newest_name() })
@@ -228,13 +224,13 @@ impl Consumer {
                 self.on_looked_up_commits(number, answer, env);
             }
             (RequestPurpose::Commit(sent), Response::OffsetCommit(answer)) => {
-                let error = answer.partitions.iter().find_map(|(of, error)| Some(codes.code(*of, (*error)?)));
+                let error = answer.partitions.iter().find_map(|(_, error)| *error);
                 if error == Some(ErrorCode::GROUP_ID_NOT_FOUND) {
                     Simplification::CommitToUnknownGroup.report();
                 }
                 match error {
                     Some(ErrorCode::STALE_MEMBER_EPOCH) => self.on_stale_commit(sent, env),
-                    error => self.on_commit_response(sent, error.map(ErrorCode::for_client), env),
+                    error => self.on_commit_response(sent, error, env),
                 }
             }
             (about, other) => unreachable!(

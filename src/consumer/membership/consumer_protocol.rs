@@ -16,7 +16,7 @@ use super::reconciliation::Reconciliation;
 use super::{Membership, Name, Phase, RebalanceEvent};
 use crate::collections::{SharedSort, SortedMap};
 use crate::consumer::assignor::NO_GENERATION;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicId};
 use crate::messages::Request;
 use crate::messages::consumer_group_heartbeat::{
@@ -27,9 +27,6 @@ use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 
 /// The state of a member with `group.protocol=consumer` (`MemberState`).
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MemberState {
     /// The member has not joined yet, or has left.
@@ -51,9 +48,6 @@ pub enum MemberState {
 }
 
 /// A heartbeat that the coordinator refused with FENCED_MEMBER_EPOCH.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct FencedEpoch {
     /// When the response arrived.
@@ -140,18 +134,12 @@ impl Membership {
     }
 
     /// Returns the state of a member with `group.protocol=consumer`, and `None` for any other consumer.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn member_state(&self) -> Option<MemberState> {
         self.consumer_protocol.as_ref().map(|protocol| protocol.state)
     }
 
     /// Returns the first heartbeat of the latest series that got FENCED_MEMBER_EPOCH.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn last_fenced_epoch(&self) -> Option<FencedEpoch> {
         self.consumer_protocol.as_ref()?.last_fenced
     }
@@ -209,8 +197,7 @@ impl Membership {
             _ => {}
         }
         if let Some(error) = self.own().unthrown.take() {
-            let thrown = || RebalanceEvent::Threw(error.name(&self.era).to_owned());
-            self.events.push(error.known().map_or_else(thrown, RebalanceEvent::Refused));
+            self.events.push(RebalanceEvent::Refused(error));
         }
     }
 
@@ -316,22 +303,21 @@ impl Membership {
 
     /// Handles the error in a ConsumerGroupHeartbeat response, after [`Self::on_failed_heartbeat`].
     pub(in crate::consumer) fn on_refused_heartbeat(&mut self, error: ErrorCode, now: Time) {
-        let is_fenced =
-            error == ErrorCode::FENCED_MEMBER_EPOCH || error == KafkaError::UnknownMemberId.into();
+        let is_fenced = error == ErrorCode::FENCED_MEMBER_EPOCH || error == ErrorCode::UNKNOWN_MEMBER_ID;
         let (epoch, own) = (self.generation.max(JOIN), self.own());
         if error == ErrorCode::FENCED_MEMBER_EPOCH
             && let Some(sent) = own.unaccepted.take()
         {
             own.last_fenced = Some(FencedEpoch { at: now, epoch, failed_heartbeats: sent.saturating_sub(1) });
         }
-        match error.known() {
-            Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+        match error {
+            ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {
                 self.lose_coordinator(now);
                 self.heartbeat_at = now;
             }
-            Some(KafkaError::CoordinatorLoadInProgress) => {}
+            ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => {}
             // `poll` throws, but the member keeps its state (KAFKA-18813).
-            _ if error == ErrorCode::TOPIC_AUTHORIZATION_FAILED => self.fail_next_poll(error),
+            ErrorCode::TOPIC_AUTHORIZATION_FAILED => self.fail_next_poll(error),
             _ if !self.own().state.is_in_group() => {}
             // Without partitions, the listener is not called, so the member does not wait for `poll`.
             _ if is_fenced && self.assigned.is_empty() => self.begin_to_join(now),

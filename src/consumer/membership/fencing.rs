@@ -9,7 +9,7 @@
 
 use super::{Membership, NO_GENERATION, Name, Phase};
 use crate::command::CommitError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::safety::ClientCheck;
 
 /// The lasting effects of FENCED_INSTANCE_ID on a member.
@@ -52,7 +52,7 @@ impl Membership {
     pub(in crate::consumer) fn on_fenced_commit(&mut self, generation: i32, is_async: bool) -> CommitError {
         if self.era.rules.fenced_member.is_fatal(generation != self.generation) {
             self.fencing.fails_every_poll |= ClientCheck::FencedAsyncCommit.decides(is_async);
-            CommitError::Kafka(KafkaError::FencedInstanceId)
+            CommitError::Kafka(ErrorCode::FENCED_INSTANCE_ID)
         } else if self.phase == Phase::Rejoining {
             CommitError::RebalanceInProgress
         } else {
@@ -75,9 +75,6 @@ impl Membership {
     }
 
     /// Returns the member id. If the member has none, returns the id with which its heartbeat was last fenced.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn latest_id(&self) -> &Name {
         self.fencing.former_id.as_ref().filter(|_| self.member.is_empty()).unwrap_or(&self.member)
     }

@@ -5,7 +5,7 @@
 //! leaves the group. A static member does not send LeaveGroup.
 
 use super::{MemberState, Membership, Phase};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
 use crate::messages::{ApiKey, Request};
@@ -83,22 +83,22 @@ impl Membership {
     }
 
     /// Handles a Heartbeat response.
-    pub fn on_heartbeat(&mut self, error: Option<KafkaError>, now: Time) {
+    pub fn on_heartbeat(&mut self, error: Option<ErrorCode>, now: Time) {
         match error {
             None => self.session_ends_at = now + self.settings.session_timeout,
-            Some(KafkaError::RebalanceInProgress) => {
+            Some(ErrorCode::REBALANCE_IN_PROGRESS) => {
                 self.session_ends_at = now + self.settings.session_timeout;
                 self.rejoin_needed = true;
             }
-            Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+            Some(ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
                 self.on_lost(ApiKey::Heartbeat, now)
             }
-            Some(error @ (KafkaError::UnknownMemberId | KafkaError::IllegalGeneration))
+            Some(error @ (ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION))
                 if ClientCheck::RemovedMember.decides(true) =>
             {
                 self.on_membership_error(error)
             }
-            Some(KafkaError::FencedInstanceId) => self.on_fenced_heartbeat(),
+            Some(ErrorCode::FENCED_INSTANCE_ID) => self.on_fenced_heartbeat(),
             // The application does not see other errors. The heartbeat is repeated (`failHeartbeat`).
             Some(_) => self.heartbeat_at = now + self.settings.retry_backoff,
         }

@@ -9,7 +9,7 @@
 use super::{Membership, Name, Phase, RebalanceEvent, Waiting};
 use crate::consumer::assignor::{NO_GENERATION, PartitionRacks, RebalanceProtocol, Subscription};
 use crate::consumer::protocol;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::Request;
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
@@ -168,13 +168,13 @@ impl Membership {
         if let Some(error) = response.error {
             self.transition_to(Phase::Unjoined);
             match error {
-                KafkaError::MemberIdRequired => self.member = response.member,
-                KafkaError::UnknownMemberId => self.reset_generation(),
-                KafkaError::RebalanceInProgress if self.era.rules.unstored_join.joins_again() => {}
-                KafkaError::CoordinatorLoadInProgress
-                | KafkaError::NotCoordinator
-                | KafkaError::CoordinatorNotAvailable => {
-                    if error != KafkaError::CoordinatorLoadInProgress {
+                ErrorCode::MEMBER_ID_REQUIRED => self.member = response.member,
+                ErrorCode::UNKNOWN_MEMBER_ID => self.reset_generation(),
+                ErrorCode::REBALANCE_IN_PROGRESS if self.era.rules.unstored_join.joins_again() => {}
+                ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
+                | ErrorCode::NOT_COORDINATOR
+                | ErrorCode::COORDINATOR_NOT_AVAILABLE => {
+                    if error != ErrorCode::COORDINATOR_LOAD_IN_PROGRESS {
                         self.coordinator = None;
                     }
                     let waits = self.era.rules.refused_join.waits();
@@ -226,15 +226,15 @@ impl Membership {
             self.transition_to(Phase::Unjoined);
             self.rejoin_needed = true;
             match error {
-                KafkaError::RebalanceInProgress => {
+                ErrorCode::REBALANCE_IN_PROGRESS => {
                     if self.era.rules.interrupted_sync.forgets_generation() {
                         self.forget_generation();
                     }
                 }
-                KafkaError::UnknownMemberId | KafkaError::IllegalGeneration => {
+                ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION => {
                     self.on_membership_error(error)
                 }
-                KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable => {
+                ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => {
                     self.lose_coordinator(now);
                     self.fail_to_join();
                 }

@@ -1,6 +1,7 @@
 //! Executes the calls that a test's own code makes on a share consumer, one at a time.
 
 use super::{Context, Phase, Renewal, ShareConsumer, ShareRecord};
+use crate::command::ClientError;
 use crate::common::calls::{CallNumber, ConsumerCall, PolledRecord, Results, Returned, Thrown};
 use crate::time::Time;
 
@@ -81,7 +82,7 @@ impl ShareConsumer {
         let result = match (self.poll(context), self.failure()) {
             (Err(_), _) => Err(Thrown::IllegalState("a record of the last `poll` was not acknowledged")),
             (Ok(records), _) if !records.is_empty() => Ok(records.into_iter().filter_map(polled).collect()),
-            (_, Some(error)) => Err(Thrown::Code(error)),
+            (_, Some(error)) => Err(Thrown::Client(ClientError::Kafka(error))),
             _ if context.env.now < until => return until,
             _ => Ok(Vec::new()),
         };
@@ -95,7 +96,8 @@ impl ShareConsumer {
     pub(super) fn end_finished_calls(&mut self) {
         let caller = &mut self.caller;
         if let Some(result) = self.sessions.commit_result() {
-            let result = result.map(|()| Returned::Nothing).map_err(Thrown::Code);
+            let result =
+                result.map(|()| Returned::Nothing).map_err(|error| Thrown::Client(ClientError::Kafka(error)));
             for number in caller.async_commits.drain(..) {
                 caller.results.new.push((number, result.clone()));
             }

@@ -154,7 +154,7 @@ impl Membership {
         if self.in_flight.take_if(|own| *own == call).is_none() {
             return Some(response);
         }
-        match response.into_parts().0 {
+        match response {
             Response::FindCoordinator(found) => match found.coordinator {
                 Ok((_, node)) => self.coordinator = Some(node),
                 Err(_) => self.retry(true, context),

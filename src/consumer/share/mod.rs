@@ -11,8 +11,6 @@
 //!
 //! Left out: records that cannot be deserialized, corrupt batches, and the callback for the acknowledgements in a
 //! fetch.
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod application;
 mod caller;
@@ -46,7 +44,9 @@ pub(super) struct Context<'a, 'e> {
 /// An offset that the consumer has acquired.
 #[derive(Clone, Debug)]
 pub struct ShareRecord {
+    /// The partition that holds the record.
     pub partition: TopicPartition,
+    /// The offset of the record.
     pub offset: i64,
     /// The delivery count.
     pub count: i16,
@@ -87,6 +87,7 @@ enum Phase {
     Killed(Time),
 }
 
+/// The state of a consumer that is a member of a share group (`KafkaShareConsumer`).
 #[derive(Clone, Debug)]
 pub struct ShareConsumer {
     phase: Phase,
@@ -130,14 +131,17 @@ impl ShareConsumer {
         }
     }
 
+    /// Returns the id of the share group.
     pub fn group(&self) -> &Arc<str> {
         &self.membership.group
     }
 
+    /// Returns the member id.
     pub fn member_id(&self) -> &Arc<str> {
         &self.membership.id
     }
 
+    /// Returns the topics that the consumer subscribes to.
     pub fn topics(&self) -> &[Topic] {
         &self.membership.topics
     }

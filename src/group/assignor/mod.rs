@@ -2,8 +2,6 @@
 //!
 //! Their input is the previous target assignment, not what the members own. Where Kafka iterates over a hash map, the
 //! members and topics are taken in the same order, so that the results are equal.
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod balance;
 mod range;

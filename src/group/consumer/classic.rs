@@ -12,7 +12,7 @@ use super::patterns::PatternChange;
 use super::state::{ClassicProtocols, ConsumerMember, MemberState, Subscription, by_topic};
 use crate::consumer::protocol::PROTOCOL_TYPE;
 use crate::coordinator::Requester;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::group::Name;
 use crate::group::coordinator::{GroupCoordinator, OnAppend};
 use crate::group::join::no_member;
@@ -152,7 +152,7 @@ impl Operation<'_, '_> {
             return Err(OTHER_PROTOCOL);
         }
         if is_new && instance.is_none() && requester.version >= ID_FIRST {
-            let response = JoinGroupResponse::refused(id, KafkaError::MemberIdRequired);
+            let response = JoinGroupResponse::refused(id, ErrorCode::MEMBER_ID_REQUIRED);
             self.env.reply(requester.to, response.for_version(requester.version).into());
             return Ok(None);
         }
@@ -284,7 +284,7 @@ impl Operation<'_, '_> {
         })))
     }
 
-    fn classic_heartbeat(&mut self, request: &HeartbeatRequest) -> Result<Option<KafkaError>, Refusal> {
+    fn classic_heartbeat(&mut self, request: &HeartbeatRequest) -> Result<Option<ErrorCode>, Refusal> {
         let id = &request.member;
         let (member, classic) = self.classic_sender(id, request.instance.as_ref(), request.generation)?;
         self.start(id, Timeout::Session, Micros::from_millis(classic.session_timeout.into()));
@@ -302,7 +302,7 @@ impl Operation<'_, '_> {
         if must_rejoin {
             self.await_join(id, &member);
         }
-        Ok(must_rejoin.then_some(KafkaError::RebalanceInProgress))
+        Ok(must_rejoin.then_some(ErrorCode::REBALANCE_IN_PROGRESS))
     }
 
     fn classic_leave(&mut self, request: &LeaveGroupRequest) -> Result<LeaveGroupResponse, Refusal> {
@@ -312,7 +312,7 @@ impl Operation<'_, '_> {
             // An operator removes a static member by its `group.instance.id` alone.
             let holder = self.holder(instance).ok().flatten().filter(|_| leaving.member.is_empty());
             let id = holder.unwrap_or_else(|| leaving.member.clone());
-            let error = self.sender(&id, instance).err().map(|refusal| refusal.0.closest());
+            let error = self.sender(&id, instance).err().map(|refusal| refusal.0);
             if error.is_none() && ids.insert(id.clone()) {
                 self.note(|_| GroupNote::MemberLeft { member: id });
             }

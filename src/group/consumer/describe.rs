@@ -13,12 +13,9 @@ use crate::node::Env;
 
 impl GroupCoordinator {
     /// Handles ConsumerGroupDescribe for one group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn describe_consumer_group(&self, name: &str, env: &mut Env<'_>) -> ConsumerGroupDescribeResponse {
         let status = match self.has_consumer_protocol() {
-            true => self.check_status(name).map_err(ErrorCode::from),
+            true => self.check_status(name),
             false => Err(ErrorCode::UNSUPPORTED_VERSION),
         };
         match status.map(|()| self.shards.committed.get(name)) {

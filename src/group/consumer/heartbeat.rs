@@ -44,9 +44,6 @@ pub(super) struct Sender {
 
 impl GroupCoordinator {
     /// Handles ConsumerGroupHeartbeat.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_consumer_heartbeat(
         &mut self,
         requester: Requester,
@@ -114,7 +111,7 @@ impl GroupCoordinator {
             ));
         }
         self.check_status(&request.group)
-            .map_err(|error| Refusal(error.into(), "The broker does not serve the group."))
+            .map_err(|error| Refusal(error, "The broker does not serve the group."))
     }
 }
 

@@ -14,7 +14,7 @@ use super::state::{Assignment, ClassicProtocols, MemberState, Owned, Partitions,
 use crate::collections::Collect;
 use crate::common::Reason;
 use crate::consumer::protocol::{self, PROTOCOL_TYPE};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::group::Name;
 use crate::group::coordinator::GroupCoordinator;
@@ -107,7 +107,7 @@ impl Operation<'_, '_> {
         }
         let (group, mut context) =
             self.coordinator.group_with_context(self.name, self.env).expect("the group is classic");
-        group.fail_waiting_requests(KafkaError::RebalanceInProgress, &mut context);
+        group.fail_waiting_requests(ErrorCode::REBALANCE_IN_PROGRESS, &mut context);
         let (generation, protocol, members) =
             (group.generation, group.protocol.clone(), group.members.clone());
         let mut converted = Vec::new();

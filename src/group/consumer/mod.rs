@@ -24,8 +24,6 @@
 //! | `migration` | the conversions between a classic group and a consumer group |
 //! | `offsets`   | who may commit and fetch offsets                             |
 //! | `describe`  | ConsumerGroupDescribe                                        |
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod classic;
 mod describe;

@@ -194,9 +194,6 @@ impl GroupCoordinator {
     }
 
     /// Returns when a time limit of a member of a consumer group ends, if it is running.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn timeout_of(&self, name: &Name, id: &Name, timeout: Timeout) -> Option<Time> {
         self.shards.timers.get(&(name.clone(), Some((id.clone(), timeout))))
     }
@@ -220,9 +217,6 @@ impl GroupCoordinator {
     }
 
     /// Returns the session timeout of a member of a consumer group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn session_of(&self, name: &str, member: &ConsumerMember) -> Micros {
         let own = member
             .subscription

@@ -119,9 +119,6 @@ impl GroupCoordinator {
     }
 
     /// Ends a time limit of a member of a consumer group now. Returns false if that limit is not running.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn time_out(&mut self, name: &Name, id: &Name, timeout: Timeout, env: &mut Env<'_>) -> bool {
         let key = (name.clone(), Some((id.clone(), timeout)));
         self.shards.timers.cancel(&key).map(|task| self.run_task(key, task, env)).is_some()

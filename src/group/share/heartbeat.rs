@@ -27,9 +27,6 @@ const NOT_FOUND: Refusal = Refusal(ErrorCode::GROUP_ID_NOT_FOUND, "There is no s
 
 impl GroupCoordinator {
     /// Returns a share group, with the changes that are not committed yet.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn share_group(&self, name: &str) -> Option<&ShareGroup> {
         if let Some(Kind::Share(group)) = self.shards.newest.get(name) { Some(group) } else { None }
     }

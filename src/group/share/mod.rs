@@ -10,8 +10,6 @@
 //! | `heartbeat` | ShareGroupHeartbeat, and the removal of members             |
 //! | `assignor`  | the assignor `simple`                                       |
 //! | `offsets`   | initializing, altering and deleting the state of partitions |
-//!
-//! Internal: not covered by the compatibility promise.
 
 mod assignor;
 mod heartbeat;

@@ -10,23 +10,27 @@ use crate::time::Timestamp;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+/// What a member of a share group tells its coordinator about itself.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ShareSubscription {
+    /// The member's `client.rack`.
     pub rack: Option<Name>,
     /// The `client.id`.
     pub client: Name,
+    /// The names of the topics that the member subscribes to.
     pub topics: BTreeSet<Name>,
 }
 
+/// A member of a share group, as its coordinator knows it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ShareMember {
+    /// The member's latest subscription.
     pub subscription: Arc<ShareSubscription>,
+    /// The member epoch.
     pub epoch: i32,
     /// The epoch that the member had before its current one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub previous_epoch: i32,
+    /// The partitions that are assigned to the member.
     pub assigned: Arc<Partitions>,
 }
 
@@ -41,13 +45,16 @@ pub(in crate::group) struct StatePartitions {
     pub names: SortedMap<TopicId, Name>,
 }
 
+/// A share group, as its coordinator knows it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ShareGroup {
+    /// The group epoch.
     pub epoch: i32,
     /// The hash of the subscribed topics.
     pub(super) hash: i64,
     pub(super) assignment_epoch: i32,
     pub(super) assigned_at: Option<Timestamp>,
+    /// The members, by their ids.
     pub members: SortedMap<Name, ShareMember>,
     pub(super) targets: SortedMap<Name, Arc<Partitions>>,
     pub(super) partitions: Arc<StatePartitions>,

@@ -23,7 +23,7 @@ impl Bench {
         id
     }
 
-    fn delete_group(&mut self, append_error: Option<KafkaError>) -> Option<ErrorCode> {
+    fn delete_group(&mut self, append_error: Option<ErrorCode>) -> Option<ErrorCode> {
         self.ask(DeleteGroupsRequest::new(GROUP.into()));
         self.complete_stores(append_error);
         match self.answers().pop() {
@@ -64,7 +64,7 @@ fn only_a_stable_group_is_described_with_subscriptions() {
         let unknown = bench.coordinator.describe(GROUP, version);
         assert_eq!((unknown.error, unknown.state), (error, "Dead"));
     }
-    assert_eq!(bench.coordinator.describe("other", 5).error, Some(KafkaError::NotCoordinator.into()));
+    assert_eq!(bench.coordinator.describe("other", 5).error, Some(ErrorCode::NOT_COORDINATOR));
     bench.with_member("connect", Bytes::from_static(b"?"));
     let stable = bench.coordinator.describe(GROUP, 6);
     assert_eq!((stable.state, &*stable.protocol_type, &*stable.protocol), ("Stable", "connect", "range"));
@@ -85,8 +85,7 @@ fn only_a_stable_group_is_described_with_subscriptions() {
 
 #[test]
 fn consumer_group_describe_makes_a_client_fall_back_to_describe_groups() {
-    for (release, error) in
-        [("3.9", KafkaError::UnsupportedVersion.into()), ("4.0", ErrorCode::GROUP_ID_NOT_FOUND)]
+    for (release, error) in [("3.9", ErrorCode::UNSUPPORTED_VERSION), ("4.0", ErrorCode::GROUP_ID_NOT_FOUND)]
     {
         let mut bench = Bench::of(release);
         bench.commit("", -1, 5);
@@ -112,7 +111,7 @@ fn groups_are_filtered_by_state_and_type() {
         assert_eq!((response.error, response.groups.len()), (None, listed), "{release} {state} {group_type}");
         bench.coordinator.on_election(bench.coordinator.partition_of("other"), Time::ZERO);
         let response = bench.coordinator.list(&request);
-        let loading = Some(KafkaError::CoordinatorLoadInProgress.into());
+        let loading = Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
         assert_eq!((response.error, response.groups.len()), (loading, while_loading), "{release} {state}");
     }
 }
@@ -136,11 +135,11 @@ fn a_deleted_group_is_not_loaded_again() {
 #[test]
 fn from_4_0_on_a_deletion_fails_if_its_tombstones_are_rejected() {
     for (release, error, offset) in
-        [("3.9", None, -1), ("4.0", Some(KafkaError::CoordinatorNotAvailable.into()), 5)]
+        [("3.9", None, -1), ("4.0", Some(ErrorCode::COORDINATOR_NOT_AVAILABLE), 5)]
     {
         let mut bench = Bench::of(release);
         bench.commit("", -1, 5);
-        assert_eq!(bench.delete_group(Some(KafkaError::NotEnoughReplicas)), error, "{release}");
+        assert_eq!(bench.delete_group(Some(ErrorCode::NOT_ENOUGH_REPLICAS)), error, "{release}");
         assert_eq!(bench.fetch(), Ok(offset), "{release}");
     }
 }
@@ -181,7 +180,7 @@ fn a_pending_member_cannot_join_with_the_instance_id_of_another_member() {
     bench.ask(join("", "b"));
     let id = bench.joined().remove(0).member;
     bench.ask(JoinGroupRequest { instance: Some("i".into()), ..join(&id, "b") });
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::UnknownServerError));
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::UNKNOWN_SERVER_ERROR));
     assert_eq!(bench.members().len(), 1);
 }
 

@@ -145,7 +145,7 @@ fn a_pending_commit_makes_the_offset_unstable() {
     assert_eq!(bench.commit("", -1, 5), None);
     bench.ask(commit("", -1, 6));
     let partitions = Some(vec![TopicPartition::new("t", 0)]);
-    for (require_stable, received) in [(true, Err(KafkaError::UnstableOffsetCommit)), (false, Ok(Offset(5)))]
+    for (require_stable, received) in [(true, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT)), (false, Ok(Offset(5)))]
     {
         let partitions = partitions.clone();
         bench.ask(OffsetFetchRequest { member: None, group: GROUP.into(), partitions, require_stable });

@@ -64,7 +64,7 @@ fn a_stuck_load_blocks_the_loading_of_other_partitions() {
     let mut bench = Bench::of("1.1");
     let own = bench.coordinator.partition_of(GROUP);
     bench.load(Vec::new(), End::Never);
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)), "for ever");
+    assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)), "for ever");
     bench.coordinator.on_election(own + 1, bench.env.now);
     assert_eq!((bench.coordinator.to_load(), bench.coordinator.deadline()), (None, None));
     bench.coordinator.on_resignation(own, &mut bench.env.env());
@@ -85,21 +85,21 @@ fn a_new_coordinator_loads_groups_and_offsets_from_the_log() {
     let log = std::mem::take(&mut bench.log);
     bench.ask(join(&members[1], "other wishes"));
     bench.coordinator.on_resignation(partition, &mut bench.env.env());
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::NotCoordinator), "the waiting JoinGroup fails");
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
-    assert_eq!(bench.heartbeat(&members[0], generation), Some(KafkaError::NotCoordinator));
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::NOT_COORDINATOR), "the waiting JoinGroup fails");
+    assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)));
+    assert_eq!(bench.heartbeat(&members[0], generation), Some(ErrorCode::NOT_COORDINATOR));
 
     bench.coordinator.on_election(partition, bench.env.now);
     assert_eq!(bench.coordinator.deadline(), Some(bench.env.now), "the partition is loaded in the next step");
     assert_eq!(bench.coordinator.to_load().map(|partition| partition.partition), Some(partition));
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::CoordinatorLoadInProgress)));
+    assert_eq!(bench.fetch(), Err(Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)));
     assert_eq!(
         bench.heartbeat(&members[0], generation),
         None,
         "a heartbeat succeeds unchecked during loading"
     );
     bench.ask(sync(&members[0], generation, Vec::new()));
-    assert_eq!(bench.synced()[0].error, Some(KafkaError::RebalanceInProgress));
+    assert_eq!(bench.synced()[0].error, Some(ErrorCode::REBALANCE_IN_PROGRESS));
     let reading = Reading { buffers: vec![log], end: End::Reached };
     bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
 
@@ -141,7 +141,7 @@ fn an_old_release_returns_not_coordinator_while_loading() {
     let partition = bench.coordinator.partition_of(GROUP);
     bench.coordinator.on_resignation(partition, &mut bench.env.env());
     bench.coordinator.on_election(partition, bench.env.now);
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
+    assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)));
 }
 
 #[test]

@@ -8,23 +8,23 @@ impl Bench {
     /// Returns the errors in the latest response: that of the request, or those of its entries.
     fn errors(&mut self) -> Vec<Option<ErrorCode>> {
         self.complete_stores(None);
-        let (response, codes) = self.answers().pop().expect("a response").1.into_parts();
-        let exact =
-            |(partition, error): (TopicPartition, Option<KafkaError>)| Some(codes.code(partition, error?));
+        let (_, response) = self.answers().pop().expect("a response");
         match response {
-            Response::Heartbeat(response) => vec![response.error.map(Into::into)],
-            Response::SyncGroup(response) => vec![response.error.map(Into::into)],
-            Response::LeaveGroup(response) => {
-                response.members.iter().map(|left| left.error.map(Into::into)).collect()
+            Response::Heartbeat(response) => vec![response.error],
+            Response::SyncGroup(response) => vec![response.error],
+            Response::LeaveGroup(response) => response.members.iter().map(|left| left.error).collect(),
+            Response::OffsetCommit(response) => {
+                response.partitions.into_iter().map(|(_, error)| error).collect()
             }
-            Response::OffsetCommit(response) => response.partitions.into_iter().map(exact).collect(),
-            Response::TxnOffsetCommit(response) => response.partitions.into_iter().map(exact).collect(),
+            Response::TxnOffsetCommit(response) => {
+                response.partitions.into_iter().map(|(_, error)| error).collect()
+            }
             other => panic!("{other:?}"),
         }
     }
 
     /// Sends the offsets of `commit` in a transaction of producer 7. `unverified` is the error of its verification.
-    fn commit_in_transaction(&mut self, commit: OffsetCommitRequest, unverified: Option<KafkaError>) {
+    fn commit_in_transaction(&mut self, commit: OffsetCommitRequest, unverified: Option<ErrorCode>) {
         let OffsetCommitRequest { group, generation, member, instance, partitions, .. } = commit;
         let group = ConsumerGroupMetadata { group, generation, member, instance };
         let request =
@@ -92,7 +92,7 @@ fn a_member_commits_for_an_unknown_group() {
 fn an_unverified_transaction_creates_the_group_up_to_3_9() {
     for (release, exists) in [("3.9", true), ("4.0", false)] {
         let mut bench = Bench::of(release);
-        bench.commit_in_transaction(commit("", -1, 5), Some(KafkaError::InvalidTxnState));
+        bench.commit_in_transaction(commit("", -1, 5), Some(ErrorCode::INVALID_TXN_STATE));
         assert_eq!(bench.errors(), [Some(ErrorCode::INVALID_TXN_STATE)], "{release}");
         assert_eq!(bench.coordinator.group(GROUP).is_some(), exists, "{release}");
     }
@@ -162,9 +162,9 @@ fn deleting_a_topic_removes_an_unrelated_unused_group_up_to_3_9() {
 
 #[test]
 fn a_join_at_another_broker_is_checked_in_the_order_of_the_release() {
-    let moved = Some(KafkaError::NotCoordinator);
+    let moved = Some(ErrorCode::NOT_COORDINATOR);
     for (release, member, of_timeout) in
-        [("3.9", "m", moved), ("4.0", "", Some(KafkaError::InvalidSessionTimeout))]
+        [("3.9", "m", moved), ("4.0", "", Some(ErrorCode::INVALID_SESSION_TIMEOUT))]
     {
         let mut bench = Bench::of(release);
         let elsewhere = || JoinGroupRequest { group: "other".into(), ..join("m", "a") };

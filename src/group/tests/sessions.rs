@@ -5,9 +5,9 @@ use super::*;
 #[test]
 fn a_heartbeat_of_an_older_generation_while_others_sync() {
     for (release, error) in [
-        ("2.2", KafkaError::RebalanceInProgress),
-        ("2.3", KafkaError::IllegalGeneration),
-        ("2.8", KafkaError::IllegalGeneration),
+        ("2.2", ErrorCode::REBALANCE_IN_PROGRESS),
+        ("2.3", ErrorCode::ILLEGAL_GENERATION),
+        ("2.8", ErrorCode::ILLEGAL_GENERATION),
     ] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["a"]);

@@ -49,7 +49,7 @@ fn a_rejoining_static_member_starts_no_rebalance() {
         let instance: Option<Arc<str>> = Some("i".into());
         bench.ask(HeartbeatRequest { group: GROUP.into(), generation, member: old, instance });
         let Some((_, Response::Heartbeat(answer))) = bench.answers().pop() else { panic!("answered") };
-        assert_eq!(answer.error, Some(KafkaError::FencedInstanceId));
+        assert_eq!(answer.error, Some(ErrorCode::FENCED_INSTANCE_ID));
     }
 }
 
@@ -73,8 +73,8 @@ fn a_failed_write_restores_a_static_members_old_id_and_timeouts() {
     let (mut bench, old) = with_static("3.9");
     let slower = Micros::from_millis(2 * REBALANCE);
     bench.ask(JoinGroupRequest { rebalance_timeout: slower, ..static_join("", "other wishes") });
-    bench.complete_stores(Some(KafkaError::NotEnoughReplicas));
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::CoordinatorNotAvailable), "as for an assignment");
+    bench.complete_stores(Some(ErrorCode::NOT_ENOUGH_REPLICAS));
+    assert_eq!(bench.joined()[0].error, Some(ErrorCode::COORDINATOR_NOT_AVAILABLE), "as for an assignment");
     let member = &bench.coordinator.group(GROUP).expect("a group").members[0];
     assert_eq!((&member.id, member.rebalance_timeout), (&old, Micros::from_millis(REBALANCE)));
     assert_eq!(&member.protocols[0].1[..], b"wishes of other wishes", "its subscription is the new one");
@@ -95,7 +95,7 @@ fn a_rejoining_static_member_may_change_its_timeouts() {
 #[test]
 fn a_static_consumer_without_a_group_commits() {
     for (release, error) in
-        [("2.8", None), ("3.0", Some(KafkaError::UnknownMemberId)), ("3.3", None), ("3.9", None)]
+        [("2.8", None), ("3.0", Some(ErrorCode::UNKNOWN_MEMBER_ID)), ("3.3", None), ("3.9", None)]
     {
         let mut bench = Bench::of(release);
         bench.ask(OffsetCommitRequest { instance: Some("i".into()), ..commit("", -1, 5) });

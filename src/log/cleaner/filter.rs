@@ -27,7 +27,6 @@ use bytes::Bytes;
 
 /// Why the cleaner removed a record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Removal {
     /// The log cleaner removed the record because a later record, at this offset, has the same key.
     ReplacedBy(Offset),
@@ -44,7 +43,6 @@ pub enum Removal {
 
 /// A record that the cleaner removed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct RemovedRecord {
     /// The offset of the removed record.
     pub offset: Offset,

@@ -38,7 +38,6 @@ use std::cmp::Ordering;
 
 /// The part of a log that the cleaner could compact now (`LogToClean`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Cleanable {
     /// The first dirty offset: the log cleaner has not compacted the log from this offset on.
     pub first_dirty: Offset,

@@ -53,14 +53,12 @@ pub(in crate::log) struct Round {
 
 /// What the log cleaner has just done while compacting a log, such as writing or renaming the files of a new segment.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum CleanerStep {
     /// The cleaner wrote and flushed the `.cleaned` files of the new segment with this base offset.
     Written(Offset),
     /// The cleaner renamed the files of the new segment with this base offset from `.cleaned` to `.swap`.
     Prepared(Offset),
     /// The new segment replaced the old segments, whose files now have the suffix `.deleted`.
-    #[non_exhaustive]
     Replaced {
         /// The offsets that the new segment covers.
         offsets: Range<Offset>,

@@ -10,7 +10,7 @@
 use super::requests::{RequestBody, TxnRequest};
 use super::{Producer, State, Transactions};
 use crate::command::{ClientError, Delivery, ProducerRecord, SendId, TransactionCall, TransactionCommand};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
@@ -237,7 +237,7 @@ impl Producer {
             None => {
                 let error = match self.knows_transactions {
                     true => ClientError::IllegalState,
-                    false => ClientError::Kafka(KafkaError::UnsupportedVersion),
+                    false => ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION),
                 };
                 deliver_result(command.call(), Err(error), env);
             }

@@ -14,7 +14,7 @@
 
 use super::{Producer, State, Transactions};
 use crate::command::ClientError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::node::Env;
 use crate::note::{ClientNote, Decided, Note};
 use crate::producer::batches::ProducerBatch;
@@ -25,21 +25,23 @@ use crate::rules::transactional_errors::{TransactionalErrors, Verdict};
 use crate::safety::ClientCheck;
 
 /// Returns the exception that a call throws for a non-retriable error from a coordinator.
-pub(super) fn as_thrown(error: KafkaError) -> ClientError {
+pub(super) fn as_thrown(error: ErrorCode) -> ClientError {
     match error {
         // Coordinators of old releases also return INVALID_PRODUCER_EPOCH when the producer has been fenced.
-        KafkaError::InvalidProducerEpoch => ClientError::Kafka(KafkaError::ProducerFenced),
-        KafkaError::ProducerFenced
-        | KafkaError::InvalidTxnState
-        | KafkaError::InvalidProducerIdMapping
-        | KafkaError::UnknownProducerId
-        | KafkaError::UnknownMemberId
-        | KafkaError::IllegalGeneration
-        | KafkaError::FencedInstanceId
-        | KafkaError::TOPIC_DENIED
-        | KafkaError::GROUP_DENIED
-        | KafkaError::TRANSACTIONAL_ID_DENIED
-        | KafkaError::TransactionAbortable => ClientError::Kafka(error),
+        ErrorCode::INVALID_PRODUCER_EPOCH => ClientError::Kafka(ErrorCode::PRODUCER_FENCED),
+        ErrorCode::PRODUCER_FENCED
+        | ErrorCode::INVALID_TXN_STATE
+        | ErrorCode::INVALID_PRODUCER_ID_MAPPING
+        | ErrorCode::UNKNOWN_PRODUCER_ID
+        | ErrorCode::UNKNOWN_MEMBER_ID
+        | ErrorCode::ILLEGAL_GENERATION
+        | ErrorCode::GROUP_ID_NOT_FOUND
+        | ErrorCode::STALE_MEMBER_EPOCH
+        | ErrorCode::FENCED_INSTANCE_ID
+        | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+        | ErrorCode::GROUP_AUTHORIZATION_FAILED
+        | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+        | ErrorCode::TRANSACTION_ABORTABLE => ClientError::Kafka(error),
         // For any other error, Kafka's producer throws a KafkaException ("Unexpected error") with that error as its
         // cause.
         _ => ClientError::Because(error),
@@ -74,7 +76,7 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         let transactions = self.transactions_mut();
-        let is_fenced = error == ClientError::Kafka(KafkaError::ProducerFenced);
+        let is_fenced = error == ClientError::Kafka(ErrorCode::PRODUCER_FENCED);
         let state = match verdict {
             Verdict::Again => return,
             Verdict::Ends if is_fenced && !ClientCheck::FencedProducer.decides(true) => State::AbortableError,
@@ -141,13 +143,13 @@ impl Producer {
 
     /// Returns the error that the application sees for a batch that a leader has rejected with `error`.
     pub(in crate::producer) fn error_for_application(&self, error: ClientError) -> ClientError {
-        let stale = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
+        let stale = ClientError::Kafka(ErrorCode::INVALID_PRODUCER_EPOCH);
         let is_fenced = |transactions: &Transactions| {
             error == stale
                 && TransactionalErrors::takes_stale_for_fenced(transactions.rules.transactional_errors)
         };
         match self.transactions.as_deref().is_some_and(is_fenced) {
-            true => ClientError::Kafka(KafkaError::ProducerFenced),
+            true => ClientError::Kafka(ErrorCode::PRODUCER_FENCED),
             false => error,
         }
     }
@@ -175,7 +177,7 @@ impl Producer {
     pub(in crate::producer) fn on_unresolved(&mut self, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
         let can_go_on = transactions.bumps_epoch || transactions.level.is_v2();
-        let error = ClientError::Because(KafkaError::RequestTimedOut);
+        let error = ClientError::Because(ErrorCode::REQUEST_TIMED_OUT);
         let rule = transactions.rules.lost_sequence;
         let verdict = match rule.given_up(can_go_on) {
             GivenUp::Forgets => return,

@@ -14,7 +14,7 @@ use super::calls::Operation;
 use super::{Producer, State, Transactions};
 use crate::client::{Obstacle, Readiness, Route};
 use crate::command::ClientError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use crate::messages::add_partitions_to_txn::{self, AddPartitionsToTxnRequest};
@@ -370,7 +370,7 @@ impl Producer {
         let is_v2 = transactions.level.is_v2();
         let Some(version) = known.and_then(|known| job.version(known, is_v2)) else {
             // Brokers before 0.11 do not support transactions.
-            self.fail_request_fatally(&job, ClientError::Kafka(KafkaError::UnsupportedVersion), env);
+            self.fail_request_fatally(&job, ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION), env);
             return None;
         };
         let request = transactions.request(&job.body, producer);

@@ -4,7 +4,7 @@ use super::errors::{as_thrown, deciding_rule};
 use super::requests::{RequestBody, RetryBackoff, TxnRequest};
 use super::{Producer, State};
 use crate::command::ClientError;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::messages::Response;
 use crate::messages::find_coordinator::CoordinatorType;
@@ -14,9 +14,9 @@ use crate::rules::transactional_errors::{TransactionalErrors, Verdict};
 
 /// Returns the first real error of an AddPartitionsToTxn response. If one partition fails, the others only report
 /// OPERATION_NOT_ATTEMPTED.
-fn first_error(partitions: &[(TopicPartition, Option<KafkaError>)]) -> Option<KafkaError> {
+fn first_error(partitions: &[(TopicPartition, Option<ErrorCode>)]) -> Option<ErrorCode> {
     let errors = || partitions.iter().filter_map(|(_, error)| *error);
-    errors().find(|error| *error != KafkaError::OperationNotAttempted).or_else(|| errors().next())
+    errors().find(|error| *error != ErrorCode::OPERATION_NOT_ATTEMPTED).or_else(|| errors().next())
 }
 
 impl Producer {
@@ -33,7 +33,7 @@ impl Producer {
     /// [`super::Transactions::is_waiting_for`] that the response belongs to that request.
     pub(in crate::producer) fn on_coordinator(&mut self, response: Response, env: &mut Env<'_>) {
         let job = self.take_in_flight_request();
-        match (&job.body, response.into_parts().0) {
+        match (&job.body, response) {
             (RequestBody::Find(kind, key), Response::FindCoordinator(answer)) => match answer.coordinator {
                 Ok((broker, node)) => {
                     let requests = &mut self.transactions_mut().requests;
@@ -70,7 +70,7 @@ impl Producer {
             (RequestBody::AddPartitions(asked), Response::AddPartitionsToTxn(answer)) => {
                 let error = first_error(&answer.partitions);
                 let partitions = &mut self.transactions_mut().partitions;
-                if !error.is_some_and(KafkaError::is_retriable) {
+                if !error.is_some_and(ErrorCode::is_retriable) {
                     partitions.pending.retain(|partition| !asked.contains(partition));
                 }
                 match error {
@@ -142,9 +142,9 @@ impl Producer {
         }
     }
 
-    fn on_request_error(&mut self, job: TxnRequest, error: KafkaError, env: &mut Env<'_>) {
+    fn on_request_error(&mut self, job: TxnRequest, error: ErrorCode, env: &mut Env<'_>) {
         if matches!(job.body, RequestBody::Init { bumps_epoch: false })
-            && error == KafkaError::TRANSACTIONAL_ID_DENIED
+            && error == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
             && !env.decide(self.client.rules().denied_producer_id, |rule| rule.is_fatal())
         {
             let transactions = self.transactions_mut();
@@ -156,7 +156,7 @@ impl Producer {
         }
         let is_final = match job.body {
             // The handler of TxnOffsetCommit does not expect this error.
-            RequestBody::CommitOffsets(..) if error == KafkaError::TOPIC_DENIED => true,
+            RequestBody::CommitOffsets(..) if error == ErrorCode::TOPIC_AUTHORIZATION_FAILED => true,
             RequestBody::Init { .. } => self.is_fatal_producer_id_error(error),
             RequestBody::CommitOffsets(..) => {
                 env.decide(self.transactions_mut().rules.refused_offsets, |rule| rule.ends(error))
@@ -174,7 +174,7 @@ impl Producer {
         if has_moved(&job, error) {
             transactions.find_coordinator_for(&job);
         }
-        let is_busy = error == KafkaError::ConcurrentTransactions;
+        let is_busy = error == ErrorCode::CONCURRENT_TRANSACTIONS;
         if is_busy {
             env.note(|| Note::Client(ClientNote::CoordinatorBusy));
         }
@@ -207,10 +207,10 @@ impl Producer {
 }
 
 /// Whether this error means that the producer must rediscover the coordinator.
-fn has_moved(job: &TxnRequest, error: KafkaError) -> bool {
+fn has_moved(job: &TxnRequest, error: ErrorCode) -> bool {
     match error {
-        KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable => true,
-        KafkaError::RequestTimedOut => matches!(job.body, RequestBody::CommitOffsets(..)),
+        ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE => true,
+        ErrorCode::REQUEST_TIMED_OUT => matches!(job.body, RequestBody::CommitOffsets(..)),
         _ => false,
     }
 }

@@ -14,9 +14,6 @@ impl Producer {
     }
 
     /// Returns whether the producer is transactional and has made no transactional call.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn can_resume_transaction(&self) -> bool {
         let is_unused = self.transactions.as_ref().is_some_and(|it| it.state == State::Uninitialized);
         is_unused && self.sequences.is_some()

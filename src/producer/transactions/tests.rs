@@ -1,21 +1,20 @@
 //! Tests of a transactional producer. The coordinators are mocks, and each test supplies their responses.
 
 use crate::client::testing::{Sent, broker, orders};
-use crate::command::{ClientError, Command, Delivery, TransactionCall, TransactionCommand};
+use crate::command::{ClientError, Delivery, NodeCommand, TransactionCall, TransactionCommand};
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{NodeId, Offset, ProducerIdAndEpoch};
 use crate::log::batch::RecordSet;
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use crate::messages::add_partitions_to_txn::AddPartitionsToTxnResponse;
 use crate::messages::end_txn::EndTxnResponse;
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::find_coordinator::FindCoordinatorResponse;
 use crate::messages::init_producer_id::InitProducerIdResponse;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::{ConsumerGroupMetadata, TxnOffsetCommitResponse};
-use crate::messages::{ApiKey, Request, Response};
+use crate::messages::{ApiKey, Request};
 use crate::node::{Channel, ChannelEvent, Input};
 use crate::producer::tests::{
     ProducerBench, acked, failed, producer, producer_among, respond, send, send_records,
@@ -25,11 +24,11 @@ const ID: (&str, &str) = ("transactional.id", "app");
 /// Test settings for a transactional producer that sends batches at once. `linger.ms=0` is set explicitly, because the
 /// default is 5 ms from Kafka 4.0 on.
 const AT_ONCE: &[(&str, &str)] = &[ID, ("linger.ms", "0")];
-const FENCED: ClientError = ClientError::Kafka(KafkaError::ProducerFenced);
-const STALE: ClientError = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
+const FENCED: ClientError = ClientError::Kafka(ErrorCode::PRODUCER_FENCED);
+const STALE: ClientError = ClientError::Kafka(ErrorCode::INVALID_PRODUCER_EPOCH);
 
 fn call(bench: &mut ProducerBench, command: TransactionCommand) {
-    bench.command(Command::Transaction(command));
+    bench.command(NodeCommand::Transaction(command));
 }
 
 /// Returns the results of the transactional calls that have completed since this function was last called.
@@ -54,7 +53,7 @@ fn give(bench: &mut ProducerBench, producer: ProducerIdAndEpoch) {
 }
 
 /// Responds to AddPartitionsToTxn. Returns the partitions of the request.
-fn add(bench: &mut ProducerBench, error: Option<KafkaError>) -> Vec<i32> {
+fn add(bench: &mut ProducerBench, error: Option<ErrorCode>) -> Vec<i32> {
     let sent = bench.take(ApiKey::AddPartitionsToTxn);
     let Request::AddPartitionsToTxn(request) = &sent.request else { panic!("{sent:?}") };
     assert!(sent.version <= 3);
@@ -65,7 +64,7 @@ fn add(bench: &mut ProducerBench, error: Option<KafkaError>) -> Vec<i32> {
 }
 
 /// Responds to EndTxn. Returns whether the request was a commit.
-fn end(bench: &mut ProducerBench, result: Result<Option<ProducerIdAndEpoch>, KafkaError>) -> bool {
+fn end(bench: &mut ProducerBench, result: Result<Option<ProducerIdAndEpoch>, ErrorCode>) -> bool {
     let sent = bench.take(ApiKey::EndTxn);
     let Request::EndTxn(request) = &sent.request else { panic!("{sent:?}") };
     let committed = request.committed;
@@ -132,7 +131,7 @@ fn a_commit_waits_for_every_batch() {
             "{release}"
         );
         // AddPartitionsToTxn fails, because the coordinator is still writing the markers of the previous transaction.
-        add(&mut bench, Some(KafkaError::ConcurrentTransactions));
+        add(&mut bench, Some(ErrorCode::CONCURRENT_TRANSACTIONS));
         bench.advance(19);
         assert_eq!(bench.waiting(ApiKey::AddPartitionsToTxn), 0, "{release}");
         bench.advance(1);
@@ -159,7 +158,7 @@ fn an_abort_fails_what_was_never_sent() {
 
 #[test]
 fn a_producer_with_a_stale_epoch_gets_the_errors_measured_on_kafka() {
-    let because = ClientError::Because(KafkaError::ProducerFenced);
+    let because = ClientError::Because(ErrorCode::PRODUCER_FENCED);
     // Each row has a Kafka release and the errors that its producer throws from these calls, in order: `send()`,
     // commit, abort, begin, and a second `send()`.
     for (release, expected) in [
@@ -171,12 +170,12 @@ fn a_producer_with_a_stale_epoch_gets_the_errors_measured_on_kafka() {
     ] {
         let mut bench = in_transaction(release);
         let sent = bench.take(ApiKey::Produce);
-        respond(&mut bench, &sent, &[Err(KafkaError::InvalidProducerEpoch)]);
+        respond(&mut bench, &sent, &[Err(ErrorCode::INVALID_PRODUCER_EPOCH)]);
         assert_eq!(failed(&mut bench), [(1, expected[0], false)], "{release}");
         call(&mut bench, TransactionCommand::Commit);
         call(&mut bench, TransactionCommand::Abort);
         if bench.waiting(ApiKey::EndTxn) > 0 {
-            assert!(!end(&mut bench, Err(KafkaError::ProducerFenced)));
+            assert!(!end(&mut bench, Err(ErrorCode::PRODUCER_FENCED)));
         }
         call(&mut bench, TransactionCommand::Begin);
         let calls = [TransactionCall::Commit, TransactionCall::Abort, TransactionCall::Begin];
@@ -195,7 +194,7 @@ fn a_coordinator_that_moved_is_looked_up_again() {
         ack(&mut bench, 0);
         acked(&mut bench);
         call(&mut bench, TransactionCommand::Commit);
-        assert!(end(&mut bench, Err(KafkaError::NotCoordinator)));
+        assert!(end(&mut bench, Err(ErrorCode::NOT_COORDINATOR)));
         assert!(bench.node.awaits().contains(&crate::client::Awaited::Coordinator));
         find(&mut bench, 1);
         let lost = bench.take(ApiKey::EndTxn);
@@ -260,14 +259,14 @@ fn a_batch_that_expires_after_a_retry_bumps_the_epoch_or_is_fatal() {
             &[ID, ("delivery.timeout.ms", "5000"), ("request.timeout.ms", "4000"), ("linger.ms", "0")],
         );
         let sent = bench.take(ApiKey::Produce);
-        respond(&mut bench, &sent, &[Err(KafkaError::NotEnoughReplicasAfterAppend)]);
+        respond(&mut bench, &sent, &[Err(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND)]);
         bench.advance(100);
         let _ = bench.take(ApiKey::Produce);
         bench.advance(5_000);
         assert_eq!(failed(&mut bench), [(1, ClientError::TimedOut, true)], "{release}");
         call(&mut bench, TransactionCommand::Abort);
         if !goes_on {
-            let because = ClientError::Because(KafkaError::RequestTimedOut);
+            let because = ClientError::Because(ErrorCode::REQUEST_TIMED_OUT);
             assert_eq!(call_results(&mut bench), [(TransactionCall::Abort, Err(because))], "{release}");
             continue;
         }
@@ -293,7 +292,7 @@ fn offsets() -> TransactionCommand {
     TransactionCommand::SendOffsets(ConsumerGroupMetadata::of(&"readers".into()), vec![offset])
 }
 
-fn commit_offsets(bench: &mut ProducerBench, error: Option<KafkaError>) -> i16 {
+fn commit_offsets(bench: &mut ProducerBench, error: Option<ErrorCode>) -> i16 {
     let sent = bench.take(ApiKey::TxnOffsetCommit);
     bench.answer(&sent, TxnOffsetCommitResponse { partitions: vec![(orders(0), error)] });
     sent.version
@@ -309,7 +308,7 @@ fn offsets_alone_make_a_transaction() {
         let sent = bench.take(ApiKey::AddOffsetsToTxn);
         bench.answer(&sent, AddOffsetsToTxnResponse { error: None });
         find(&mut bench, 1);
-        assert!(commit_offsets(&mut bench, Some(KafkaError::UnknownTopicOrPartition)) < 5, "{release}");
+        assert!(commit_offsets(&mut bench, Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)) < 5, "{release}");
         bench.advance(100);
         commit_offsets(&mut bench, None);
         call(&mut bench, TransactionCommand::Commit);
@@ -326,10 +325,10 @@ fn offsets_alone_make_a_transaction() {
     let sent = bench.take(ApiKey::AddOffsetsToTxn);
     bench.answer(&sent, AddOffsetsToTxnResponse { error: None });
     find(&mut bench, 1);
-    commit_offsets(&mut bench, Some(KafkaError::IllegalGeneration));
+    commit_offsets(&mut bench, Some(ErrorCode::ILLEGAL_GENERATION));
     call(&mut bench, TransactionCommand::Abort);
     assert!(!end(&mut bench, Ok(None)));
-    let refused = Err(ClientError::Kafka(KafkaError::IllegalGeneration));
+    let refused = Err(ClientError::Kafka(ErrorCode::ILLEGAL_GENERATION));
     assert_eq!(
         call_results(&mut bench)[1..],
         [(TransactionCall::SendOffsets, refused), (TransactionCall::Abort, Ok(()))]
@@ -345,17 +344,14 @@ fn a_producer_can_abort_after_its_consumer_had_a_stale_member_epoch() {
     let sent = bench.take(ApiKey::AddOffsetsToTxn);
     bench.answer(&sent, AddOffsetsToTxnResponse { error: None });
     find(&mut bench, 1);
-    let mut codes = ErrorCodes::NONE;
-    let partitions = vec![(orders(0), Some(codes.store(orders(0), ErrorCode::STALE_MEMBER_EPOCH)))];
+    let partitions = vec![(orders(0), Some(ErrorCode::STALE_MEMBER_EPOCH))];
     let sent = bench.take(ApiKey::TxnOffsetCommit);
-    bench.answer(&sent, Response::with_codes(TxnOffsetCommitResponse { partitions }, codes));
+    bench.answer(&sent, TxnOffsetCommitResponse { partitions });
     call(&mut bench, TransactionCommand::Abort);
     assert!(!end(&mut bench, Ok(None)));
     let results = call_results(&mut bench);
-    assert!(
-        matches!(results[1..], [(TransactionCall::SendOffsets, Err(_)), (TransactionCall::Abort, Ok(()))]),
-        "{results:?}"
-    );
+    let stale = Err(ClientError::Kafka(ErrorCode::STALE_MEMBER_EPOCH));
+    assert_eq!(results[1..], [(TransactionCall::SendOffsets, stale), (TransactionCall::Abort, Ok(()))]);
 }
 
 #[test]
@@ -427,7 +423,7 @@ fn a_call_in_the_wrong_state_fails() {
 
 #[test]
 fn init_transactions_fails_if_the_client_or_the_broker_is_too_old() {
-    let unsupported = Err(ClientError::Kafka(KafkaError::UnsupportedVersion));
+    let unsupported = Err(ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION));
     let mut bench = producer("0.10.2", &[]);
     call(&mut bench, TransactionCommand::Init);
     assert_eq!(call_results(&mut bench), [(TransactionCall::Init, unsupported)]);
@@ -438,12 +434,12 @@ fn init_transactions_fails_if_the_client_or_the_broker_is_too_old() {
 
 #[test]
 fn a_send_that_was_too_large_fails_the_transaction_from_3_2_on() {
-    for (release, expected) in [("3.1", Ok(())), ("3.2", Err(KafkaError::MessageTooLarge))] {
+    for (release, expected) in [("3.1", Ok(())), ("3.2", Err(ErrorCode::MESSAGE_TOO_LARGE))] {
         let mut bench = in_transaction(release);
         ack(&mut bench, 0);
         bench.delivered.clear();
         send_records(&mut bench, 2, 0, &[2_000_000]);
-        let too_large = ClientError::Kafka(KafkaError::MessageTooLarge);
+        let too_large = ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE);
         assert_eq!(failed(&mut bench), [(2, too_large, false)], "{release}");
         call(&mut bench, TransactionCommand::Commit);
         if expected.is_ok() {

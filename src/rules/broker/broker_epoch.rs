@@ -5,7 +5,7 @@
 //! first. Up to 2.5.0 the broker treats that as a bug and responds with an unexpected error (KAFKA-9839).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerEpoch;
 
 rule! {
@@ -29,14 +29,14 @@ pub fn validate(
     rule: BrokerEpochCheck,
     own: BrokerEpoch,
     request: Option<BrokerEpoch>,
-) -> Result<(), KafkaError> {
+) -> Result<(), ErrorCode> {
     let Some(request) = request else { return Ok(()) };
     match rule {
         BrokerEpochCheck::None => Ok(()),
         BrokerEpochCheck::Exact | BrokerEpochCheck::Fenced if request < own => {
-            Err(KafkaError::StaleBrokerEpoch)
+            Err(ErrorCode::STALE_BROKER_EPOCH)
         }
-        BrokerEpochCheck::Exact if request > own => Err(KafkaError::UnknownServerError),
+        BrokerEpochCheck::Exact if request > own => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         BrokerEpochCheck::Exact | BrokerEpochCheck::Fenced => Ok(()),
     }
 }
@@ -50,12 +50,12 @@ pub fn validate_shutdown(
     rule: BrokerEpochCheck,
     registered: BrokerEpoch,
     asked: Option<BrokerEpoch>,
-) -> Result<(), KafkaError> {
+) -> Result<(), ErrorCode> {
     match rule {
         BrokerEpochCheck::None => Ok(()),
         BrokerEpochCheck::Exact | BrokerEpochCheck::Fenced => {
             match asked.is_some_and(|asked| asked < registered) {
-                true => Err(KafkaError::StaleBrokerEpoch),
+                true => Err(ErrorCode::STALE_BROKER_EPOCH),
                 false => Ok(()),
             }
         }

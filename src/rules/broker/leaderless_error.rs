@@ -7,7 +7,7 @@
 //! returns LISTENER_NOT_FOUND.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a broker returns in a Metadata response for a partition without a live leader.
@@ -28,13 +28,13 @@ const KNOWS_LISTENERS: i16 = 6;
 impl LeaderlessError {
     /// Returns the error for a partition without a live leader, in response to a Metadata request of this version.
     /// `knows_itself` is whether the broker's metadata cache lists the broker itself as alive.
-    pub fn error(self, version: i16, knows_itself: bool) -> KafkaError {
+    pub fn error(self, version: i16, knows_itself: bool) -> ErrorCode {
         match self {
             LeaderlessError::ListenerNotFound if knows_itself && version >= KNOWS_LISTENERS => {
-                KafkaError::ListenerNotFound
+                ErrorCode::LISTENER_NOT_FOUND
             }
             LeaderlessError::LeaderNotAvailable | LeaderlessError::ListenerNotFound => {
-                KafkaError::LeaderNotAvailable
+                ErrorCode::LEADER_NOT_AVAILABLE
             }
         }
     }
@@ -47,14 +47,13 @@ mod tests {
 
     #[test]
     fn only_2_0_to_2_6_name_the_listener_and_only_to_new_clients() {
-        use KafkaError::{LeaderNotAvailable, ListenerNotFound};
         for (release, version, knows_itself, error) in [
-            (Release::new(1, 1, 1), 6, true, LeaderNotAvailable),
-            (Release::new(2, 0, 0), 5, true, LeaderNotAvailable),
-            (Release::new(2, 0, 0), 6, true, ListenerNotFound),
-            (Release::new(2, 6, 3), 9, true, ListenerNotFound),
-            (Release::new(2, 6, 3), 9, false, LeaderNotAvailable),
-            (Release::new(2, 7, 0), 9, true, LeaderNotAvailable),
+            (Release::new(1, 1, 1), 6, true, ErrorCode::LEADER_NOT_AVAILABLE),
+            (Release::new(2, 0, 0), 5, true, ErrorCode::LEADER_NOT_AVAILABLE),
+            (Release::new(2, 0, 0), 6, true, ErrorCode::LISTENER_NOT_FOUND),
+            (Release::new(2, 6, 3), 9, true, ErrorCode::LISTENER_NOT_FOUND),
+            (Release::new(2, 6, 3), 9, false, ErrorCode::LEADER_NOT_AVAILABLE),
+            (Release::new(2, 7, 0), 9, true, ErrorCode::LEADER_NOT_AVAILABLE),
         ] {
             let rule = LeaderlessError::of(release);
             assert_eq!(rule.error(version, knows_itself), error, "{release} v{version} {knows_itself}");

@@ -2,7 +2,7 @@
 //! directories. If it halts, clients see either an error code or only a disconnect.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// What a broker does when a log directory fails.
@@ -23,10 +23,10 @@ impl LogDirectoryFailure {
 
     /// Returns the error for a request that hit a log directory failure, or `None` if the broker halts without
     /// responding.
-    pub fn answer(self) -> Option<KafkaError> {
+    pub fn answer(self) -> Option<ErrorCode> {
         match self {
             LogDirectoryFailure::HaltsAtOnce => None,
-            LogDirectoryFailure::AnswersFirst => Some(KafkaError::KafkaStorageError),
+            LogDirectoryFailure::AnswersFirst => Some(ErrorCode::KAFKA_STORAGE_ERROR),
         }
     }
 }
@@ -41,7 +41,7 @@ mod tests {
         assert_eq!(LogDirectoryFailure::of(Release::new_0(11, 0, 3)).answer(), None);
         assert_eq!(
             LogDirectoryFailure::of(Release::new(1, 0, 0)).answer(),
-            Some(KafkaError::KafkaStorageError)
+            Some(ErrorCode::KAFKA_STORAGE_ERROR)
         );
     }
 }

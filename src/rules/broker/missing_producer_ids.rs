@@ -2,7 +2,7 @@
 //! its InitProducerId response then decides whether an idempotent producer retries.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// How a broker responds to InitProducerId when it gets no producer ids from the controller.
@@ -19,11 +19,11 @@ rule! {
 
 impl MissingProducerIds {
     /// Returns the error of the InitProducerId response, or `None` if the broker does not respond.
-    pub fn error(self) -> Option<KafkaError> {
+    pub fn error(self) -> Option<ErrorCode> {
         match self {
             MissingProducerIds::Nothing => None,
-            MissingProducerIds::TimedOut => Some(KafkaError::RequestTimedOut),
-            MissingProducerIds::Loading => Some(KafkaError::CoordinatorLoadInProgress),
+            MissingProducerIds::TimedOut => Some(ErrorCode::REQUEST_TIMED_OUT),
+            MissingProducerIds::Loading => Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
         }
     }
 }
@@ -36,11 +36,11 @@ mod tests {
     #[test]
     fn the_error_changes_in_3_0_0_and_3_3_2() {
         assert_eq!(MissingProducerIds::of(Release::new(2, 8, 2)).error(), None);
-        assert_eq!(MissingProducerIds::of(Release::new(3, 0, 0)).error(), Some(KafkaError::RequestTimedOut));
-        assert_eq!(MissingProducerIds::of(Release::new(3, 3, 1)).error(), Some(KafkaError::RequestTimedOut));
+        assert_eq!(MissingProducerIds::of(Release::new(3, 0, 0)).error(), Some(ErrorCode::REQUEST_TIMED_OUT));
+        assert_eq!(MissingProducerIds::of(Release::new(3, 3, 1)).error(), Some(ErrorCode::REQUEST_TIMED_OUT));
         assert_eq!(
             MissingProducerIds::of(Release::new(3, 3, 2)).error(),
-            Some(KafkaError::CoordinatorLoadInProgress)
+            Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
         );
     }
 }

@@ -11,7 +11,7 @@
 //! being deleted, which does not bump the epoch.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::LeaderEpoch;
 
 rule! {
@@ -41,7 +41,7 @@ pub fn validate(
     rule: StopReplicaCheck,
     current: Option<LeaderEpoch>,
     request: Option<LeaderEpoch>,
-) -> Result<(), KafkaError> {
+) -> Result<(), ErrorCode> {
     match (rule, current, request) {
         (StopReplicaCheck::ControllerEpoch, _, _) => Ok(()),
         (_, None, _) | (_, _, None) => Ok(()),
@@ -51,7 +51,7 @@ pub fn validate(
             if unchecked || is_equal_and_allowed || request > current {
                 Ok(())
             } else {
-                Err(KafkaError::FencedLeaderEpoch)
+                Err(ErrorCode::FENCED_LEADER_EPOCH)
             }
         }
     }

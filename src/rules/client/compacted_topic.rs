@@ -9,7 +9,7 @@
 //! | from 2.4  | before 8         | INVALID_RECORD  | does not know the code: UNKNOWN_SERVER_ERROR |
 
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 
 rule! {
@@ -35,17 +35,17 @@ pub(crate) fn seen_by_producer(code: ErrorCode, release: Release) -> ErrorCode {
 
 impl CompactedTopic {
     /// Returns the error that a leader sends for a record without a key in a compacted topic.
-    pub(crate) fn error(self) -> KafkaError {
+    pub(crate) fn error(self) -> ErrorCode {
         self.refusal(KNOWS_INVALID_RECORDS)
     }
 
     /// Returns the error that a producer with this version of Produce sees for a record without a key in a compacted
     /// topic.
-    pub fn refusal(self, version: i16) -> KafkaError {
+    pub fn refusal(self, version: i16) -> ErrorCode {
         match self {
-            CompactedTopic::Corrupt => KafkaError::CorruptMessage,
-            CompactedTopic::Invalid if version < KNOWS_INVALID_RECORDS => KafkaError::UnknownServerError,
-            CompactedTopic::Invalid => KafkaError::InvalidRecord,
+            CompactedTopic::Corrupt => ErrorCode::CORRUPT_MESSAGE,
+            CompactedTopic::Invalid if version < KNOWS_INVALID_RECORDS => ErrorCode::UNKNOWN_SERVER_ERROR,
+            CompactedTopic::Invalid => ErrorCode::INVALID_RECORD,
         }
     }
 }
@@ -58,14 +58,14 @@ mod tests {
     fn only_a_corrupt_message_is_sent_again() {
         use CompactedTopic::{Corrupt, Invalid};
         for (version, expected) in [
-            (2, [KafkaError::CorruptMessage, KafkaError::UnknownServerError]),
-            (7, [KafkaError::CorruptMessage, KafkaError::UnknownServerError]),
-            (8, [KafkaError::CorruptMessage, KafkaError::InvalidRecord]),
-            (11, [KafkaError::CorruptMessage, KafkaError::InvalidRecord]),
+            (2, [ErrorCode::CORRUPT_MESSAGE, ErrorCode::UNKNOWN_SERVER_ERROR]),
+            (7, [ErrorCode::CORRUPT_MESSAGE, ErrorCode::UNKNOWN_SERVER_ERROR]),
+            (8, [ErrorCode::CORRUPT_MESSAGE, ErrorCode::INVALID_RECORD]),
+            (11, [ErrorCode::CORRUPT_MESSAGE, ErrorCode::INVALID_RECORD]),
         ] {
             let errors = [Corrupt, Invalid].map(|rule| rule.refusal(version));
             assert_eq!(errors, expected, "version {version}");
-            assert_eq!(errors.map(KafkaError::is_retriable), [true, false]);
+            assert_eq!(errors.map(ErrorCode::is_retriable), [true, false]);
         }
     }
 }

@@ -13,7 +13,7 @@
 
 use crate::command::ClientError;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// What a transactional producer throws when an earlier call or send has failed.
@@ -37,8 +37,8 @@ impl EarlierError {
     /// `before` is the earlier error, and `by_send` is whether the current call is `send()`.
     pub fn thrown(self, before: ClientError, by_send: bool) -> ClientError {
         let itself = match before {
-            ClientError::Kafka(KafkaError::ProducerFenced) => self != EarlierError::Wrapped,
-            ClientError::Kafka(KafkaError::InvalidProducerEpoch) => {
+            ClientError::Kafka(ErrorCode::PRODUCER_FENCED) => self != EarlierError::Wrapped,
+            ClientError::Kafka(ErrorCode::INVALID_PRODUCER_EPOCH) => {
                 matches!(self, EarlierError::Stale | EarlierError::SendsToo)
             }
             _ => false,
@@ -51,14 +51,14 @@ impl EarlierError {
 }
 
 /// Returns the protocol error code that corresponds to a client exception.
-pub fn cause(error: ClientError) -> KafkaError {
+pub fn cause(error: ClientError) -> ErrorCode {
     match error {
         ClientError::Kafka(error) | ClientError::Because(error) => error,
-        ClientError::TimedOut => KafkaError::RequestTimedOut,
-        ClientError::Disconnected => KafkaError::NetworkException,
-        ClientError::NoSuchPartition => KafkaError::UnknownTopicOrPartition,
-        ClientError::IllegalState => KafkaError::InvalidTxnState,
-        ClientError::TransactionAborted => KafkaError::TransactionAbortable,
+        ClientError::TimedOut => ErrorCode::REQUEST_TIMED_OUT,
+        ClientError::Disconnected => ErrorCode::NETWORK_EXCEPTION,
+        ClientError::NoSuchPartition => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+        ClientError::IllegalState => ErrorCode::INVALID_TXN_STATE,
+        ClientError::TransactionAborted => ErrorCode::TRANSACTION_ABORTABLE,
     }
 }
 
@@ -70,8 +70,8 @@ mod tests {
     fn only_fencing_errors_are_thrown_unwrapped() {
         use EarlierError::{Fenced, SendsToo, Stale, Wrapped};
         let all = [Wrapped, Fenced, Stale, SendsToo];
-        let fenced = ClientError::Kafka(KafkaError::ProducerFenced);
-        let stale = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
+        let fenced = ClientError::Kafka(ErrorCode::PRODUCER_FENCED);
+        let stale = ClientError::Kafka(ErrorCode::INVALID_PRODUCER_EPOCH);
         for (before, by_send, itself) in [
             (fenced, false, [false, true, true, true]),
             (stale, false, [false, false, true, true]),

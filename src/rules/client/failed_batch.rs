@@ -6,7 +6,7 @@
 
 use crate::command::ClientError;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a transactional producer reports after a batch has failed permanently.
@@ -24,12 +24,12 @@ impl FailedBatch {
     /// `error`.
     pub fn remembered(self, error: ClientError) -> ClientError {
         let is_retriable = match error {
-            ClientError::Kafka(error) => error.is_retriable() || error == KafkaError::InvalidTxnState,
+            ClientError::Kafka(error) => error.is_retriable() || error == ErrorCode::INVALID_TXN_STATE,
             ClientError::TimedOut | ClientError::Disconnected => true,
             _ => false,
         };
         match self {
-            FailedBatch::Abortable if is_retriable => ClientError::Kafka(KafkaError::TransactionAbortable),
+            FailedBatch::Abortable if is_retriable => ClientError::Kafka(ErrorCode::TRANSACTION_ABORTABLE),
             _ => error,
         }
     }
@@ -41,9 +41,9 @@ mod tests {
 
     #[test]
     fn only_retriable_errors_become_abortable() {
-        let abortable = ClientError::Kafka(KafkaError::TransactionAbortable);
-        let stale = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
-        let few = ClientError::Kafka(KafkaError::NotEnoughReplicas);
+        let abortable = ClientError::Kafka(ErrorCode::TRANSACTION_ABORTABLE);
+        let stale = ClientError::Kafka(ErrorCode::INVALID_PRODUCER_EPOCH);
+        let few = ClientError::Kafka(ErrorCode::NOT_ENOUGH_REPLICAS);
         for (error, expected) in [(few, abortable), (ClientError::TimedOut, abortable), (stale, stale)] {
             assert_eq!(FailedBatch::LastError.remembered(error), error);
             assert_eq!(FailedBatch::Abortable.remembered(error), expected);

@@ -2,7 +2,7 @@
 //! it has missed the producer's earlier batches or has lost the producer's state.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which first sequence number a leader accepts from an idempotent producer that it has no state for.
@@ -23,11 +23,11 @@ impl FirstSequence {
     ///
     /// # Errors
     /// The error that the leader returns if it does not accept the base sequence.
-    pub fn check(self, base_sequence: i32) -> Result<(), KafkaError> {
+    pub fn check(self, base_sequence: i32) -> Result<(), ErrorCode> {
         match self {
             _ if base_sequence == 0 => Ok(()),
-            FirstSequence::Zero => Err(KafkaError::OutOfOrderSequenceNumber),
-            FirstSequence::ZeroOrUnknown => Err(KafkaError::UnknownProducerId),
+            FirstSequence::Zero => Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER),
+            FirstSequence::ZeroOrUnknown => Err(ErrorCode::UNKNOWN_PRODUCER_ID),
             FirstSequence::Any => Ok(()),
         }
     }
@@ -37,10 +37,10 @@ impl FirstSequence {
     ///
     /// Only tests call this method. The simulated log gets the error from `MarkerOnly`, which also distinguishes
     /// release 2.0.0 from 2.0.1.
-    pub fn after_a_marker(self) -> KafkaError {
+    pub fn after_a_marker(self) -> ErrorCode {
         match self {
-            FirstSequence::ZeroOrUnknown => KafkaError::UnknownProducerId,
-            FirstSequence::Zero | FirstSequence::Any => KafkaError::OutOfOrderSequenceNumber,
+            FirstSequence::ZeroOrUnknown => ErrorCode::UNKNOWN_PRODUCER_ID,
+            FirstSequence::Zero | FirstSequence::Any => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
         }
     }
 }
@@ -54,10 +54,10 @@ mod tests {
         for rule in [FirstSequence::Zero, FirstSequence::ZeroOrUnknown, FirstSequence::Any] {
             assert_eq!(rule.check(0), Ok(()));
         }
-        assert_eq!(FirstSequence::Zero.check(7), Err(KafkaError::OutOfOrderSequenceNumber));
-        assert_eq!(FirstSequence::ZeroOrUnknown.check(7), Err(KafkaError::UnknownProducerId));
+        assert_eq!(FirstSequence::Zero.check(7), Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
+        assert_eq!(FirstSequence::ZeroOrUnknown.check(7), Err(ErrorCode::UNKNOWN_PRODUCER_ID));
         assert_eq!(FirstSequence::Any.check(7), Ok(()));
-        assert_eq!(FirstSequence::ZeroOrUnknown.after_a_marker(), KafkaError::UnknownProducerId);
-        assert_eq!(FirstSequence::Any.after_a_marker(), KafkaError::OutOfOrderSequenceNumber);
+        assert_eq!(FirstSequence::ZeroOrUnknown.after_a_marker(), ErrorCode::UNKNOWN_PRODUCER_ID);
+        assert_eq!(FirstSequence::Any.after_a_marker(), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
 }

@@ -11,7 +11,7 @@
 //! at sequence 0.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::safety::ClientCheck;
 
 rule! {
@@ -72,11 +72,11 @@ pub enum GivenUp {
 impl LostSequence {
     /// Returns how an idempotent producer handles a batch that was rejected with `error`, or `None` if `error` is not a
     /// sequence error.
-    pub fn decide(self, error: KafkaError, refused: Refused) -> Option<Then> {
+    pub fn decide(self, error: ErrorCode, refused: Refused) -> Option<Then> {
         let waits = !refused.is_unresolved && (refused.is_renumbered || !refused.is_due);
         let is_unknown = match error {
-            KafkaError::OutOfOrderSequenceNumber => false,
-            KafkaError::UnknownProducerId => true,
+            ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER => false,
+            ErrorCode::UNKNOWN_PRODUCER_ID => true,
             _ => return None,
         };
         Some(match self {
@@ -128,8 +128,8 @@ mod tests {
 
     #[test]
     fn each_value_handles_sequence_errors_as_in_the_table() {
-        use KafkaError::{OutOfOrderSequenceNumber as Gap, UnknownProducerId as Unknown};
         use LostSequence::{NewEpoch, NewProducerId, StartAgain};
+        let (gap, unknown) = (ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode::UNKNOWN_PRODUCER_ID);
         let due = Refused {
             is_renumbered: false,
             is_due: true,
@@ -143,20 +143,20 @@ mod tests {
         let unresolved = Refused { is_unresolved: true, ..early };
         let after_it = Refused { follows_the_unresolved: true, ..unresolved };
         for (error, refused, expected) in [
-            (Gap, early, [Then::Fail, Then::Again, Then::Again]),
-            (Gap, due, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
-            (Gap, renumbered, [Then::Fail, Then::Again, Then::Again]),
-            (Gap, unresolved, [Then::Fail, Then::Fail, Then::Again]),
-            (Gap, after_it, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
-            (Unknown, deleted, [Then::Fail, Then::FromZero, Then::FromZeroInNewEpoch]),
-            (Unknown, due, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
-            (Unknown, renumbered, [Then::Fail, Then::Again, Then::Again]),
-            (Unknown, Refused { is_deleted: None, ..due }, [Then::Fail, Then::Again, Then::Again]),
+            (gap, early, [Then::Fail, Then::Again, Then::Again]),
+            (gap, due, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
+            (gap, renumbered, [Then::Fail, Then::Again, Then::Again]),
+            (gap, unresolved, [Then::Fail, Then::Fail, Then::Again]),
+            (gap, after_it, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
+            (unknown, deleted, [Then::Fail, Then::FromZero, Then::FromZeroInNewEpoch]),
+            (unknown, due, [Then::Fail, Then::Fail, Then::FromZeroInNewEpoch]),
+            (unknown, renumbered, [Then::Fail, Then::Again, Then::Again]),
+            (unknown, Refused { is_deleted: None, ..due }, [Then::Fail, Then::Again, Then::Again]),
         ] {
             let decided = [NewProducerId, StartAgain, NewEpoch].map(|rule| rule.decide(error, refused));
             assert_eq!(decided, expected.map(Some), "{error:?} {refused:?}");
         }
-        assert_eq!(NewEpoch.decide(KafkaError::NotLeaderOrFollower, due), None);
+        assert_eq!(NewEpoch.decide(ErrorCode::NOT_LEADER_OR_FOLLOWER, due), None);
         assert_eq!(
             [NewProducerId, StartAgain, NewEpoch].map(LostSequence::bumps_the_epoch),
             [false, false, true]

@@ -1,7 +1,7 @@
 //! An idempotent producer cannot send without a producer id, so a fatal InitProducerId error stops it completely.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// What an idempotent producer does when InitProducerId fails with a retriable error.
@@ -16,8 +16,8 @@ rule! {
 
 impl RefusedProducerId {
     /// Returns whether this InitProducerId error is fatal for the producer.
-    pub fn is_final(self, error: KafkaError) -> bool {
-        self == RefusedProducerId::Final && error == KafkaError::RequestTimedOut
+    pub fn is_final(self, error: ErrorCode) -> bool {
+        self == RefusedProducerId::Final && error == ErrorCode::REQUEST_TIMED_OUT
     }
 }
 
@@ -27,8 +27,8 @@ mod tests {
 
     #[test]
     fn only_a_timeout_is_fatal_before_the_fix() {
-        assert!(RefusedProducerId::Final.is_final(KafkaError::RequestTimedOut));
-        assert!(!RefusedProducerId::Final.is_final(KafkaError::CoordinatorLoadInProgress));
-        assert!(!RefusedProducerId::AsksAgain.is_final(KafkaError::RequestTimedOut));
+        assert!(RefusedProducerId::Final.is_final(ErrorCode::REQUEST_TIMED_OUT));
+        assert!(!RefusedProducerId::Final.is_final(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
+        assert!(!RefusedProducerId::AsksAgain.is_final(ErrorCode::REQUEST_TIMED_OUT));
     }
 }

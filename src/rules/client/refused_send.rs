@@ -27,11 +27,11 @@ impl RefusedSend {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::KafkaError;
+    use crate::error::ErrorCode;
 
     #[test]
     fn only_errors_passed_to_the_callback_force_an_abort() {
-        let too_large = ClientError::Kafka(KafkaError::MessageTooLarge);
+        let too_large = ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE);
         for (error, expected) in [
             (too_large, [false, true]),
             (ClientError::TimedOut, [false, true]),

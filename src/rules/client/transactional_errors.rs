@@ -17,7 +17,7 @@
 //! support epoch bumps from 2.5.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which errors a transactional producer can recover from.
@@ -53,20 +53,22 @@ pub enum Verdict {
 impl TransactionalErrors {
     /// Classifies an error from a coordinator as retriable, abortable or fatal for a transactional producer. `raises`
     /// is true if the coordinator supports producer epoch bumps.
-    pub fn of_coordinator(self, error: KafkaError, raises: bool) -> Verdict {
+    pub fn of_coordinator(self, error: ErrorCode, raises: bool) -> Verdict {
         match error {
             _ if error.is_retriable() => Verdict::Again,
-            KafkaError::UnknownMemberId
-            | KafkaError::IllegalGeneration
-            | KafkaError::FencedInstanceId
-            | KafkaError::OperationNotAttempted
-            | KafkaError::TOPIC_DENIED
-            | KafkaError::GROUP_DENIED
-            | KafkaError::TransactionAbortable => Verdict::Abort,
-            KafkaError::UnknownProducerId if raises && self != TransactionalErrors::Ends => {
+            ErrorCode::UNKNOWN_MEMBER_ID
+            | ErrorCode::ILLEGAL_GENERATION
+            | ErrorCode::GROUP_ID_NOT_FOUND
+            | ErrorCode::STALE_MEMBER_EPOCH
+            | ErrorCode::FENCED_INSTANCE_ID
+            | ErrorCode::OPERATION_NOT_ATTEMPTED
+            | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+            | ErrorCode::GROUP_AUTHORIZATION_FAILED
+            | ErrorCode::TRANSACTION_ABORTABLE => Verdict::Abort,
+            ErrorCode::UNKNOWN_PRODUCER_ID if raises && self != TransactionalErrors::Ends => {
                 Verdict::AbortInNewEpoch
             }
-            KafkaError::InvalidProducerIdMapping
+            ErrorCode::INVALID_PRODUCER_ID_MAPPING
                 if raises
                     && matches!(self, TransactionalErrors::Recovers | TransactionalErrors::TriesToAbort) =>
             {
@@ -78,15 +80,15 @@ impl TransactionalErrors {
 
     /// Returns whether a transactional producer can abort or must stop after a batch has failed permanently with
     /// `error`.
-    pub fn of_batch(self, error: KafkaError) -> Verdict {
+    pub fn of_batch(self, error: ErrorCode) -> Verdict {
         use TransactionalErrors::{Ends, EndsIfForgotten, Recovers};
         let ends = match error {
-            KafkaError::ProducerFenced
-            | KafkaError::UnsupportedVersion
-            | KafkaError::CLUSTER_DENIED
-            | KafkaError::TRANSACTIONAL_ID_DENIED => true,
-            KafkaError::InvalidProducerEpoch => matches!(self, Ends | Recovers),
-            KafkaError::InvalidProducerIdMapping => self == EndsIfForgotten,
+            ErrorCode::PRODUCER_FENCED
+            | ErrorCode::UNSUPPORTED_VERSION
+            | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+            | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => true,
+            ErrorCode::INVALID_PRODUCER_EPOCH => matches!(self, Ends | Recovers),
+            ErrorCode::INVALID_PRODUCER_ID_MAPPING => self == EndsIfForgotten,
             _ => false,
         };
         if ends { Verdict::Ends } else { Verdict::Abort }
@@ -104,31 +106,27 @@ mod tests {
 
     #[test]
     fn each_value_classifies_errors_as_in_the_table() {
-        use KafkaError::{
-            ConcurrentTransactions, IllegalGeneration, InvalidProducerEpoch, InvalidProducerIdMapping,
-            InvalidTxnState, MessageTooLarge, ProducerFenced, RequestTimedOut, UnknownProducerId,
-        };
         use TransactionalErrors::{Ends, EndsIfForgotten, Recovers, TriesToAbort};
         use Verdict::{Abort, AbortInNewEpoch as NewEpoch, Again};
         let all = [Ends, Recovers, TriesToAbort, EndsIfForgotten];
         for (error, expected) in [
-            (ConcurrentTransactions, [Again; 4]),
-            (ProducerFenced, [Verdict::Ends; 4]),
-            (InvalidTxnState, [Verdict::Ends; 4]),
-            (UnknownProducerId, [Verdict::Ends, NewEpoch, NewEpoch, NewEpoch]),
-            (InvalidProducerIdMapping, [Verdict::Ends, NewEpoch, NewEpoch, Verdict::Ends]),
-            (IllegalGeneration, [Abort; 4]),
+            (ErrorCode::CONCURRENT_TRANSACTIONS, [Again; 4]),
+            (ErrorCode::PRODUCER_FENCED, [Verdict::Ends; 4]),
+            (ErrorCode::INVALID_TXN_STATE, [Verdict::Ends; 4]),
+            (ErrorCode::UNKNOWN_PRODUCER_ID, [Verdict::Ends, NewEpoch, NewEpoch, NewEpoch]),
+            (ErrorCode::INVALID_PRODUCER_ID_MAPPING, [Verdict::Ends, NewEpoch, NewEpoch, Verdict::Ends]),
+            (ErrorCode::ILLEGAL_GENERATION, [Abort; 4]),
         ] {
             assert_eq!(all.map(|rule| rule.of_coordinator(error, true)), expected, "{error}");
             let without = all.map(|rule| rule.of_coordinator(error, false));
             assert!(!without.contains(&NewEpoch), "{error}");
         }
         for (error, expected) in [
-            (InvalidProducerEpoch, [Verdict::Ends, Verdict::Ends, Abort, Abort]),
-            (ProducerFenced, [Verdict::Ends; 4]),
-            (InvalidProducerIdMapping, [Abort, Abort, Abort, Verdict::Ends]),
-            (MessageTooLarge, [Abort; 4]),
-            (RequestTimedOut, [Abort; 4]),
+            (ErrorCode::INVALID_PRODUCER_EPOCH, [Verdict::Ends, Verdict::Ends, Abort, Abort]),
+            (ErrorCode::PRODUCER_FENCED, [Verdict::Ends; 4]),
+            (ErrorCode::INVALID_PRODUCER_ID_MAPPING, [Abort, Abort, Abort, Verdict::Ends]),
+            (ErrorCode::MESSAGE_TOO_LARGE, [Abort; 4]),
+            (ErrorCode::REQUEST_TIMED_OUT, [Abort; 4]),
         ] {
             assert_eq!(all.map(|rule| rule.of_batch(error)), expected, "{error}");
         }

@@ -3,7 +3,7 @@
 
 use crate::common::znode::PartitionState;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ZkVersion};
 use crate::messages::alter_partition::IsrChange;
 
@@ -22,7 +22,7 @@ rule! {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// Reject the ISR change with this error.
-    Refuse(KafkaError),
+    Refuse(ErrorCode),
     /// The partition already has the proposed ISR, so the controller responds with the current state.
     AlreadySo,
     /// The controller accepts the ISR change, and tries to write the new partition state to ZooKeeper.
@@ -40,7 +40,7 @@ impl AlterPartitionChecks {
         live: &[BrokerId],
     ) -> Verdict {
         let Some((state, version)) = held else {
-            return Verdict::Refuse(KafkaError::UnknownTopicOrPartition);
+            return Verdict::Refuse(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
         };
         let same =
             (leader, change.leader_epoch, &change.new_isr) == (state.leader, state.leader_epoch, &state.isr);
@@ -51,15 +51,15 @@ impl AlterPartitionChecks {
         if checks_more && (change.zk_version > version || change.leader_epoch > state.leader_epoch) {
             // The partition leader has a newer partition state than this controller. Another controller must have
             // written that state, so this controller is not the active one.
-            Verdict::Refuse(KafkaError::NotController)
+            Verdict::Refuse(ErrorCode::NOT_CONTROLLER)
         } else if change.leader_epoch < state.leader_epoch {
-            Verdict::Refuse(KafkaError::FencedLeaderEpoch)
+            Verdict::Refuse(ErrorCode::FENCED_LEADER_EPOCH)
         } else if same {
             Verdict::AlreadySo
         } else if checks_more && change.zk_version < version {
-            Verdict::Refuse(KafkaError::InvalidUpdateVersion)
+            Verdict::Refuse(ErrorCode::INVALID_UPDATE_VERSION)
         } else if checks_more && !change.new_isr.iter().all(|member| live.contains(member)) {
-            Verdict::Refuse(KafkaError::IneligibleReplica)
+            Verdict::Refuse(ErrorCode::INELIGIBLE_REPLICA)
         } else {
             Verdict::Write
         }
@@ -88,13 +88,13 @@ mod tests {
         for (epoch, version, isr, older, newer) in [
             (5, 7, vec![1], Write, Write),
             (5, 7, vec![1, 2, 3], Write, Write),
-            (5, 7, vec![1, 2, 4], Write, Refuse(KafkaError::IneligibleReplica)),
+            (5, 7, vec![1, 2, 4], Write, Refuse(ErrorCode::INELIGIBLE_REPLICA)),
             (5, 7, vec![1, 2], AlreadySo, AlreadySo),
             (5, 6, vec![1, 2], AlreadySo, AlreadySo),
-            (5, 6, vec![1], Write, Refuse(KafkaError::InvalidUpdateVersion)),
-            (4, 7, vec![1], Refuse(KafkaError::FencedLeaderEpoch), Refuse(KafkaError::FencedLeaderEpoch)),
-            (6, 7, vec![1], Write, Refuse(KafkaError::NotController)),
-            (5, 8, vec![1], Write, Refuse(KafkaError::NotController)),
+            (5, 6, vec![1], Write, Refuse(ErrorCode::INVALID_UPDATE_VERSION)),
+            (4, 7, vec![1], Refuse(ErrorCode::FENCED_LEADER_EPOCH), Refuse(ErrorCode::FENCED_LEADER_EPOCH)),
+            (6, 7, vec![1], Write, Refuse(ErrorCode::NOT_CONTROLLER)),
+            (5, 8, vec![1], Write, Refuse(ErrorCode::NOT_CONTROLLER)),
         ] {
             let change = IsrChange {
                 topic_id: None,
@@ -109,7 +109,7 @@ mod tests {
             assert_eq!(EpochOnly.judge(BrokerId(1), &change, held, &live), older, "{change:?}");
             assert_eq!(EligibleReplicas.judge(BrokerId(1), &change, held, &live), newer, "{change:?}");
             let unknown = EpochOnly.judge(BrokerId(1), &change, None, &live);
-            assert_eq!(unknown, Refuse(KafkaError::UnknownTopicOrPartition));
+            assert_eq!(unknown, Refuse(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
         }
     }
 }

@@ -2,7 +2,7 @@
 //! depends on the code.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a topic setting gets whose value is null, or with ZooKeeper is changed to an invalid value.
@@ -16,10 +16,10 @@ rule! {
 
 impl InvalidConfigError {
     /// Returns the error for such a value.
-    pub fn error(self) -> KafkaError {
+    pub fn error(self) -> ErrorCode {
         match self {
-            InvalidConfigError::InvalidRequest => KafkaError::InvalidRequest,
-            InvalidConfigError::InvalidConfig => KafkaError::InvalidConfig,
+            InvalidConfigError::InvalidRequest => ErrorCode::INVALID_REQUEST,
+            InvalidConfigError::InvalidConfig => ErrorCode::INVALID_CONFIG,
         }
     }
 }
@@ -32,8 +32,8 @@ mod tests {
     #[test]
     fn an_invalid_value_has_its_own_error_from_3_3_on() {
         for (release, expected) in [
-            (Release::new(3, 2, 3), KafkaError::InvalidRequest),
-            (Release::new(3, 3, 0), KafkaError::InvalidConfig),
+            (Release::new(3, 2, 3), ErrorCode::INVALID_REQUEST),
+            (Release::new(3, 3, 0), ErrorCode::INVALID_CONFIG),
         ] {
             assert_eq!(InvalidConfigError::of(release).error(), expected, "{release}");
         }

@@ -22,9 +22,6 @@ rule! {
 
 impl ReassignmentTool {
     /// Returns the tool that writes a znode, and that `falls_back` to the admin API or not.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn with_znode(falls_back: bool) -> ReassignmentTool {
         if falls_back { ReassignmentTool::ZnodeThenApi } else { ReassignmentTool::Znode }
     }

@@ -1,7 +1,7 @@
 //! In state CompletingRebalance every offset commit fails. The error tells the consumer whether it is still a member.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error the group coordinator returns for an offset commit while members wait for the leader's assignment.
@@ -18,10 +18,10 @@ rule! {
 impl CommitWhileSyncing {
     /// Returns the error for an offset commit that arrives while the group is in state CompletingRebalance.
     /// `not_a_member` is the result of the usual membership check: an error if the consumer is not a current member.
-    pub fn error(self, not_a_member: Option<KafkaError>) -> KafkaError {
+    pub fn error(self, not_a_member: Option<ErrorCode>) -> ErrorCode {
         match self {
-            CommitWhileSyncing::StateFirst => KafkaError::RebalanceInProgress,
-            CommitWhileSyncing::MemberFirst => not_a_member.unwrap_or(KafkaError::RebalanceInProgress),
+            CommitWhileSyncing::StateFirst => ErrorCode::REBALANCE_IN_PROGRESS,
+            CommitWhileSyncing::MemberFirst => not_a_member.unwrap_or(ErrorCode::REBALANCE_IN_PROGRESS),
         }
     }
 }
@@ -32,7 +32,7 @@ mod tests {
 
     #[test]
     fn situations() {
-        let (rebalance, illegal) = (KafkaError::RebalanceInProgress, KafkaError::IllegalGeneration);
+        let (rebalance, illegal) = (ErrorCode::REBALANCE_IN_PROGRESS, ErrorCode::ILLEGAL_GENERATION);
         for (not_a_member, before, since) in
             [(None, rebalance, rebalance), (Some(illegal), rebalance, illegal)]
         {

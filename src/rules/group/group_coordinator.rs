@@ -18,9 +18,6 @@ rule! {
 
 impl GroupCoordinator {
     /// Returns whether the broker runs the coordinator of Kafka 4.0.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_new(self) -> bool {
         self == GroupCoordinator::New
     }

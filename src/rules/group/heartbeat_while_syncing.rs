@@ -1,7 +1,7 @@
 //! In state CompletingRebalance, a slow group leader can keep members waiting for longer than their session timeout.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// How the group coordinator responds to a heartbeat while members wait for the leader's assignment.
@@ -17,8 +17,8 @@ rule! {
 impl HeartbeatWhileSyncing {
     /// Returns the error for a heartbeat in group state CompletingRebalance, if any. A heartbeat without an error
     /// renews the member's session.
-    pub fn error(self) -> Option<KafkaError> {
-        (self == HeartbeatWhileSyncing::Refused).then_some(KafkaError::RebalanceInProgress)
+    pub fn error(self) -> Option<ErrorCode> {
+        (self == HeartbeatWhileSyncing::Refused).then_some(ErrorCode::REBALANCE_IN_PROGRESS)
     }
 }
 
@@ -31,7 +31,7 @@ mod tests {
     fn heartbeats_are_accepted_from_2_6_1_on() {
         assert_eq!(
             HeartbeatWhileSyncing::of(Release::new(2, 6, 0)).error(),
-            Some(KafkaError::RebalanceInProgress)
+            Some(ErrorCode::REBALANCE_IN_PROGRESS)
         );
         assert_eq!(HeartbeatWhileSyncing::of(Release::new(2, 6, 1)).error(), None);
     }

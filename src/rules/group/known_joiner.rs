@@ -15,9 +15,6 @@ rule! {
 
 impl KnownJoiner {
     /// Returns whether epoch 0 is always accepted.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_accepted(self) -> bool {
         self == KnownJoiner::Accepted
     }

@@ -2,7 +2,7 @@
 //! meanwhile decides whether clients retry or look for another coordinator.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// How a new group coordinator responds to requests while it loads its groups from the log.
@@ -30,12 +30,12 @@ pub enum Asks {
 impl LoadingGroup {
     /// Returns the error with which a group coordinator that is still loading responds to a request, or `None` if the
     /// request succeeds.
-    pub fn error(self, asks: Asks) -> Option<KafkaError> {
+    pub fn error(self, asks: Asks) -> Option<ErrorCode> {
         match (self, asks) {
-            (LoadingGroup::NotCoordinator, _) => Some(KafkaError::NotCoordinator),
-            (LoadingGroup::InProgress, Asks::Sync) => Some(KafkaError::RebalanceInProgress),
+            (LoadingGroup::NotCoordinator, _) => Some(ErrorCode::NOT_COORDINATOR),
+            (LoadingGroup::InProgress, Asks::Sync) => Some(ErrorCode::REBALANCE_IN_PROGRESS),
             (LoadingGroup::InProgress, Asks::Heartbeat) => None,
-            (LoadingGroup::InProgress, Asks::Other) => Some(KafkaError::CoordinatorLoadInProgress),
+            (LoadingGroup::InProgress, Asks::Other) => Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS),
         }
     }
 }
@@ -46,11 +46,11 @@ mod tests {
 
     #[test]
     fn situations() {
-        let not_coordinator = Some(KafkaError::NotCoordinator);
+        let not_coordinator = Some(ErrorCode::NOT_COORDINATOR);
         for (asks, before, since) in [
-            (Asks::Sync, not_coordinator, Some(KafkaError::RebalanceInProgress)),
+            (Asks::Sync, not_coordinator, Some(ErrorCode::REBALANCE_IN_PROGRESS)),
             (Asks::Heartbeat, not_coordinator, None),
-            (Asks::Other, not_coordinator, Some(KafkaError::CoordinatorLoadInProgress)),
+            (Asks::Other, not_coordinator, Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)),
         ] {
             assert_eq!(LoadingGroup::NotCoordinator.error(asks), before, "{asks:?}");
             assert_eq!(LoadingGroup::InProgress.error(asks), since, "{asks:?}");

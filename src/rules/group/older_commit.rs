@@ -15,9 +15,6 @@ rule! {
 
 impl OlderCommit {
     /// Returns whether the coordinator stores and checks the epoch in which each partition was assigned.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_checked_by_partition(self) -> bool {
         self == OlderCommit::ByPartition
     }

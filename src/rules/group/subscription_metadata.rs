@@ -15,9 +15,6 @@ rule! {
 
 impl SubscriptionMetadata {
     /// Returns whether the coordinator stores a hash of the topics.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_hashed(self) -> bool {
         self == SubscriptionMetadata::Hash
     }

@@ -1,7 +1,7 @@
 //! A new leader's high watermark can be below the previous leader's, so clients can see the end offset go backwards.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 
 rule! {
@@ -23,14 +23,14 @@ impl EndOffset {
     ///
     /// # Errors
     /// OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE for old clients, while the high watermark is below `epoch_start`.
-    pub fn known(self, high_watermark: Offset, epoch_start: Offset, version: i16) -> Result<(), KafkaError> {
+    pub fn known(self, high_watermark: Offset, epoch_start: Offset, version: i16) -> Result<(), ErrorCode> {
         match self {
             EndOffset::HighWatermark => Ok(()),
             EndOffset::WaitsForEpochStart if high_watermark >= epoch_start => Ok(()),
             EndOffset::WaitsForEpochStart if version >= KNOWS_OFFSET_NOT_AVAILABLE => {
-                Err(KafkaError::OffsetNotAvailable)
+                Err(ErrorCode::OFFSET_NOT_AVAILABLE)
             }
-            EndOffset::WaitsForEpochStart => Err(KafkaError::LeaderNotAvailable),
+            EndOffset::WaitsForEpochStart => Err(ErrorCode::LEADER_NOT_AVAILABLE),
         }
     }
 }
@@ -43,8 +43,8 @@ mod tests {
     fn a_high_watermark_below_the_epoch_start_is_not_the_end() {
         for (situation, high_watermark, version, expected) in [
             ("caught up", 5, 5, Ok(())),
-            ("behind", 3, 5, Err(KafkaError::OffsetNotAvailable)),
-            ("behind, an old client asks", 3, 4, Err(KafkaError::LeaderNotAvailable)),
+            ("behind", 3, 5, Err(ErrorCode::OFFSET_NOT_AVAILABLE)),
+            ("behind, an old client asks", 3, 4, Err(ErrorCode::LEADER_NOT_AVAILABLE)),
         ] {
             let of = |rule: EndOffset| rule.known(Offset(high_watermark), Offset(5), version);
             assert_eq!(of(EndOffset::HighWatermark), Ok(()), "{situation}");

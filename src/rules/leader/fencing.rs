@@ -2,7 +2,7 @@
 //! leader election.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::LeaderEpoch;
 
 rule! {
@@ -22,13 +22,13 @@ impl Fencing {
     ///
     /// # Errors
     /// FENCED_LEADER_EPOCH for an older epoch, and UNKNOWN_LEADER_EPOCH for a newer one.
-    pub fn check(self, request_epoch: Option<LeaderEpoch>, own: LeaderEpoch) -> Result<(), KafkaError> {
+    pub fn check(self, request_epoch: Option<LeaderEpoch>, own: LeaderEpoch) -> Result<(), ErrorCode> {
         match (self, request_epoch) {
             (Fencing::LeaderEpoch, Some(request_epoch)) if request_epoch < own => {
-                Err(KafkaError::FencedLeaderEpoch)
+                Err(ErrorCode::FENCED_LEADER_EPOCH)
             }
             (Fencing::LeaderEpoch, Some(request_epoch)) if request_epoch > own => {
-                Err(KafkaError::UnknownLeaderEpoch)
+                Err(ErrorCode::UNKNOWN_LEADER_EPOCH)
             }
             (Fencing::None | Fencing::LeaderEpoch, _) => Ok(()),
         }
@@ -41,8 +41,8 @@ mod tests {
 
     #[test]
     fn only_an_epoch_that_differs_is_refused_and_only_from_kip_320_on() {
-        let fenced = Err(KafkaError::FencedLeaderEpoch);
-        let unknown = Err(KafkaError::UnknownLeaderEpoch);
+        let fenced = Err(ErrorCode::FENCED_LEADER_EPOCH);
+        let unknown = Err(ErrorCode::UNKNOWN_LEADER_EPOCH);
         for (situation, request_epoch, own, none, leader_epoch) in [
             ("the request has no epoch", None, 3, Ok(()), Ok(())),
             ("both agree", Some(3), 3, Ok(()), Ok(())),

@@ -8,7 +8,7 @@
 //! - From 3.2.1 (KAFKA-14010) the leader removes the failed change from the queue before it retries.
 
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 
 rule! {
     /// What a leader does when the controller fails an ISR change with an unexpected error.
@@ -35,12 +35,7 @@ pub enum Refused {
 
 impl IsrAnswerError {
     /// Returns what the leader does with an ISR change that failed with `error`.
-    pub fn decide(self, error: KafkaError) -> Refused {
-        self.decide_for(error.into())
-    }
-
-    /// Like [`IsrAnswerError::decide`], for any error code.
-    pub(crate) fn decide_for(self, error: ErrorCode) -> Refused {
+    pub fn decide(self, error: ErrorCode) -> Refused {
         match (self, error) {
             // These errors mean that the leader's partition state is stale. The leader keeps the ISR change pending,
             // because the controller is about to send the current state.
@@ -71,16 +66,15 @@ mod tests {
 
     #[test]
     fn a_failed_change_stays_pending_or_is_withdrawn_or_resent() {
-        use KafkaError::{FencedLeaderEpoch, IneligibleReplica, InvalidUpdateVersion, UnknownServerError};
         for (release, error, expected) in [
-            (Release::new(2, 7, 0), UnknownServerError, Refused::Pending),
-            (Release::new(3, 0, 2), UnknownServerError, Refused::Pending),
-            (Release::new(3, 1, 0), UnknownServerError, Refused::Withdrawn),
-            (Release::new(3, 2, 0), UnknownServerError, Refused::Withdrawn),
-            (Release::new(3, 2, 1), UnknownServerError, Refused::Again),
-            (Release::new(3, 3, 0), IneligibleReplica, Refused::Withdrawn),
-            (Release::new(3, 1, 0), FencedLeaderEpoch, Refused::Pending),
-            (Release::new(3, 3, 0), InvalidUpdateVersion, Refused::Pending),
+            (Release::new(2, 7, 0), ErrorCode::UNKNOWN_SERVER_ERROR, Refused::Pending),
+            (Release::new(3, 0, 2), ErrorCode::UNKNOWN_SERVER_ERROR, Refused::Pending),
+            (Release::new(3, 1, 0), ErrorCode::UNKNOWN_SERVER_ERROR, Refused::Withdrawn),
+            (Release::new(3, 2, 0), ErrorCode::UNKNOWN_SERVER_ERROR, Refused::Withdrawn),
+            (Release::new(3, 2, 1), ErrorCode::UNKNOWN_SERVER_ERROR, Refused::Again),
+            (Release::new(3, 3, 0), ErrorCode::INELIGIBLE_REPLICA, Refused::Withdrawn),
+            (Release::new(3, 1, 0), ErrorCode::FENCED_LEADER_EPOCH, Refused::Pending),
+            (Release::new(3, 3, 0), ErrorCode::INVALID_UPDATE_VERSION, Refused::Pending),
         ] {
             assert_eq!(IsrAnswerError::of(release).decide(error), expected, "{release} {error:?}");
         }

@@ -2,7 +2,7 @@
 //! the partition is gone.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a broker returns for a partition of which it has no replica.
@@ -17,10 +17,10 @@ rule! {
 impl NotHosted {
     /// Returns the error that a broker sends for a partition of which it has no replica. `in_metadata` is true if the
     /// partition is in the broker's metadata cache.
-    pub fn error(self, in_metadata: bool) -> KafkaError {
+    pub fn error(self, in_metadata: bool) -> ErrorCode {
         match self {
-            NotHosted::NotLeader if in_metadata => KafkaError::NotLeaderOrFollower,
-            NotHosted::NotLeader | NotHosted::Unknown => KafkaError::UnknownTopicOrPartition,
+            NotHosted::NotLeader if in_metadata => ErrorCode::NOT_LEADER_OR_FOLLOWER,
+            NotHosted::NotLeader | NotHosted::Unknown => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         }
     }
 
@@ -37,7 +37,8 @@ mod tests {
 
     #[test]
     fn a_partition_on_other_brokers_is_not_unknown() {
-        let (unknown, not_leader) = (KafkaError::UnknownTopicOrPartition, KafkaError::NotLeaderOrFollower);
+        let (unknown, not_leader) =
+            (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::NOT_LEADER_OR_FOLLOWER);
         for (in_metadata, before, since) in [(false, unknown, unknown), (true, unknown, not_leader)] {
             assert_eq!(NotHosted::Unknown.error(in_metadata), before);
             assert_eq!(NotHosted::NotLeader.error(in_metadata), since);

@@ -2,7 +2,7 @@
 //! releases only.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// What a leader does with a compressed batch whose records lack consecutive offsets.
@@ -20,11 +20,11 @@ rule! {
 impl OffsetGaps {
     /// Returns the error for such a batch, if it is not appended. `keeps_codec` is whether the topic stores the batch
     /// with the client's compression.
-    pub fn error(self, keeps_codec: bool) -> Option<KafkaError> {
+    pub fn error(self, keeps_codec: bool) -> Option<ErrorCode> {
         match self {
             OffsetGaps::Renumbered => None,
-            OffsetGaps::Rejected => Some(KafkaError::InvalidRecord),
-            OffsetGaps::Fails => keeps_codec.then_some(KafkaError::UnknownServerError),
+            OffsetGaps::Rejected => Some(ErrorCode::INVALID_RECORD),
+            OffsetGaps::Fails => keeps_codec.then_some(ErrorCode::UNKNOWN_SERVER_ERROR),
         }
     }
 }
@@ -38,9 +38,9 @@ mod tests {
     fn the_error_depends_on_the_release_and_the_codec() {
         for (release, expected) in [
             (Release::new(2, 3, 1), [None, None]),
-            (Release::new(2, 4, 0), [Some(KafkaError::InvalidRecord); 2]),
-            (Release::new(2, 5, 0), [Some(KafkaError::InvalidRecord); 2]),
-            (Release::new(2, 5, 1), [Some(KafkaError::UnknownServerError), None]),
+            (Release::new(2, 4, 0), [Some(ErrorCode::INVALID_RECORD); 2]),
+            (Release::new(2, 5, 0), [Some(ErrorCode::INVALID_RECORD); 2]),
+            (Release::new(2, 5, 1), [Some(ErrorCode::UNKNOWN_SERVER_ERROR), None]),
         ] {
             let rule = OffsetGaps::of(release);
             assert_eq!([true, false].map(|keeps_codec| rule.error(keeps_codec)), expected, "{release}");

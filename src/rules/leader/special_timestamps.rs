@@ -7,7 +7,7 @@
 //! Only real clients send such requests, so a scenario cannot override this behaviour.
 
 use crate::era::{Release, ReleaseRange};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 use crate::messages::list_offsets::OffsetQuery;
 use crate::time::Timestamp;
@@ -27,7 +27,7 @@ const SPECIAL_TIMESTAMPS: [(i64, i16, OffsetQuery); 6] = [
 const CHECKS_VERSION: &[ReleaseRange] = &[(Release::new(3, 9, 0), Release::NEXT)];
 
 /// Returns the offset that a broker of `release` looks up for the timestamp in a ListOffsets request of `version`.
-pub(crate) fn query(timestamp: Timestamp, version: i16, release: Release) -> Result<OffsetQuery, KafkaError> {
+pub(crate) fn query(timestamp: Timestamp, version: i16, release: Release) -> Result<OffsetQuery, ErrorCode> {
     let is_checked = release.is_in(CHECKS_VERSION);
     let version = if is_checked { Some(version) } else { ApiKey::ListOffsets.newest_version(release) };
     match SPECIAL_TIMESTAMPS
@@ -35,7 +35,7 @@ pub(crate) fn query(timestamp: Timestamp, version: i16, release: Release) -> Res
         .find(|(special, since, _)| *special == timestamp.0 && Some(*since) <= version)
     {
         Some((.., query)) => Ok(*query),
-        None if timestamp.0 < 0 && is_checked => Err(KafkaError::UnsupportedVersion),
+        None if timestamp.0 < 0 && is_checked => Err(ErrorCode::UNSUPPORTED_VERSION),
         None => Ok(OffsetQuery::AtOrAfter(timestamp.max(Timestamp::NONE))),
     }
 }

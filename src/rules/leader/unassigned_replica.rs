@@ -5,7 +5,7 @@
 //! returns a retriable error.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// How a leader responds to a fetch from a broker that it does not know as a replica of the partition.
@@ -25,11 +25,11 @@ rule! {
 pub enum Stranger {
     /// The fetching broker is not a replica of one of the requested partitions. The leader fails the whole Fetch
     /// request, and returns this error for every partition.
-    RefuseAll(KafkaError),
+    RefuseAll(ErrorCode),
     /// If the fetching broker is not a replica of a partition, the leader returns no records for that partition.
     SendNothing,
     /// If the fetching broker is not a replica of a partition, the leader returns this error for that partition only.
-    Refuse(KafkaError),
+    Refuse(ErrorCode),
 }
 
 impl UnassignedReplica {
@@ -37,10 +37,10 @@ impl UnassignedReplica {
     /// `names_epoch` is true if the Fetch request includes a leader epoch. The caller has already validated that epoch.
     pub fn decide(self, names_epoch: bool) -> Stranger {
         match self {
-            UnassignedReplica::RefusesAll => Stranger::RefuseAll(KafkaError::UnknownServerError),
+            UnassignedReplica::RefusesAll => Stranger::RefuseAll(ErrorCode::UNKNOWN_SERVER_ERROR),
             UnassignedReplica::SendsNothing => Stranger::SendNothing,
-            UnassignedReplica::Refuses if names_epoch => Stranger::Refuse(KafkaError::UnknownLeaderEpoch),
-            UnassignedReplica::Refuses => Stranger::Refuse(KafkaError::NotLeaderOrFollower),
+            UnassignedReplica::Refuses if names_epoch => Stranger::Refuse(ErrorCode::UNKNOWN_LEADER_EPOCH),
+            UnassignedReplica::Refuses => Stranger::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER),
         }
     }
 }
@@ -53,11 +53,11 @@ mod tests {
     #[test]
     fn the_response_to_an_unassigned_replica_changes_in_1_0_and_3_3() {
         for (release, names_epoch, expected) in [
-            (Release::new_0(11, 0, 3), false, Stranger::RefuseAll(KafkaError::UnknownServerError)),
+            (Release::new_0(11, 0, 3), false, Stranger::RefuseAll(ErrorCode::UNKNOWN_SERVER_ERROR)),
             (Release::new(1, 0, 0), false, Stranger::SendNothing),
             (Release::new(3, 2, 3), true, Stranger::SendNothing),
-            (Release::new(3, 3, 0), true, Stranger::Refuse(KafkaError::UnknownLeaderEpoch)),
-            (Release::new(3, 3, 0), false, Stranger::Refuse(KafkaError::NotLeaderOrFollower)),
+            (Release::new(3, 3, 0), true, Stranger::Refuse(ErrorCode::UNKNOWN_LEADER_EPOCH)),
+            (Release::new(3, 3, 0), false, Stranger::Refuse(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
         ] {
             let rule = UnassignedReplica::of(release);
             assert_eq!(rule.decide(names_epoch), expected, "{release} {names_epoch}");

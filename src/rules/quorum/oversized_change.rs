@@ -1,7 +1,7 @@
 //! An atomic change must fit into one batch of the metadata log, and a single admin request can exceed that limit.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 
 /// The maximum number of records in one batch of the metadata log (`MAX_RECORDS_PER_USER_OP`).
@@ -42,14 +42,14 @@ impl OversizedChange {
 
     /// Returns the error code and message with which the KRaft controller rejects a change that has too many records
     /// for one batch.
-    pub fn refusal(self) -> (KafkaError, &'static str) {
+    pub fn refusal(self) -> (ErrorCode, &'static str) {
         match self {
             OversizedChange::Resigns => (
-                KafkaError::UnknownServerError,
+                ErrorCode::UNKNOWN_SERVER_ERROR,
                 "The server experienced an unexpected error when processing the request.",
             ),
             OversizedChange::Refuses => {
-                (KafkaError::PolicyViolation, "Unable to perform excessively large batch operation.")
+                (ErrorCode::POLICY_VIOLATION, "Unable to perform excessively large batch operation.")
             }
         }
     }
@@ -63,9 +63,9 @@ mod tests {
     #[test]
     fn since_3_5_a_change_that_is_too_large_is_refused() {
         for (release, resigns, error) in [
-            (Release::new(3, 3, 2), true, KafkaError::UnknownServerError),
-            (Release::new(3, 4, 1), true, KafkaError::UnknownServerError),
-            (Release::new(3, 5, 0), false, KafkaError::PolicyViolation),
+            (Release::new(3, 3, 2), true, ErrorCode::UNKNOWN_SERVER_ERROR),
+            (Release::new(3, 4, 1), true, ErrorCode::UNKNOWN_SERVER_ERROR),
+            (Release::new(3, 5, 0), false, ErrorCode::POLICY_VIOLATION),
         ] {
             let rule = OversizedChange::of(release);
             assert_eq!((rule.resigns(), rule.refusal().0), (resigns, error), "{release}");

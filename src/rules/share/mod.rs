@@ -1,6 +1,4 @@
 //! The rules of share groups: of the leader of a share-partition, of the coordinators, and of the share consumer.
-//!
-//! Internal: not covered by the compatibility promise.
 
 pub mod aborted_window;
 pub mod added_share_partition;

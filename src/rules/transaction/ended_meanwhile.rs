@@ -2,7 +2,7 @@
 //! right afterwards, and its marker can reach the leader before the confirmation does.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a partition leader returns to a producer whose transaction ended while the leader was verifying it
@@ -28,10 +28,10 @@ rule! {
 impl EndedMeanwhile {
     /// Returns the error for a producer whose transaction ended while the partition leader was verifying it. `is_stale`
     /// is true if the records have an outdated producer epoch.
-    pub fn error(self, is_stale: bool) -> KafkaError {
+    pub fn error(self, is_stale: bool) -> ErrorCode {
         match self {
-            EndedMeanwhile::StaleEpoch if is_stale => KafkaError::InvalidProducerEpoch,
-            _ => KafkaError::InvalidTxnState,
+            EndedMeanwhile::StaleEpoch if is_stale => ErrorCode::INVALID_PRODUCER_EPOCH,
+            _ => ErrorCode::INVALID_TXN_STATE,
         }
     }
 }
@@ -43,9 +43,9 @@ mod tests {
     #[test]
     fn situations() {
         for (is_stale, since) in
-            [(true, KafkaError::InvalidProducerEpoch), (false, KafkaError::InvalidTxnState)]
+            [(true, ErrorCode::INVALID_PRODUCER_EPOCH), (false, ErrorCode::INVALID_TXN_STATE)]
         {
-            assert_eq!(EndedMeanwhile::InvalidState.error(is_stale), KafkaError::InvalidTxnState);
+            assert_eq!(EndedMeanwhile::InvalidState.error(is_stale), ErrorCode::INVALID_TXN_STATE);
             assert_eq!(EndedMeanwhile::StaleEpoch.error(is_stale), since);
         }
     }

@@ -3,7 +3,7 @@
 //! commit offsets in a transaction (see `refused_offsets.rs`).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a partition leader returns to a producer if it loses its connection to the coordinator while it
@@ -21,11 +21,11 @@ rule! {
 impl LostVerification {
     /// Returns the error for a producer if the partition leader loses its connection to the coordinator while it
     /// verifies the transaction. `of_offsets` is true for a TxnOffsetCommit request, and false for a Produce request.
-    pub fn error(self, of_offsets: bool) -> KafkaError {
+    pub fn error(self, of_offsets: bool) -> ErrorCode {
         match self {
-            LostVerification::NetworkError => KafkaError::NetworkException,
-            LostVerification::PassingError if of_offsets => KafkaError::CoordinatorLoadInProgress,
-            LostVerification::PassingError => KafkaError::NotEnoughReplicas,
+            LostVerification::NetworkError => ErrorCode::NETWORK_EXCEPTION,
+            LostVerification::PassingError if of_offsets => ErrorCode::COORDINATOR_LOAD_IN_PROGRESS,
+            LostVerification::PassingError => ErrorCode::NOT_ENOUGH_REPLICAS,
         }
     }
 }
@@ -37,9 +37,9 @@ mod tests {
     #[test]
     fn situations() {
         for (of_offsets, since) in
-            [(true, KafkaError::CoordinatorLoadInProgress), (false, KafkaError::NotEnoughReplicas)]
+            [(true, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS), (false, ErrorCode::NOT_ENOUGH_REPLICAS)]
         {
-            assert_eq!(LostVerification::NetworkError.error(of_offsets), KafkaError::NetworkException);
+            assert_eq!(LostVerification::NetworkError.error(of_offsets), ErrorCode::NETWORK_EXCEPTION);
             assert_eq!(LostVerification::PassingError.error(of_offsets), since);
         }
     }

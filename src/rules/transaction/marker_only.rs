@@ -3,7 +3,7 @@
 //! no sequence number.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a partition leader returns for a non-zero sequence number if it knows the producer only from a
@@ -24,10 +24,10 @@ rule! {
 impl MarkerOnly {
     /// Returns the error for a non-zero sequence number from a producer that the partition leader knows only from a
     /// transaction marker.
-    pub fn error(self) -> KafkaError {
+    pub fn error(self) -> ErrorCode {
         match self {
-            MarkerOnly::Gap => KafkaError::OutOfOrderSequenceNumber,
-            MarkerOnly::Unknown => KafkaError::UnknownProducerId,
+            MarkerOnly::Gap => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+            MarkerOnly::Unknown => ErrorCode::UNKNOWN_PRODUCER_ID,
         }
     }
 }
@@ -39,9 +39,9 @@ mod tests {
 
     #[test]
     fn the_error_is_unknown_producer_id_from_2_0_1_to_2_4() {
-        assert_eq!(MarkerOnly::of(Release::new(2, 0, 0)).error(), KafkaError::OutOfOrderSequenceNumber);
-        assert_eq!(MarkerOnly::of(Release::new(2, 0, 1)).error(), KafkaError::UnknownProducerId);
-        assert_eq!(MarkerOnly::of(Release::new(2, 4, 1)).error(), KafkaError::UnknownProducerId);
-        assert_eq!(MarkerOnly::of(Release::new(2, 5, 0)).error(), KafkaError::OutOfOrderSequenceNumber);
+        assert_eq!(MarkerOnly::of(Release::new(2, 0, 0)).error(), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+        assert_eq!(MarkerOnly::of(Release::new(2, 0, 1)).error(), ErrorCode::UNKNOWN_PRODUCER_ID);
+        assert_eq!(MarkerOnly::of(Release::new(2, 4, 1)).error(), ErrorCode::UNKNOWN_PRODUCER_ID);
+        assert_eq!(MarkerOnly::of(Release::new(2, 5, 0)).error(), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
 }

@@ -2,7 +2,7 @@
 //! producers up to 2.0.0 treat COORDINATOR_LOAD_IN_PROGRESS in this response as fatal (see `refused_offsets.rs`).
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which error a group coordinator that is still loading its offsets returns for TxnOffsetCommit from a producer
@@ -18,10 +18,10 @@ rule! {
 impl OffsetsWhileLoading {
     /// Returns the error that the group coordinator sends for `error` in a TxnOffsetCommit response of the given
     /// version. In versions 0 and 1, it may replace COORDINATOR_LOAD_IN_PROGRESS with COORDINATOR_NOT_AVAILABLE.
-    pub fn told(self, error: KafkaError, version: i16) -> KafkaError {
+    pub fn told(self, error: ErrorCode, version: i16) -> ErrorCode {
         match (self, error, version) {
-            (OffsetsWhileLoading::NotAvailable, KafkaError::CoordinatorLoadInProgress, 0 | 1) => {
-                KafkaError::CoordinatorNotAvailable
+            (OffsetsWhileLoading::NotAvailable, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, 0 | 1) => {
+                ErrorCode::COORDINATOR_NOT_AVAILABLE
             }
             _ => error,
         }
@@ -34,9 +34,9 @@ mod tests {
 
     #[test]
     fn situations() {
-        let (loading, other) = (KafkaError::CoordinatorLoadInProgress, KafkaError::NotCoordinator);
+        let (loading, other) = (ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, ErrorCode::NOT_COORDINATOR);
         for (error, version, since) in
-            [(loading, 1, KafkaError::CoordinatorNotAvailable), (loading, 2, loading), (other, 1, other)]
+            [(loading, 1, ErrorCode::COORDINATOR_NOT_AVAILABLE), (loading, 2, loading), (other, 1, other)]
         {
             assert_eq!(OffsetsWhileLoading::Loading.told(error, version), error);
             assert_eq!(OffsetsWhileLoading::NotAvailable.told(error, version), since);

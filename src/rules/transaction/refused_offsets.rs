@@ -2,7 +2,7 @@
 //! NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, REQUEST_TIMED_OUT and UNKNOWN_TOPIC_OR_PARTITION.
 
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 
 rule! {
     /// Which retriable errors in a TxnOffsetCommit response the producer retries, and which it treats as fatal.
@@ -22,13 +22,14 @@ rule! {
 
 impl RefusedOffsets {
     /// Returns whether the producer treats this TxnOffsetCommit error as fatal, although the error is retriable.
-    pub fn ends(self, error: KafkaError) -> bool {
+    pub fn ends(self, error: ErrorCode) -> bool {
         match error {
-            KafkaError::NotCoordinator
-            | KafkaError::CoordinatorNotAvailable
-            | KafkaError::RequestTimedOut
-            | KafkaError::UnknownTopicOrPartition => false,
-            KafkaError::CoordinatorLoadInProgress => self == RefusedOffsets::Few,
+            ErrorCode::NOT_COORDINATOR
+            | ErrorCode::COORDINATOR_NOT_AVAILABLE
+            | ErrorCode::REQUEST_TIMED_OUT
+            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+            | ErrorCode::UNKNOWN_TOPIC_ID => false,
+            ErrorCode::COORDINATOR_LOAD_IN_PROGRESS => self == RefusedOffsets::Few,
             _ => error.is_retriable() && self != RefusedOffsets::All,
         }
     }
@@ -42,10 +43,10 @@ mod tests {
     fn situations() {
         let all = [RefusedOffsets::Few, RefusedOffsets::LoadingToo, RefusedOffsets::All];
         for (error, ends) in [
-            (KafkaError::NotCoordinator, [false; 3]),
-            (KafkaError::CoordinatorLoadInProgress, [true, false, false]),
-            (KafkaError::NetworkException, [true, true, false]),
-            (KafkaError::IllegalGeneration, [false; 3]),
+            (ErrorCode::NOT_COORDINATOR, [false; 3]),
+            (ErrorCode::COORDINATOR_LOAD_IN_PROGRESS, [true, false, false]),
+            (ErrorCode::NETWORK_EXCEPTION, [true, true, false]),
+            (ErrorCode::ILLEGAL_GENERATION, [false; 3]),
         ] {
             assert_eq!(all.map(|rule| rule.ends(error)), ends, "{error}");
         }

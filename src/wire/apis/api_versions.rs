@@ -3,7 +3,7 @@
 use super::{Translation, offered};
 use crate::collections::SharedSort;
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::ApiKey;
@@ -38,7 +38,7 @@ const OFFERS_ENVELOPE: &[(Release, Release)] = &[(Release::new(3, 4, 0), Release
 pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let names = ["ClientSoftwareName", "ClientSoftwareVersion"].map(|name| request.str(name));
     if context.version >= 3 && !names.iter().all(|name| is_software_name(name)) {
-        return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::InvalidRequest }));
+        return Ok(Translation::immediate(fields! { ErrorCode: ErrorCode::INVALID_REQUEST }));
     }
     if context.version >= 3 {
         let [name, version] = names.map(Into::into);
@@ -56,7 +56,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
 fn check_expected_broker(request: &Struct, context: &Context<'_>) -> Option<ErrorCode> {
     match (request.is_null("ClusterId"), request.i32("NodeId")) {
         (true, -1) => None,
-        (true, _) | (false, -1) => Some(KafkaError::InvalidRequest.into()),
+        (true, _) | (false, -1) => Some(ErrorCode::INVALID_REQUEST),
         (false, node) => (&*request.str("ClusterId") != CLUSTER_ID || node != context.broker.0)
             .then_some(ErrorCode::REBOOTSTRAP_REQUIRED),
     }
@@ -65,10 +65,13 @@ fn check_expected_broker(request: &Struct, context: &Context<'_>) -> Option<Erro
 /// The response to a version that is too new. It is written in version 0, which every client can read.
 pub(crate) fn unsupported_version(offered: &RangeInclusive<i16>) -> Translation {
     let own = vec![versions(ApiKey::ApiVersions, offered)];
-    Translation::immediate(fields! { ErrorCode: KafkaError::UnsupportedVersion, ApiKeys: own })
+    Translation::immediate(fields! { ErrorCode: ErrorCode::UNSUPPORTED_VERSION, ApiKeys: own })
 }
 
 fn respond(response: ApiVersionsResponse, context: &mut Context<'_>) -> Struct {
+    if let Some(error) = response.error {
+        return fields! { ErrorCode: error };
+    }
     let (release, has_zookeeper) = (context.release, context.has_zookeeper());
     let mut apis =
         Vec::from_iter(offered(release, has_zookeeper).map(|(api, range)| versions(api.key, &range)));

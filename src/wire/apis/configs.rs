@@ -10,17 +10,16 @@ use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::command::OperatorError;
 use crate::config::ConfigKind;
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::alter_configs::AlterConfigsRequest;
-use crate::messages::complete_incremental_alter_configs::{
-    CompleteIncrementalAlterConfigsRequest, ConfigOperation,
-};
 use crate::messages::describe_configs::{ConfigEntry, ConfigSource, DescribeConfigsRequest};
 use crate::messages::group_configs::{
     AlterGroupConfigsRequest, DescribeGroupConfigsRequest, DescribeGroupConfigsResponse,
 };
-use crate::messages::incremental_alter_configs::ConfigResource;
+use crate::messages::incremental_alter_configs::{
+    ConfigOperation, ConfigResource, IncrementalAlterConfigsRequest,
+};
 use crate::messages::list_config_resources::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use crate::messages::{Request, Response};
 use crate::wire::Refusal;
@@ -110,7 +109,7 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
                     let entries: Vec<Struct> = entries.into_iter().map(|one| entry(one, context)).collect();
                     named.and(fields! { Configs: entries })
                 }
-                Err(OperatorError { error: error @ KafkaError::UnknownTopicOrPartition, .. }) => {
+                Err(OperatorError { error: error @ ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, .. }) => {
                     named.and(fields! { ErrorCode: error })
                 }
                 Err(error) => result(key, Some(error)),
@@ -126,7 +125,7 @@ pub(super) fn list_resources(request: &Struct, context: &mut Context<'_>) -> Res
     Ok(Translation::one(ListConfigResourcesRequest { types }, |response: ListConfigResourcesResponse, _| {
         let listed = response.outcome.iter().flatten();
         let listed = listed.map(|(kind, name)| fields! { ResourceName: name.clone(), ResourceType: *kind });
-        fields! { ConfigResources: Vec::from_iter(listed), ErrorCode: response.outcome.err().map(|error| error.code()) }
+        fields! { ConfigResources: Vec::from_iter(listed), ErrorCode: response.outcome.err().map(|refusal| refusal.error) }
     }))
 }
 
@@ -154,7 +153,7 @@ pub(super) fn alter_incrementally(
         context,
         (|config| config.i8("ConfigOperation"), false),
         |resource, operations, validate_only| {
-            CompleteIncrementalAlterConfigsRequest::new(resource, operations, validate_only).into()
+            IncrementalAlterConfigsRequest::new(resource, operations, validate_only).into()
         },
     )
 }
@@ -180,7 +179,7 @@ fn alter_each(
         // settings. Topic settings can still change, because a shorter retention frees memory.
         if [BROKER, GROUP].contains(&key(fields).0) && context.is_memory_full() {
             let message = "Trial has reached its memory limit, and stores no settings of brokers or groups.";
-            return Err(OperatorError::new(KafkaError::PolicyViolation, message));
+            return Err(OperatorError::new(ErrorCode::POLICY_VIOLATION, message));
         }
         let operations = operations(fields.structs("Configs"), type_of)?;
         if let Some(group) = group(&key(fields), context).transpose()? {
@@ -195,7 +194,7 @@ fn alter_each(
         checked.push((key(fields), translate(fields).map(|request| requests.push(request))));
     }
     Ok(Translation::many(requests, move |responses: Vec<Response>, _| {
-        let mut refusals = responses.iter().map(|response| response.refusal().cloned());
+        let mut refusals = responses.iter().map(|response| response.refusal());
         let results =
             checked.into_iter().map(|(key, checked)| result(key, checked.err().or_else(|| refusals.next()?)));
         fields! { Responses: results.collect::<Vec<_>>() }
@@ -279,11 +278,11 @@ fn operations(configs: &[Struct], type_of: fn(&Struct) -> i8) -> Result<Operatio
 }
 
 fn no_such_topic(name: &str) -> OperatorError {
-    OperatorError::new(KafkaError::UnknownTopicOrPartition, format!("The topic '{name}' does not exist."))
+    OperatorError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, format!("The topic '{name}' does not exist."))
 }
 
 fn invalid(message: impl Into<String>) -> OperatorError {
-    OperatorError::new(KafkaError::InvalidRequest, message)
+    OperatorError::new(ErrorCode::INVALID_REQUEST, message)
 }
 
 /// Returns the fields that a resource's result has in DescribeConfigs, AlterConfigs and IncrementalAlterConfigs.
@@ -346,7 +345,7 @@ mod tests {
     fn each_altered_resource_has_its_own_result() {
         let config = |operation: i8, value: Option<&str>| fields! { Name: "a", ConfigOperation: operation, Value: value };
         let set = || vec![config(0, Some("1"))];
-        let (invalid, refused) = (KafkaError::InvalidRequest.code(), KafkaError::InvalidConfig);
+        let (invalid, refused) = (ErrorCode::INVALID_REQUEST.code(), ErrorCode::INVALID_CONFIG);
         let cases = [
             (TOPIC, "twice", set(), invalid),
             (TOPIC, "accepted", vec![config(1, None)], 0),
@@ -354,7 +353,7 @@ mod tests {
             (TOPIC, "null", vec![config(2, None)], invalid),
             (TOPIC, "operation", vec![config(4, Some("1"))], invalid),
             (TOPIC, "duplicate", [set(), set()].concat(), invalid),
-            (TOPIC, "a b", set(), KafkaError::InvalidTopic.code()),
+            (TOPIC, "a b", set(), ErrorCode::INVALID_TOPIC_EXCEPTION.code()),
             (TOPIC, "a c", vec![config(2, Some("1"))], refused.code()),
             (TOPIC, "", set(), invalid),
             (BROKER, "", set(), refused.code()),

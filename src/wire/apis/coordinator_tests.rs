@@ -2,7 +2,7 @@
 
 use crate::collections::SortedSet;
 use crate::era::{Era, RELEASES, Release};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use crate::messages::*;
 use crate::time::{Micros, Timestamp};
@@ -21,7 +21,7 @@ struct Client {
     translator: Translator,
     release: Release,
     /// The error with which the broker responds to every request.
-    error: Option<KafkaError>,
+    error: Option<ErrorCode>,
     /// The id that the broker's metadata has for the topic `t`.
     topic_id: TopicId,
 }
@@ -60,8 +60,8 @@ impl Client {
 }
 
 /// Returns a broker's response to a request, with one element in each list.
-fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> Response {
-    fn outcome<T>(error: Option<KafkaError>, value: T) -> Result<T, KafkaError> {
+fn respond(request: &Request, error: Option<ErrorCode>, topic_id: TopicId) -> Response {
+    fn outcome<T>(error: Option<ErrorCode>, value: T) -> Result<T, ErrorCode> {
         error.map_or(Ok(value), Err)
     }
     let t = TopicPartition::new("t", 1);
@@ -76,8 +76,7 @@ fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> R
                 topic_id: Some(topic_id),
                 partitions: Ok(Vec::new()),
             }];
-            metadata::MetadataResponse { brokers: Vec::new(), racks: Vec::new(), controller: None, topics }
-                .into()
+            metadata::MetadataResponse { topics, ..Default::default() }.into()
         }
         Request::FindCoordinator(_) => find_coordinator::FindCoordinatorResponse {
             coordinator: outcome(error, (BrokerId(2), NodeId(2))),
@@ -86,7 +85,7 @@ fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> R
         Request::JoinGroup(join) => {
             let subscription = join.protocols.first().map(|(_, bytes)| bytes.clone()).unwrap_or_default();
             let members = vec![join_group::JoinedMember { member: "m".into(), instance: None, subscription }];
-            let refused = join_group::JoinGroupResponse::refused("m".into(), KafkaError::NotCoordinator);
+            let refused = join_group::JoinGroupResponse::refused("m".into(), ErrorCode::NOT_COORDINATOR);
             join_group::JoinGroupResponse { error, members, ..refused }.into()
         }
         Request::SyncGroup(_) => sync_group::SyncGroupResponse {
@@ -137,19 +136,19 @@ fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> R
             }
             .into()
         }
-        Request::CompleteListTransactions(_) => {
-            let mut response = complete_list_transactions::CompleteListTransactionsResponse::default();
+        Request::ListTransactions(_) => {
+            let mut response = list_transactions::ListTransactionsResponse::default();
             let listed = list_transactions::TransactionListing {
                 transactional_id: "t".into(),
                 producer_id: 3,
                 state: TransactionState::Ongoing,
             };
-            (response.error, response.transactions) = (error.map(Into::into), vec![listed]);
+            (response.error, response.transactions) = (error, vec![listed]);
             response.into()
         }
         Request::DescribeGroups(_) => {
             let mut response = describe_groups::DescribeGroupsResponse::default();
-            (response.error, response.members) = (error.map(Into::into), vec![Default::default()]);
+            (response.error, response.members) = (error, vec![Default::default()]);
             response.into()
         }
         Request::ConsumerGroupDescribe(_) => {
@@ -158,15 +157,12 @@ fn respond(request: &Request, error: Option<KafkaError>, topic_id: TopicId) -> R
         }
         Request::ListGroups(_) => {
             let mut response = list_groups::ListGroupsResponse::default();
-            (response.error, response.groups) = (error.map(Into::into), vec![Default::default()]);
+            (response.error, response.groups) = (error, vec![Default::default()]);
             response.into()
         }
-        Request::DeleteGroups(_) => {
-            delete_groups::DeleteGroupsResponse { error: error.map(Into::into) }.into()
-        }
+        Request::DeleteGroups(_) => delete_groups::DeleteGroupsResponse { error }.into(),
         Request::OffsetDelete(_) => {
-            offset_delete::OffsetDeleteResponse { error: error.map(Into::into), partitions: Vec::new() }
-                .into()
+            offset_delete::OffsetDeleteResponse { error, partitions: Vec::new() }.into()
         }
         other => panic!("{other:?} is not about groups or transactions"),
     }
@@ -220,7 +216,7 @@ fn every_offered_version_reaches_the_broker_and_returns_its_error() {
                 assert_eq!(requests.iter().map(Request::api).collect::<Vec<_>>(), [api], "v{version}");
                 let expected = if api == ApiKey::ConsumerGroupDescribe { &[69][..] } else { &[] };
                 assert_eq!(errors(&response), expected, "{api:?} v{version}");
-                client.error = Some(KafkaError::NotCoordinator);
+                client.error = Some(ErrorCode::NOT_COORDINATOR);
                 assert_eq!(
                     errors(&client.send(api, version, request).1).first(),
                     Some(&16),
@@ -349,7 +345,7 @@ fn version_1_of_offset_fetch_repeats_the_groups_error_for_each_partition() {
     let request = fields! { Topics: vec![fields! { Name: "t", PartitionIndexes: vec![0, 1] }, fields! { Name: "a b", PartitionIndexes: vec![0] }] };
     let (_, response) = client.send(ApiKey::OffsetFetch, 1, request.clone());
     assert_eq!((numbers(&response, "CommittedOffset"), errors(&response)), (vec![5, 5, -1], vec![]));
-    client.error = Some(KafkaError::NotCoordinator);
+    client.error = Some(ErrorCode::NOT_COORDINATOR);
     assert_eq!(errors(&client.send(ApiKey::OffsetFetch, 1, request.clone()).1), [16, 16, 16]);
     assert_eq!(errors(&client.send(ApiKey::OffsetFetch, 2, request).1), [16]);
 }
@@ -357,7 +353,7 @@ fn version_1_of_offset_fetch_repeats_the_groups_error_for_each_partition() {
 #[test]
 fn old_versions_of_txn_offset_commit_do_not_get_transaction_abortable() {
     let mut client = Client::of(NEWEST);
-    client.error = Some(KafkaError::TransactionAbortable);
+    client.error = Some(ErrorCode::TRANSACTION_ABORTABLE);
     let request = sample(&schema::of(ApiKey::TxnOffsetCommit.key()).expect("a schema")[0].fields);
     for (version, code) in [(3, 48), (4, 120)] {
         assert_eq!(errors(&client.send(ApiKey::TxnOffsetCommit, version, request.clone()).1), [code]);

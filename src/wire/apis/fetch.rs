@@ -12,11 +12,9 @@ use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, TopicKey, isolation_level, keep_last, leader_epoch};
 use crate::collections::{Collect, SortedMap};
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
-use crate::messages::Request;
-use crate::messages::complete_fetch::CompleteFetchRequest;
 use crate::messages::fetch::{
     AbortedTransaction, FetchMetadata, FetchPartition, FetchRequest, FetchResponse, HAS_SESSIONS,
     IsolationLevel,
@@ -72,7 +70,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         });
         // Kafka fails with an unexpected exception on a negative size limit or an unknown isolation level.
         let limit = isolation.and(max_bytes).and(u32::try_from(fields.i32("PartitionMaxBytes")).ok());
-        match partition.and_then(|partition| Ok((partition, limit.ok_or(KafkaError::UnknownServerError)?))) {
+        match partition.and_then(|partition| Ok((partition, limit.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR)?))) {
             Ok((partition, max_bytes)) => partitions.push(FetchPartition {
                 partition,
                 topic_id: topic.id(),
@@ -94,13 +92,14 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let mut session = FetchMetadata { session: request.i32("SessionId"), epoch: request.i32("SessionEpoch") };
     if !refused.is_empty() {
         if !session.is_full() {
-            return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::FetchSessionIdNotFound }));
+            return Ok(Translation::immediate(fields! { ErrorCode: ErrorCode::FETCH_SESSION_ID_NOT_FOUND }));
         }
         session.epoch = FetchMetadata::FINAL_EPOCH;
     }
     let ids = partitions.iter().filter_map(|it| Some((it.partition, it.topic_id?))).collect_map();
     let fetch = Fetch { isolation: isolation.unwrap_or_default(), ids, refused };
     let request = FetchRequest {
+        cluster_id: None,
         isolation: fetch.isolation,
         replica: BrokerId::NONE,
         replica_epoch: None,
@@ -113,10 +112,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions,
         forgotten: forgotten(request, &fetch.ids, context)?,
     };
-    let request = CompleteFetchRequest::new(request);
-    Ok(Translation::one(Request::CompleteFetch(Box::new(request)), |response, context| {
-        fetch.respond(response, context)
-    }))
+    Ok(Translation::one(request, |response, context| fetch.respond(response, context)))
 }
 
 /// Returns the made-up topic for a topic id that no response has contained.
@@ -164,9 +160,9 @@ impl Fetch {
         let withheld: BTreeSet<TopicPartition> = response.withheld.iter().copied().collect_btree_set();
         let mut partitions = Vec::with_capacity(response.partitions.len());
         for fetched in std::mem::take(&mut response.partitions) {
-            let error = response.error_of(&fetched);
+            let error = fetched.error;
             let Some(topic) = self.topic_key(fetched.partition, error, context) else {
-                return fields! { ErrorCode: KafkaError::FetchSessionIdNotFound };
+                return fields! { ErrorCode: ErrorCode::FETCH_SESSION_ID_NOT_FOUND };
             };
             let number = fetched.partition.partition;
             let error = error.map(|error| match error {
@@ -206,7 +202,7 @@ impl Fetch {
         }
         RESPONSE.write(partitions.into_iter().chain(self.refused)).and(fields! {
             ThrottleTimeMs: i32::try_from(response.throttle_time.millis()).unwrap_or(i32::MAX),
-            ErrorCode: response.error_code(),
+            ErrorCode: response.error,
             SessionId: response.session,
             NodeEndpoints: leaders.endpoints(context),
         })

@@ -2,7 +2,7 @@
 
 use super::{Translation, default_message};
 use crate::era::Release;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::ApiKey;
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
@@ -38,8 +38,8 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
             let is_share = other == 2 && release.is_in(KNOWS_SHARE_KEYS);
             let is_unavailable = context.era.rules.share_coordinator_lookup.is_unavailable();
             let error = match is_share && version >= HAS_SHARE_KEYS && is_unavailable {
-                true => KafkaError::CoordinatorNotAvailable,
-                false => KafkaError::InvalidRequest,
+                true => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+                false => ErrorCode::INVALID_REQUEST,
             };
             return Ok(Translation::immediate(respond(
                 keys,
@@ -59,7 +59,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
 /// Builds the response. The results for a list of keys have messages only if the whole request `is_refused`.
 fn respond(
     keys: Vec<Arc<str>>,
-    found: impl Iterator<Item = Result<BrokerId, KafkaError>>,
+    found: impl Iterator<Item = Result<BrokerId, ErrorCode>>,
     is_refused: bool,
     context: &Context<'_>,
 ) -> Struct {
@@ -69,7 +69,7 @@ fn respond(
         let message = match found {
             _ if context.version >= HAS_KEY_LIST && !is_refused => Some(""),
             Ok(_) => context.release.is_in(NAMES_SUCCESS).then_some("NONE"),
-            Err(error) => default_message(error.into()),
+            Err(error) => default_message(error),
         };
         fields! { ErrorCode: found.err(), ErrorMessage: message, NodeId: broker, Host: host, Port: port }
     });

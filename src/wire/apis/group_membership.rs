@@ -3,7 +3,7 @@
 
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::consumer::protocol::{PROTOCOL_TYPE, read_topics};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeavingMember};
@@ -81,7 +81,7 @@ pub(super) fn sync(request: &Struct, context: &mut Context<'_>) -> Result<Transl
         assignments: named_bytes(request.structs("Assignments"), "MemberId", "Assignment"),
     };
     if context.version >= NAMES_PROTOCOL && (sync.protocol_type.is_none() || sync.protocol.is_none()) {
-        return Ok(Translation::immediate(fields! { ErrorCode: KafkaError::InconsistentGroupProtocol }));
+        return Ok(Translation::immediate(fields! { ErrorCode: ErrorCode::INCONSISTENT_GROUP_PROTOCOL }));
     }
     if context.is_memory_full() && !sync.assignments.is_empty() {
         return Ok(Translation::immediate(fields! { ErrorCode: COORDINATOR_IS_FULL }));

@@ -3,7 +3,7 @@
 use super::Translation;
 use super::partitions::{Requested, TOPICS, isolation_level, keep_last, leader_epoch};
 use crate::collections::{Collect, SortedSet};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
 use crate::messages::segment_offsets::{SegmentOffsetsRequest, SegmentOffsetsResponse};
@@ -29,13 +29,13 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         let query =
             special_timestamps::query(Timestamp(fields.i64("Timestamp")), context.version, context.release);
         let is_repeated = repeated.contains(&(one.topic.clone(), one.number));
-        let query = if is_repeated { Err(KafkaError::InvalidRequest) } else { query };
-        let query = isolation.ok_or(KafkaError::UnknownServerError).and(query);
+        let query = if is_repeated { Err(ErrorCode::INVALID_REQUEST) } else { query };
+        let query = isolation.ok_or(ErrorCode::UNKNOWN_SERVER_ERROR).and(query);
         match (one.partition, query) {
             (Ok(partition), Ok(query)) => {
                 partitions.push((partition, query, leader_epoch(fields, "CurrentLeaderEpoch")));
             }
-            (_, Err(error)) => one.partition = Err(error.into()),
+            (_, Err(error)) => one.partition = Err(error),
             (Err(_), Ok(_)) => {}
         }
         requested.push(one);
@@ -44,7 +44,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         ListOffsetsRequest { isolation: isolation.unwrap_or_default(), replica: BrokerId::NONE, partitions };
     Ok(Translation::one(request, |response: ListOffsetsResponse, _| {
         TOPICS.write_in_order(requested, response.partitions, |_, result| {
-            match result.and_then(|(_, listed)| listed.map_err(ErrorCode::from)) {
+            match result.and_then(|(_, listed)| listed) {
                 Ok(it) => {
                     fields! { Timestamp: it.timestamp.0, Offset: it.offset, LeaderEpoch: it.leader_epoch }
                 }
@@ -65,13 +65,13 @@ fn segment_offsets(listed: Vec<(Requested, &Struct)>) -> Translation {
         };
         match (one.partition, usize::try_from(fields.i32("MaxNumOffsets"))) {
             (Ok(partition), Ok(most)) => request.partitions.push((partition, query, most)),
-            _ => one.partition = one.partition.and(Err(KafkaError::UnknownServerError.into())),
+            _ => one.partition = one.partition.and(Err(ErrorCode::UNKNOWN_SERVER_ERROR)),
         }
         requested.push(one);
     }
     Translation::one(request, |response: SegmentOffsetsResponse, _| {
         TOPICS.write_in_order(requested, response.partitions, |_, result| {
-            match result.and_then(|(_, offsets)| offsets.map_err(ErrorCode::from)) {
+            match result.and_then(|(_, offsets)| offsets) {
                 Ok(offsets) => fields! { OldStyleOffsets: offsets },
                 Err(error) => fields! { ErrorCode: error },
             }

@@ -3,14 +3,16 @@
 use super::{Translation, topic_id};
 use crate::collections::{Collect, SortedSet};
 use crate::coordinator::is_internal;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicId, TopicPartition};
-use crate::messages::complete_metadata::{CompleteMetadataRequest, CompleteMetadataResponse};
+use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use crate::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribedPartition, DescribedTopic,
 };
-use crate::messages::metadata::{MetadataRequest, PartitionMetadata, TopicMetadata};
+use crate::messages::metadata::{
+    MetadataDetails, MetadataRequest, MetadataResponse, PartitionMetadata, TopicMetadata,
+};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::Struct;
@@ -35,7 +37,7 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
         && listed.iter().any(|topic| topic.is_null("Name") || topic_id(topic).is_some())
     {
         let refused = |topic: &Struct| {
-            fields! { ErrorCode: KafkaError::InvalidRequest, Name: topic.str("Name"), TopicId: topic_id(topic) }
+            fields! { ErrorCode: ErrorCode::INVALID_REQUEST, Name: topic.str("Name"), TopicId: topic_id(topic) }
         };
         return Ok(Translation::immediate(
             fields! { Topics: listed.iter().map(refused).collect::<Vec<_>>() },
@@ -53,32 +55,35 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     }
     // Metadata v0 does not allow a null topic list, so an empty list requests all topics.
     let wants_all = request.is_null("Topics") || (context.version == 0 && listed.is_empty());
-    let mut complete = CompleteMetadataRequest::new(MetadataRequest::of((!wants_all).then_some(topics)));
-    complete.by_id = ids.into_iter().collect();
-    complete.allow_auto_topic_creation = request.bool("AllowAutoTopicCreation") && !context.is_memory_full();
     let topic_operations = request.bool("IncludeTopicAuthorizedOperations").then_some(TOPIC_OPERATIONS);
     let cluster_operations = request.bool("IncludeClusterAuthorizedOperations").then_some(CLUSTER_OPERATIONS);
 
-    complete.wants_operations = topic_operations.or(cluster_operations).is_some();
-    Ok(Translation::one(complete, move |response: CompleteMetadataResponse, context| {
-        let metadata = &response.metadata;
+    let request = MetadataRequest {
+        topics: (!wants_all).then_some(topics),
+        by_id: ids.into_iter().collect(),
+        allow_auto_topic_creation: request.bool("AllowAutoTopicCreation") && !context.is_memory_full(),
+        wants_details: true,
+        wants_operations: topic_operations.or(cluster_operations).is_some(),
+    };
+    Ok(Translation::one(request, move |metadata: MetadataResponse, context| {
+        let details = metadata.details.as_deref().expect("the request has asked for the details");
         let mut topics = Vec::new();
-        for id in &response.unknown_ids {
+        for id in &details.unknown_ids {
             topics.push(fields! { ErrorCode: ErrorCode::UNKNOWN_TOPIC_ID, Name: None::<&str>, TopicId: *id });
         }
         for topic in &metadata.topics {
-            let fields = topic_metadata(topic, &response, context);
-            let denied = response.denied_on_topics.get(&topic.topic).copied().unwrap_or(0);
-            let is_denied = matches!(topic.partitions, Err(KafkaError::TOPIC_DENIED));
+            let fields = topic_metadata(topic, details, context);
+            let denied = details.denied_on_topics.get(&topic.topic).copied().unwrap_or(0);
+            let is_denied = matches!(topic.partitions, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
             let operations = topic_operations.filter(|_| !is_denied).map(|all| all & !denied);
             topics.push(fields.and(fields! { TopicAuthorizedOperations: operations }));
         }
-        for id in &response.denied_ids {
-            topics.push(fields! { ErrorCode: KafkaError::TOPIC_DENIED, Name: None::<&str>, TopicId: *id });
+        for id in &details.denied_ids {
+            topics.push(fields! { ErrorCode: ErrorCode::TOPIC_AUTHORIZATION_FAILED, Name: None::<&str>, TopicId: *id });
         }
         for (name, error) in refused {
-            let is_illegal = error.known() == Some(KafkaError::InvalidTopic);
-            let error = if is_illegal { response.illegal_name_error.into() } else { error };
+            let is_illegal = error == ErrorCode::INVALID_TOPIC_EXCEPTION;
+            let error = if is_illegal { details.illegal_name_error } else { error };
             topics
                 .push(fields! { ErrorCode: error, Name: name, TopicAuthorizedOperations: topic_operations });
         }
@@ -88,10 +93,10 @@ pub(super) fn metadata(request: &Struct, context: &mut Context<'_>) -> Result<Tr
         });
         fields! {
             Brokers: brokers.collect::<Vec<_>>(),
-            ClusterId: response.cluster_id,
+            ClusterId: CLUSTER_ID,
             ControllerId: metadata.controller,
             Topics: topics,
-            ClusterAuthorizedOperations: cluster_operations.map(|all| all & !response.denied_operations),
+            ClusterAuthorizedOperations: cluster_operations.map(|all| all & !details.denied_operations),
         }
     }))
 }
@@ -102,18 +107,14 @@ fn endpoint(broker: BrokerId, rack: Option<Arc<str>>, context: &mut Context<'_>)
     fields! { Host: host, Port: port, Rack: rack }
 }
 
-fn topic_metadata(
-    listed: &TopicMetadata,
-    response: &CompleteMetadataResponse,
-    context: &mut Context<'_>,
-) -> Struct {
+fn topic_metadata(listed: &TopicMetadata, details: &MetadataDetails, context: &mut Context<'_>) -> Struct {
     let topic = listed.topic;
     if let Some(id) = listed.topic_id {
         context.learn_topic_id(topic, id);
         context.learn_partition_count(id, listed.partitions.as_ref().map_or(0, Vec::len));
     }
     let partition = |state: &PartitionMetadata| {
-        let offline = response.offline_replicas.get(&TopicPartition { topic, partition: state.partition });
+        let offline = details.offline_replicas.get(&TopicPartition { topic, partition: state.partition });
         fields! {
             ErrorCode: state.error,
             PartitionIndex: state.partition,
@@ -194,7 +195,7 @@ fn described_topic(topic: DescribedTopic, context: &mut Context<'_>) -> Struct {
     let common = fields! {
         Name: &*topic.name,
         IsInternal: is_internal(&topic.name),
-        TopicAuthorizedOperations: (!matches!(topic.result, Err(KafkaError::TOPIC_DENIED))).then_some(TOPIC_OPERATIONS & !topic.denied_operations),
+        TopicAuthorizedOperations: (!matches!(topic.result, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED))).then_some(TOPIC_OPERATIONS & !topic.denied_operations),
     };
     let (id, partitions) = match topic.result {
         Ok(found) => found,

@@ -32,7 +32,7 @@ mod users;
 
 use crate::collections::{SortedMap, SortedSet};
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::TopicId;
 use crate::messages::api_error::ApiError;
 use crate::messages::{ApiKey, Request, Response};
@@ -135,7 +135,7 @@ const APIS: &[Api] = &[
 
 /// The error for a request that would add to a coordinator's state while the process is at its memory limit. Kafka
 /// returns it when a coordinator cannot append to its log, and clients retry.
-const COORDINATOR_IS_FULL: KafkaError = KafkaError::CoordinatorNotAvailable;
+const COORDINATOR_IS_FULL: ErrorCode = ErrorCode::COORDINATOR_NOT_AVAILABLE;
 
 /// The most bytes of an error message. A message can quote names and values of the request, and must fit in a string.
 const LONGEST_MESSAGE: usize = 4096;
@@ -248,10 +248,10 @@ pub(super) fn error_fields(error: Option<ApiError>) -> Struct {
 
 /// Returns the message that Kafka defines for an error code (`Errors.message`), if some response repeats it.
 fn default_message(code: ErrorCode) -> Option<&'static str> {
-    Some(match code.known().map_or(code, KafkaError::of_client) {
-        code @ (ErrorCode::TOPIC_AUTHORIZATION_FAILED
+    Some(match code {
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED
         | ErrorCode::GROUP_AUTHORIZATION_FAILED
-        | ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => crate::security::message(code),
+        | ErrorCode::CLUSTER_AUTHORIZATION_FAILED => crate::security::message(code),
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "This server does not host this topic-partition.",
         ErrorCode::UNKNOWN_TOPIC_ID => "This server does not host this topic ID.",
         ErrorCode::COORDINATOR_NOT_AVAILABLE => "The coordinator is not available.",
@@ -301,9 +301,11 @@ impl Translation {
         respond: impl FnOnce(Result<R, ApiError>, &mut Context<'_>) -> Struct + 'static,
     ) -> Translation {
         Translation::one(request, |response: Response, context| {
-            let refusal =
-                |other: Response| other.refusal().cloned().expect("a response is a result or a refusal");
-            respond(R::try_from(response).map_err(|other| refusal(other).into()), context)
+            let typed = match response.whole_refusal() {
+                Some(refusal) => Err(refusal.clone().into()),
+                None => Ok(R::try_from(response).expect("a response has the type of its request")),
+            };
+            respond(typed, context)
         })
     }
 

@@ -9,7 +9,7 @@ use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_e
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::collections::SortedMap;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::Response;
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse};
@@ -46,13 +46,13 @@ fn read_offsets(
     let is_too_large = all.len() * request.str("GroupId").len() > MOST_KEY_BYTES;
     let refusal = match context.is_memory_full() {
         true => Some(COORDINATOR_IS_FULL),
-        false => is_too_large.then_some(KafkaError::InvalidCommitOffsetSize),
+        false => is_too_large.then_some(ErrorCode::INVALID_COMMIT_OFFSET_SIZE),
     };
     let mut offsets = Vec::new();
     for (one, fields) in &mut all {
         match (one.partition, refusal) {
             (Err(_), _) => {}
-            (Ok(_), Some(error)) => one.partition = Err(error.into()),
+            (Ok(_), Some(error)) => one.partition = Err(error),
             (Ok(partition), None) => offsets.push(OffsetCommitPartition {
                 partition,
                 offset: Offset(fields.i64("CommittedOffset")),
@@ -71,7 +71,6 @@ fn respond(
     response: Response,
     context: &Context<'_>,
 ) -> Struct {
-    let (response, codes) = response.into_parts();
     let (Response::OffsetCommit(OffsetCommitResponse { partitions })
     | Response::TxnOffsetCommit(TxnOffsetCommitResponse { partitions })) = response
     else {
@@ -84,15 +83,13 @@ fn respond(
             ErrorCode::GROUP_AUTHORIZATION_FAILED | ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED
         )
     };
-    if let Some(denial) =
-        partitions.iter().filter_map(|(_, error)| Some((*error)?.of_client())).find(is_denial)
-    {
+    if let Some(denial) = partitions.iter().filter_map(|(_, error)| *error).find(is_denial) {
         requested.iter_mut().for_each(|one| one.partition = Err(denial));
     }
     // The broker responds to the entries of a repeated partition in request order.
     let mut by_partition = SortedMap::<TopicPartition, Vec<Option<ErrorCode>>>::new();
     for (partition, error) in partitions.into_iter().rev() {
-        by_partition.entry(partition).or_default().push(error.map(|error| codes.code(partition, error)));
+        by_partition.entry(partition).or_default().push(error);
     }
     let mut results = Vec::new();
     for one in &mut requested {

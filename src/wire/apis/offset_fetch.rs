@@ -10,7 +10,6 @@ use super::{Translation, limit_repeats};
 use crate::collections::{Collect, SortedMap};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicId};
-use crate::messages::error_codes::ErrorField;
 use crate::messages::metadata::MetadataRequest;
 use crate::messages::offset_fetch::{
     CommittedOffset, FetchingMember, OffsetFetchRequest, OffsetFetchResponse,
@@ -95,10 +94,9 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
 fn respond(groups: Vec<RequestedGroup>, responses: Vec<Response>, context: &mut Context<'_>) -> Struct {
     let (mut fetched, mut ids) = (Vec::new(), BTreeMap::new());
     for response in responses {
-        let (response, codes) = response.into_parts();
         match response {
             Response::OffsetFetch(response) => {
-                fetched.push((response.error.map(|error| codes.code(ErrorField::TopLevel, error)), response));
+                fetched.push((response.error, response));
             }
             Response::Metadata(metadata) => {
                 ids.extend(metadata.topics.iter().filter_map(|topic| Some((topic.topic, topic.topic_id?))));
@@ -131,8 +129,8 @@ fn requested_offsets(requested: Vec<Requested>, response: OffsetFetchResponse) -
     let fetched: SortedMap<_, _> = response.partitions.into_iter().collect_map();
     RESPONSE.write(requested.into_iter().map(|one| {
         let result = match (response.error, one.partition) {
-            (Some(error), _) => Err(error.into()),
-            (None, Ok(partition)) => fetched[&partition].as_ref().map(Some).map_err(|error| (*error).into()),
+            (Some(error), _) => Err(error),
+            (None, Ok(partition)) => fetched[&partition].as_ref().map(Some).map_err(|error| *error),
             (None, Err(error)) if error == ErrorCode::UNKNOWN_TOPIC_ID => Err(error),
             // Kafka does not check topic names and partition numbers. An invalid one has no committed offset.
             (None, Err(_)) => Ok(None),
@@ -148,11 +146,7 @@ fn all_offsets(response: OffsetFetchResponse, ids: &BTreeMap<Topic, TopicId>, ve
             true => TopicKey::Id(*ids.get(&partition.topic)?),
             false => TopicKey::Name(partition.topic.name().into()),
         };
-        Some((
-            topic,
-            partition.partition,
-            offset(fetched.as_ref().map(Some).map_err(|error| (*error).into())),
-        ))
+        Some((topic, partition.partition, offset(fetched.as_ref().map(Some).map_err(|error| *error))))
     }))
 }
 

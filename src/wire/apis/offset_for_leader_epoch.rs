@@ -2,7 +2,6 @@
 
 use super::Translation;
 use super::partitions::{Layout, Requested, leader_epoch};
-use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch};
 use crate::messages::offsets_for_leader_epoch::{
     EpochQuestion, OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse,
@@ -28,7 +27,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
     let request = OffsetsForLeaderEpochRequest { replica: BrokerId::NONE, partitions };
     Ok(Translation::one(request, |response: OffsetsForLeaderEpochResponse, _| {
         LAYOUT.write_in_order(requested, response.partitions, |_, result| {
-            match result.and_then(|(_, end)| end.map_err(ErrorCode::from)) {
+            match result.and_then(|(_, end)| end) {
                 Ok(end) => fields! { LeaderEpoch: end.leader_epoch, EndOffset: end.end_offset },
                 Err(error) => fields! { ErrorCode: error },
             }

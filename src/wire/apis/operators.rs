@@ -4,21 +4,19 @@
 use super::partitions::{Layout, Requested, TOPICS, TopicKey};
 use super::{Translation, default_message, error_fields, limited, without_default_message};
 use crate::collections::{Collect, SharedSort, SortedMap};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
+use crate::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
+};
 use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse};
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_alter_partition_reassignments::{
-    CompleteAlterPartitionReassignmentsRequest, CompleteAlterPartitionReassignmentsResponse,
-};
-use crate::messages::complete_describe_producers::{
-    ActiveProducers, CompleteDescribeProducersRequest, CompleteDescribeProducersResponse,
-};
-use crate::messages::complete_elect_leaders::{
-    CompleteElectLeadersRequest, CompleteElectLeadersResponse, PartitionResults,
-};
 use crate::messages::delete_records::{DeleteRecordsRequest, DeleteRecordsResponse};
 use crate::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResponse, DescribedLogDir};
+use crate::messages::describe_producers::{
+    ActiveProducers, DescribeProducersRequest, DescribeProducersResponse,
+};
+use crate::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse, PartitionResults};
 use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };
@@ -121,8 +119,8 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
         let entry = |topic: &Struct| (topic.str(REQUEST.name), topic.i32s(REQUEST.partitions));
         request.structs(REQUEST.topics).iter().map(entry).collect::<Vec<_>>()
     });
-    let request = CompleteElectLeadersRequest::new(partitions, unclean);
-    Ok(Translation::forwarded(request, move |response: Result<CompleteElectLeadersResponse, _>, _| {
+    let request = ElectLeadersRequest::new(partitions, unclean);
+    Ok(Translation::forwarded(request, move |response: Result<ElectLeadersResponse, _>, _| {
         let (Some(entries), Ok(response)) = (entries, &response) else {
             return named
                 .write_errors(&RESPONSE, response.map(|response| response.partitions), |error| error);
@@ -161,10 +159,10 @@ pub(super) fn alter_reassignments(
             .then(|| partition.i32s("Replicas").into_iter().map(BrokerId).collect())
     });
     let allows_change = request.bool("AllowReplicationFactorChange");
-    let request = CompleteAlterPartitionReassignmentsRequest::new(named.sent.clone(), allows_change);
+    let request = AlterPartitionReassignmentsRequest::new(named.sent.clone(), allows_change);
     Ok(Translation::forwarded(
         request,
-        move |response: Result<CompleteAlterPartitionReassignmentsResponse, ApiError>, context| {
+        move |response: Result<AlterPartitionReassignmentsResponse, ApiError>, context| {
             let adjust: fn(_) -> _ =
                 if context.has_zookeeper() { |error| error } else { without_default_message };
             let message = match &response {
@@ -220,12 +218,12 @@ pub(super) fn describe_producers(
     context: &mut Context<'_>,
 ) -> Result<Translation, Refusal> {
     let named = Named::numbers(INDEXES.read_numbers(request, context)?);
-    let request = CompleteDescribeProducersRequest::new(named.sent.keys().copied().collect());
-    Ok(Translation::one(request, move |response: CompleteDescribeProducersResponse, _| {
-        let explain = |partition: TopicPartition, error: KafkaError| {
+    let request = DescribeProducersRequest { partitions: named.sent.keys().copied().collect() };
+    Ok(Translation::one(request, move |response: DescribeProducersResponse, _| {
+        let explain = |partition: TopicPartition, error: ErrorCode| {
             let message =
-                default_message(error.into()).filter(|_| response.unknown_topics.contains(&partition.topic));
-            ApiError { code: error.into(), message: message.map(str::to_owned) }
+                default_message(error).filter(|_| response.unknown_topics.contains(&partition.topic));
+            ApiError { code: error, message: message.map(str::to_owned) }
         };
         let results = response
             .partitions
@@ -297,10 +295,7 @@ pub(super) fn alter_log_dirs(request: &Struct, context: &mut Context<'_>) -> Res
     Ok(Translation::many(
         requests.map(Into::into).collect(),
         |responses: Vec<AlterReplicaLogDirsResponse>, _| {
-            let result = |response: AlterReplicaLogDirsResponse| match response.error {
-                Some(KafkaError::InvalidRequest) => Err(ErrorCode::LOG_DIR_NOT_FOUND),
-                error => error.map_or(Ok(()), |error| Err(error.into())),
-            };
+            let result = |response: AlterReplicaLogDirsResponse| response.error.map_or(Ok(()), Err);
             let results = named.sent.keys().copied().zip(responses.into_iter().map(result)).collect();
             let layout = Layout { topics: "Results", name: "TopicName", ..TOPICS };
             named.write(

@@ -1,7 +1,7 @@
 //! The partition lists that the APIs for records, committed offsets and transactions have in common.
 
 use crate::collections::{Collect, SortedMap, SortedSet};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::log::log_manager::METADATA_TOPIC;
 use crate::messages::fetch::{CurrentLeader, IsolationLevel};
@@ -80,7 +80,7 @@ impl TopicKey {
             TopicKey::Id(id) => context.topic_by_id(*id),
             TopicKey::Name(name) => {
                 let topic = context.topic(name).ok().filter(|topic| topic.name() != METADATA_TOPIC);
-                topic.ok_or(KafkaError::UnknownTopicOrPartition.into())
+                topic.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
             }
         }
     }
@@ -131,7 +131,7 @@ impl Layout {
             for (number, fields) in partitions(fields) {
                 let partition = topic.and_then(|topic| match number {
                     0.. => Ok(TopicPartition { topic, partition: number }),
-                    _ => Err(KafkaError::UnknownTopicOrPartition.into()),
+                    _ => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
                 });
                 all.push((Requested { topic: key.clone(), number, partition }, fields));
             }
@@ -168,13 +168,11 @@ impl Layout {
         &self,
         name: &'static str,
         requested: Vec<Requested>,
-        results: Vec<(TopicPartition, Option<impl Into<ErrorCode>>)>,
+        results: Vec<(TopicPartition, Option<ErrorCode>)>,
         context: &Context<'_>,
     ) -> Struct {
-        let errors: SortedMap<TopicPartition, ErrorCode> = results
-            .into_iter()
-            .filter_map(|(partition, error)| Some((partition, error?.into())))
-            .collect_map();
+        let errors: SortedMap<TopicPartition, ErrorCode> =
+            results.into_iter().filter_map(|(partition, error)| Some((partition, error?))).collect_map();
         self.write(requested.into_iter().map(|one| {
             let error = one.partition.map_or_else(Some, |partition| {
                 let error = *errors.get(&partition)?;

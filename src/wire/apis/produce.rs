@@ -9,7 +9,7 @@ use super::Translation;
 use super::partitions::{Layout, Leaders, Requested, keep_last};
 use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::era::Release;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::log::batch::{RecordSet, RejectedBy};
 use crate::log::records::Record;
@@ -88,9 +88,9 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         let records = match records {
             Err(error) => RecordSet::rejected(error, RejectedBy::Handler),
             Ok(_) if acks.is_none() => {
-                RecordSet::rejected(KafkaError::InvalidRequiredAcks, RejectedBy::Handler)
+                RecordSet::rejected(ErrorCode::INVALID_REQUIRED_ACKS, RejectedBy::Handler)
             }
-            Ok(_) if context.is_memory_full() => RecordSet::refused(KafkaError::KafkaStorageError),
+            Ok(_) if context.is_memory_full() => RecordSet::refused(ErrorCode::KAFKA_STORAGE_ERROR),
             Ok(records) => records.into_record_set(&mut decompressed),
         };
         partitions.push((partition, records));
@@ -138,7 +138,7 @@ fn respond(
         Ok((outcome, records)) => {
             let ProduceOutcome { partition, log_append_time, log_start_offset, current_leader, .. } =
                 *outcome;
-            let result = response.result_of(outcome);
+            let result = outcome.result;
             let explanation = match (result, unmet.get(&partition)) {
                 (Err(error), Some(unmet)) => {
                     record_errors(error, *unmet, &records, partition, context.release, &mut errors_left)

@@ -5,21 +5,21 @@
 
 use super::{Translation, error_fields, limited};
 use crate::collections::SortedMap;
+use crate::command::OperatorError;
 use crate::common::Voter;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset};
 use crate::log::log_manager::METADATA_TOPIC;
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_update_features::{
-    CompleteUpdateFeaturesRequest, CompleteUpdateFeaturesResponse,
-};
 use crate::messages::describe_quorum::{DescribeQuorumRequest, DescribeQuorumResponse, DescribedReplica};
 use crate::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use crate::messages::unregister_broker::UnregisterBrokerRequest;
 use crate::messages::unregister_controller::UnregisterControllerRequest;
-use crate::messages::update_features::{UpdateFeaturesRequest, UpgradeType};
+use crate::messages::update_features::{
+    FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpgradeType,
+};
 use crate::messages::{Request, Response};
 use crate::wire::Refusal;
 use crate::wire::context::Context;
@@ -58,7 +58,7 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
                 CurrentVoters: Vec::from_iter(quorum.voters.iter().map(replica)),
                 Observers: Vec::from_iter(quorum.observers.iter().map(replica)),
             },
-            false => fields! { PartitionIndex: number, ErrorCode: KafkaError::UnknownTopicOrPartition },
+            false => fields! { PartitionIndex: number, ErrorCode: ErrorCode::UNKNOWN_TOPIC_OR_PARTITION },
         };
         let topics = named.into_iter().map(|(topic, numbers)| {
             fields! { TopicName: topic, Partitions: Vec::from_iter(numbers.into_iter().map(partition)) }
@@ -78,33 +78,47 @@ pub(super) fn update_features(request: &Struct, context: &mut Context<'_>) -> Re
             (_, 2) => UpgradeType::SafeDowngrade,
             (_, 3) => UpgradeType::UnsafeDowngrade,
             (_, other) => {
-                let error =
-                    ApiError::new(KafkaError::InvalidUpdateVersion, format!("Unknown upgrade type {other}."));
+                let error = ApiError::new(
+                    ErrorCode::INVALID_UPDATE_VERSION,
+                    format!("Unknown upgrade type {other}."),
+                );
                 return Ok(Translation::immediate(error_fields(Some(error))));
             }
         };
         let (feature, level) = (update.str("Feature"), update.i16("MaxVersionLevel"));
-        updates.insert(feature.clone(), UpdateFeaturesRequest { feature, level, upgrade_type });
+        updates.insert(feature.clone(), FeatureUpdate { feature, level, upgrade_type });
     }
     let (features, updates): (Vec<_>, Vec<_>) = updates.into_iter().unzip();
-    let update = CompleteUpdateFeaturesRequest { updates, validate_only: request.bool("ValidateOnly") };
-    Ok(Translation::forwarded(update, |response: Result<CompleteUpdateFeaturesResponse, ApiError>, _| {
-        match response.and_then(|response| response.outcome.map_err(Into::into)) {
-            Ok(errors) => {
-                let results = features.into_iter().zip(errors);
-                let results = results
-                    .map(|(name, error)| fields! { Feature: name }.and(error_fields(error.map(Into::into))));
-                error_fields(None).and(fields! { Results: Vec::from_iter(results) })
-            }
-            Err(error) => error_fields(Some(error)),
+    let update = UpdateFeaturesRequest { updates, validate_only: request.bool("ValidateOnly") };
+    Ok(Translation::forwarded(update, |response: Result<UpdateFeaturesResponse, ApiError>, _| match response
+        .and_then(feature_errors)
+    {
+        Ok(errors) => {
+            let results = features.into_iter().zip(errors);
+            let results = results
+                .map(|(name, error)| fields! { Feature: name }.and(error_fields(error.map(Into::into))));
+            error_fields(None).and(fields! { Results: Vec::from_iter(results) })
         }
+        Err(error) => error_fields(Some(error)),
     }))
+}
+
+/// Returns the error of each update, or the error of the whole request if one invalid update rejects all of them.
+fn feature_errors(response: UpdateFeaturesResponse) -> Result<Vec<Option<OperatorError>>, ApiError> {
+    let errors = response.outcome?;
+    match errors.iter().flatten().next().filter(|_| response.is_atomic) {
+        Some(first) => {
+            let message = "The update failed for all features since the following feature had an error:";
+            Err(ApiError::new(first.error, format!("{message} {}", first.message)))
+        }
+        None => Ok(errors),
+    }
 }
 
 /// Translates a request whose response has only an error. `objection` is returned instead of any error but a denial.
 fn with_error(request: impl Into<Request>, objection: Option<ApiError>) -> Result<Translation, Refusal> {
     Ok(Translation::one(request, |response: Response, _| {
-        let error = response.refusal().cloned().map(ApiError::from);
+        let error = response.refusal().map(ApiError::from);
         let is_denied =
             error.as_ref().is_some_and(|error| error.code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
         error_fields(objection.filter(|_| !is_denied).or(error))

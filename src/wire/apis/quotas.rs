@@ -3,12 +3,12 @@
 use super::{Translation, error_fields, limited};
 use crate::collections::Collect;
 use crate::common::entity::QuotaEntity;
-use crate::messages::api_error::ApiError;
-use crate::messages::complete_alter_client_quotas::{
-    CompleteAlterClientQuotasRequest, CompleteAlterClientQuotasResponse, QuotaAlteration,
+use crate::messages::alter_client_quotas::{
+    AlterClientQuotasRequest, AlterClientQuotasResponse, QuotaAlteration,
 };
+use crate::messages::api_error::ApiError;
 use crate::messages::describe_client_quotas::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
-use crate::metadata::entity_records::Float64;
+use crate::metadata::entity_fields::Float64;
 use crate::wire::Refusal;
 use crate::wire::context::Context;
 use crate::wire::value::{Struct, Value};
@@ -66,8 +66,8 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
     if let Err(error) = context.check_memory() {
         return Ok(Translation::immediate(respond(Err(error))));
     }
-    let alter = CompleteAlterClientQuotasRequest { entries, validate_only: request.bool("ValidateOnly") };
-    Ok(Translation::forwarded(alter, |response: Result<CompleteAlterClientQuotasResponse, ApiError>, _| {
+    let alter = AlterClientQuotasRequest { entries, validate_only: request.bool("ValidateOnly") };
+    Ok(Translation::forwarded(alter, |response: Result<AlterClientQuotasResponse, ApiError>, _| {
         respond(response.and_then(|response| response.outcome.map_err(Into::into)))
     }))
 }

@@ -3,13 +3,12 @@
 use super::{Translation, offered};
 use crate::command::ProducerRecord;
 use crate::era::{Era, Release};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::log::{RecordRequirements, records};
 use crate::messages::api_versions::ApiVersionsResponse;
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::fetch::{CurrentLeader, FetchMetadata, FetchResponse, FetchedPartition};
 use crate::messages::list_offsets::{ListOffsetsResponse, OffsetQuery};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, OffsetsForLeaderEpochResponse};
@@ -101,18 +100,14 @@ fn produce(acks: i16, id: TopicId, partition: i32, records: Bytes) -> Struct {
 fn appending(result: Result<Offset, ErrorCode>) -> impl Fn(Request) -> Response {
     move |request| {
         let Request::Produce(request) = request else { panic!("{request:?}") };
-        let mut codes = ErrorCodes::NONE;
         let outcome = |(partition, set): (TopicPartition, RecordSet)| ProduceOutcome {
             partition,
-            result: set.entries()[0]
-                .refusal()
-                .map_or(result.map_err(|code| codes.store(partition, code)), Err),
+            result: set.entries()[0].refusal().map_or(result, Err),
             log_append_time: None,
             log_start_offset: None,
             current_leader: Some(CurrentLeader { leader: Some(BrokerId(2)), epoch: LeaderEpoch(4) }),
         };
-        let response = ProduceResponse::of(request.partitions.into_iter().map(outcome).collect());
-        Response::with_codes(response, codes)
+        ProduceResponse::of(request.partitions.into_iter().map(outcome).collect()).into()
     }
 }
 
@@ -242,7 +237,7 @@ fn fetch(name: &str, id: TopicId, session_epoch: i32) -> Struct {
     }
 }
 
-fn fetched(error: Option<KafkaError>) -> Response {
+fn fetched(error: Option<ErrorCode>) -> Response {
     let partition = FetchedPartition {
         partition: TopicPartition::new("t", 0),
         error,
@@ -267,8 +262,7 @@ fn first_fetched(response: &Struct) -> &Struct {
 fn a_client_fetches_as_a_consumer_in_every_version() {
     for (version, mut client) in Client::of_every_version(ApiKey::Fetch) {
         let broker = |request| {
-            let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-            let request = request.fetch;
+            let Request::Fetch(request) = request else { panic!("{request:?}") };
             assert_eq!((request.replica, request.min_bytes, request.rack), (BrokerId::NONE, 0, None));
             let asked = request.partitions[0];
             assert_eq!((asked.current_leader_epoch, asked.last_fetched_epoch), (None, None));
@@ -279,7 +273,7 @@ fn a_client_fetches_as_a_consumer_in_every_version() {
         let partition = first_fetched(&response);
         assert_eq!(partition.bytes("Records"), bytes_of(&record_set(MessageFormat::V2)));
         assert_eq!(partition.i64("LastStableOffset"), if version < 4 { -1 } else { 8 });
-        let failed = client.call(fetch("t", ID, 0), |_| fetched(Some(KafkaError::KafkaStorageError)));
+        let failed = client.call(fetch("t", ID, 0), |_| fetched(Some(ErrorCode::KAFKA_STORAGE_ERROR)));
         assert_eq!(
             first_fetched(&failed.unwrap().unwrap()).i16("ErrorCode"),
             if version < 6 { 6 } else { 56 }
@@ -300,7 +294,7 @@ fn the_metadata_log_reaches_neither_the_broker_nor_a_session() {
     let mut client = Client::new(ApiKey::Fetch, "4.4", 12);
     let mut call = |epoch| client.call(fetch("__cluster_metadata", ID, epoch), broker).unwrap().unwrap();
     assert_eq!(first_fetched(&call(0)).i16("ErrorCode"), 3);
-    assert_eq!(call(1).i16("ErrorCode"), KafkaError::FetchSessionIdNotFound.code());
+    assert_eq!(call(1).i16("ErrorCode"), ErrorCode::FETCH_SESSION_ID_NOT_FOUND.code());
 }
 
 #[test]
@@ -309,10 +303,9 @@ fn a_session_holds_an_unknown_topic_id() {
     let broker = |request: Request| {
         held.set(held.get().or_else(|| Some(request.as_fetch()?.partitions[0].partition)));
         let Response::Fetch(mut response) = fetched(None) else { unreachable!() };
-        let (partition, mut codes) = (held.get().unwrap(), ErrorCodes::NONE);
-        response.partitions[0].partition = partition;
-        response.partitions[0].error = Some(codes.store(partition, ErrorCode::UNKNOWN_TOPIC_ID));
-        Response::with_codes(response, codes)
+        response.partitions[0].partition = held.get().unwrap();
+        response.partitions[0].error = Some(ErrorCode::UNKNOWN_TOPIC_ID);
+        response.into()
     };
     for request in [fetch("", TopicId(9), 1), fields! { SessionEpoch: 2 }] {
         let response = client.call(request, broker).unwrap().unwrap();
@@ -341,8 +334,7 @@ fn a_session_follows_a_topic_to_its_new_id() {
     client.context().learn_topic_id(Topic::new("t"), new);
     let forgotten = fields! { ForgottenTopicsData: vec![fields! { TopicId: ID, Partitions: vec![0, 1] }] };
     let broker = |request| {
-        let Request::CompleteFetch(request) = request else { panic!("{request:?}") };
-        let request = request.fetch;
+        let Request::Fetch(request) = request else { panic!("{request:?}") };
         assert_eq!(request.forgotten, [TopicPartition::new("t", 1)]);
         fetched(None)
     };
@@ -350,7 +342,7 @@ fn a_session_follows_a_topic_to_its_new_id() {
     let mut unchanged =
         |error| client.call(fields! { SessionEpoch: 2 }, |_| fetched(error)).unwrap().unwrap();
     assert_eq!(unchanged(None).structs("Responses")[0].uuid("TopicId"), new.0);
-    assert_eq!(unchanged(Some(KafkaError::UnknownTopicOrPartition)).i16("ErrorCode"), 70);
+    assert_eq!(unchanged(Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)).i16("ErrorCode"), 70);
 }
 
 #[test]
@@ -372,7 +364,7 @@ fn list_offsets_knows_the_special_timestamps_of_each_version() {
                 (BrokerId::NONE, expected)
             );
             let partitions =
-                request.partitions.iter().map(|it| (it.0, Err(KafkaError::OffsetNotAvailable))).collect();
+                request.partitions.iter().map(|it| (it.0, Err(ErrorCode::OFFSET_NOT_AVAILABLE))).collect();
             ListOffsetsResponse { partitions }.into()
         };
         let topic = fields! { Name: "t", Partitions: vec![fields! { Timestamp: timestamp }] };

@@ -8,19 +8,12 @@ use super::{Translation, default_message, error_fields, topic_id, without_defaul
 use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
 use crate::collections::{Collect, SortedMap, SortedSet};
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_create_partitions::{
-    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
-};
-use crate::messages::complete_create_topics::{
-    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, NewTopic,
-};
-use crate::messages::complete_delete_topics::{
-    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
-};
-use crate::messages::create_partitions::CreatePartitionsRequest;
+use crate::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse, NewPartitions};
+use crate::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse, NewTopic};
+use crate::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse, TopicKey};
 use crate::time::Micros;
 use crate::wire::context::{Context, MOST_TOPIC_NAMES};
 use crate::wire::value::Struct;
@@ -76,7 +69,7 @@ fn results<K, S: Ord, R>(
 }
 
 fn invalid(message: &str) -> ApiError {
-    ApiError::new(KafkaError::InvalidRequest, message)
+    ApiError::new(ErrorCode::INVALID_REQUEST, message)
 }
 
 fn by_name(request: &Struct) -> impl Iterator<Item = (Arc<str>, &Struct)> {
@@ -94,11 +87,11 @@ fn broker_ids(assignment: &Struct) -> Vec<BrokerId> {
 /// Returns the topic that a request wants to change. A name that is illegal or exceeds the limit on topic names gets
 /// UNKNOWN_TOPIC_OR_PARTITION, because no such topic can exist.
 fn existing_topic(name: &str, context: &mut Context<'_>) -> Result<Topic, ApiError> {
-    context.topic(name).map_err(|_| KafkaError::UnknownTopicOrPartition.into())
+    context.topic(name).map_err(|_| ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into())
 }
 
 pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut create = CompleteCreateTopicsRequest::default();
+    let mut create = CreateTopicsRequest::default();
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
     let era = Arc::clone(&context.era);
     let duplicate =
@@ -111,7 +104,7 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
             if request.structs("Topics").len() > MOST_NEW_TOPICS {
                 let message =
                     format!("Trial allows at most {MOST_NEW_TOPICS} topics in one CreateTopics request.");
-                return Err(ApiError::new(KafkaError::PolicyViolation, message));
+                return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
             }
             let new = new_topic(entry, context);
             if let Err(illegal) = validate_topic_name(name, &era) {
@@ -131,7 +124,7 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
             Ok(topic)
         },
     );
-    Ok(Translation::forwarded(create, move |response: Result<CompleteCreateTopicsResponse, _>, context| {
+    Ok(Translation::forwarded(create, move |response: Result<CreateTopicsResponse, _>, context| {
         let topics = results(entries, response.map(|response| response.topics)).map(|(name, result)| {
             let (topic, created) = match result {
                 Ok(created) => created,
@@ -197,7 +190,7 @@ pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Resu
     if listed.len() > MOST_REQUESTS {
         return Err(Refusal::new(format!("DeleteTopics names more than {MOST_REQUESTS} topics")));
     }
-    let delete = CompleteDeleteTopicsRequest { timeout: timeout(request), ..Default::default() };
+    let delete = DeleteTopicsRequest { timeout: timeout(request), ..Default::default() };
     Ok(match context.has_zookeeper() {
         true => delete_with_zookeeper(listed, delete, context),
         false => delete_with_kraft(listed, delete, context),
@@ -207,7 +200,7 @@ pub(super) fn delete_topics(request: &Struct, context: &mut Context<'_>) -> Resu
 /// Returns the key under which the broker is asked to delete a topic, and adds it to the request.
 fn add_deletion(
     entry: &NameAndId,
-    delete: &mut CompleteDeleteTopicsRequest,
+    delete: &mut DeleteTopicsRequest,
     context: &mut Context<'_>,
 ) -> Result<TopicKey, ApiError> {
     let key = match entry {
@@ -222,7 +215,7 @@ fn add_deletion(
 
 fn deletion_error((name, id): NameAndId, mut error: ApiError, context: &Context<'_>) -> Struct {
     if error.code == ErrorCode::TOPIC_DELETION_DISABLED && context.version < HAS_DELETION_DISABLED {
-        error.code = KafkaError::InvalidRequest.into();
+        error.code = ErrorCode::INVALID_REQUEST;
     }
     fields! { Name: name, TopicId: id }.and(error_fields(Some(error)))
 }
@@ -230,7 +223,7 @@ fn deletion_error((name, id): NameAndId, mut error: ApiError, context: &Context<
 /// Translates DeleteTopics for ZooKeeper mode, where each entry has a result without a message.
 fn delete_with_zookeeper(
     listed: Vec<NameAndId>,
-    mut delete: CompleteDeleteTopicsRequest,
+    mut delete: DeleteTopicsRequest,
     context: &mut Context<'_>,
 ) -> Translation {
     let has_both = listed.iter().any(|(name, id)| name.is_some() && id.is_some());
@@ -240,7 +233,7 @@ fn delete_with_zookeeper(
         _ => add_deletion(entry, &mut delete, context).map_err(|error| error.code),
     };
     let sent: Vec<_> = listed.iter().map(&mut send).collect();
-    Translation::one(delete, |response: CompleteDeleteTopicsResponse, context| {
+    Translation::one(delete, |response: DeleteTopicsResponse, context| {
         let topics = listed.into_iter().zip(sent).map(|(entry, sent)| {
             match sent.and_then(|key| response.topics[&key].as_ref().map_err(|error| error.code)) {
                 Ok((topic, id)) => fields! { Name: *topic, TopicId: *id },
@@ -254,7 +247,7 @@ fn delete_with_zookeeper(
 /// Translates DeleteTopics for KRaft, where the valid entries for one topic share a result.
 fn delete_with_kraft(
     listed: Vec<NameAndId>,
-    mut delete: CompleteDeleteTopicsRequest,
+    mut delete: DeleteTopicsRequest,
     context: &mut Context<'_>,
 ) -> Translation {
     let (valid, malformed): (Vec<_>, Vec<_>) =
@@ -269,7 +262,7 @@ fn delete_with_kraft(
         |(name, _)| if name.is_some() { DUPLICATE_NAME } else { "Duplicate topic id." },
         |entry, ()| add_deletion(entry, &mut delete, context),
     );
-    Translation::forwarded(delete, |response: Result<CompleteDeleteTopicsResponse, ApiError>, context| {
+    Translation::forwarded(delete, |response: Result<DeleteTopicsResponse, ApiError>, context| {
         // The controller rejects both entries of a topic that is named by name and by id. Kafka reports them as one.
         let is_twice = |key: &TopicKey| {
             let result = response.as_ref().ok().and_then(|response| response.topics.get(key));
@@ -299,7 +292,7 @@ fn delete_with_kraft(
 }
 
 pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let mut create = CompleteCreatePartitionsRequest::default();
+    let mut create = CreatePartitionsRequest::default();
     (create.timeout, create.validate_only) = (timeout(request), request.bool("ValidateOnly"));
     let duplicate = if context.has_zookeeper() { "Duplicate topic in request." } else { DUPLICATE_NAME };
     let entries = entries(
@@ -313,13 +306,11 @@ pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> 
             })?;
             let assignment = entry.structs("Assignments").iter().map(broker_ids).collect();
             let assignment = (!entry.is_null("Assignments")).then_some(assignment);
-            create
-                .topics
-                .insert(topic, CreatePartitionsRequest { topic, count: entry.i32("Count"), assignment });
+            create.topics.insert(topic, NewPartitions { topic, count: entry.i32("Count"), assignment });
             Ok(topic)
         },
     );
-    Ok(Translation::forwarded(create, |response: Result<CompleteCreatePartitionsResponse, _>, _| {
+    Ok(Translation::forwarded(create, |response: Result<CreatePartitionsResponse, _>, _| {
         let all = results(entries, response.map(|response| response.topics));
         let topics = all.map(|(name, result)| {
             fields! { Name: name }.and(error_fields(result.err().map(without_default_message)))
@@ -332,10 +323,9 @@ pub(super) fn create_partitions(request: &Struct, context: &mut Context<'_>) -> 
 mod tests {
     use super::*;
 
-    use crate::command::OperatorError;
     use crate::era::{Era, Release};
-    use crate::messages::create_topics::CreateTopicsResponse;
-    use crate::messages::{Request, Response};
+
+    use crate::messages::Request;
     use crate::wire::context::{Cluster, Origin};
 
     /// Translates a request, and answers it with REQUEST_TIMED_OUT. Returns the broker's request, and the error codes
@@ -355,9 +345,8 @@ mod tests {
         let context = &mut Context::new(origin, cluster);
         let request = request.and(fields! { TimeoutMs: -1, ValidateOnly: false });
         let Translation { mut requests, respond } = translate(&request, context).unwrap();
-        let outcome = Err(OperatorError::new(KafkaError::RequestTimedOut, ""));
-        let response =
-            respond(vec![Response::from(CreateTopicsResponse { outcome })], context).unwrap().unwrap();
+        let timed_out = requests[0].api().refused(ErrorCode::REQUEST_TIMED_OUT, "");
+        let response = respond(vec![timed_out], context).unwrap().unwrap();
         (requests.remove(0), response.structs(results).iter().map(|result| result.i16("ErrorCode")).collect())
     }
 
@@ -373,16 +362,21 @@ mod tests {
 
     #[test]
     fn only_the_topics_that_a_request_can_represent_reach_the_broker() {
-        use KafkaError::*;
         let topics =
             [("a b", Some("1")), ("null", None), ("sent", Some("1")), ("twice", None), ("twice", None)];
         let request = fields! { Topics: topics.map(|(name, value)| creatable(name, value)).to_vec() };
         let (sent, codes) = time_out(create_topics, request, "Topics", &mut Cluster::default());
         assert_eq!(
             codes,
-            [InvalidTopic, RequestTimedOut, RequestTimedOut, InvalidRequest].map(KafkaError::code)
+            [
+                ErrorCode::INVALID_TOPIC_EXCEPTION,
+                ErrorCode::REQUEST_TIMED_OUT,
+                ErrorCode::REQUEST_TIMED_OUT,
+                ErrorCode::INVALID_REQUEST
+            ]
+            .map(ErrorCode::code)
         );
-        let Request::CompleteCreateTopics(sent) = sent else { panic!("{sent:?}") };
+        let Request::CreateTopics(sent) = sent else { panic!("{sent:?}") };
         assert_eq!(sent.topics[&Topic::new("null")].null_settings, ["retention.ms"]);
         assert_eq!(sent.topics.len(), 2);
     }
@@ -390,7 +384,7 @@ mod tests {
     #[test]
     fn with_zookeeper_the_counts_are_checked_before_the_name() {
         for (has_zookeeper, error) in
-            [(true, KafkaError::InvalidReplicationFactor), (false, KafkaError::InvalidTopic)]
+            [(true, ErrorCode::INVALID_REPLICATION_FACTOR), (false, ErrorCode::INVALID_TOPIC_EXCEPTION)]
         {
             let mut without_brokers = Cluster::default();
             without_brokers.has_zookeeper = has_zookeeper;
@@ -407,20 +401,25 @@ mod tests {
             let topics: Vec<_> =
                 (0..count).map(|number| creatable(&format!("t{number}"), Some("1"))).collect();
             let (_, codes) = time_out(create_topics, fields! { Topics: topics }, "Topics", &mut cluster);
-            assert_eq!(codes, vec![KafkaError::PolicyViolation.code(); count]);
+            assert_eq!(codes, vec![ErrorCode::POLICY_VIOLATION.code(); count]);
         }
     }
 
     #[test]
     fn a_topic_to_delete_has_either_a_name_or_an_id() {
-        use KafkaError::*;
         let topics = [(None, 0), (None, 1), (Some("t"), 0), (Some("t"), 1)];
         let topics = topics.map(|(name, id): (Option<&str>, _)| fields! { Name: name, TopicId: TopicId(id) });
         let request = fields! { Topics: topics.to_vec(), TopicNames: Vec::<&str>::new() };
         let (_, codes) = time_out(delete_topics, request, "Responses", &mut Cluster::default());
         assert_eq!(
             codes,
-            [InvalidRequest, InvalidRequest, RequestTimedOut, RequestTimedOut].map(KafkaError::code)
+            [
+                ErrorCode::INVALID_REQUEST,
+                ErrorCode::INVALID_REQUEST,
+                ErrorCode::REQUEST_TIMED_OUT,
+                ErrorCode::REQUEST_TIMED_OUT
+            ]
+            .map(ErrorCode::code)
         );
     }
 
@@ -429,7 +428,7 @@ mod tests {
     fn deleted(
         has_zookeeper: bool,
         topics: &[(Option<&str>, u128)],
-        result: Result<(), KafkaError>,
+        result: Result<(), ErrorCode>,
     ) -> Vec<(Option<Arc<str>>, u128, i16)> {
         let mut cluster = Cluster::default();
         cluster.has_zookeeper = has_zookeeper;
@@ -445,11 +444,11 @@ mod tests {
             topics.iter().map(|(name, id)| fields! { Name: *name, TopicId: TopicId(*id) }).collect();
         let request = fields! { Topics: topics, TopicNames: Vec::<&str>::new(), TimeoutMs: 0 };
         let Translation { requests, respond } = delete_topics(&request, context).unwrap();
-        let [Request::CompleteDeleteTopics(sent)] = &requests[..] else { panic!("{requests:?}") };
+        let [Request::DeleteTopics(sent)] = &requests[..] else { panic!("{requests:?}") };
         let result = result.map(|()| (Topic::new("t"), None)).map_err(ApiError::from);
         let topics = sent.topics.iter().map(|key| (*key, result.clone())).collect();
         let response = respond(
-            vec![CompleteDeleteTopicsResponse { topics, denied_names: Default::default() }.into()],
+            vec![DeleteTopicsResponse { error: None, topics, denied_names: Default::default() }.into()],
             context,
         )
         .unwrap()
@@ -466,7 +465,7 @@ mod tests {
         let (t, by_name) = (|| Some(Arc::from("t")), (Some("t"), 0));
         assert_eq!(deleted(false, &[by_name, by_name], Ok(())), [(t(), 0, 42)]);
         assert_eq!(deleted(true, &[by_name, by_name], Ok(())), [(t(), 0, 0), (t(), 0, 0)]);
-        assert_eq!(deleted(false, &[by_name, (None, 1)], Err(KafkaError::InvalidRequest)), [(t(), 1, 42)]);
+        assert_eq!(deleted(false, &[by_name, (None, 1)], Err(ErrorCode::INVALID_REQUEST)), [(t(), 1, 42)]);
         assert_eq!(deleted(false, &[(None, 0), (None, 0)], Ok(())), [(None, 0, 42), (None, 0, 42)]);
         assert_eq!(deleted(true, &[by_name, (Some("t"), 1)], Ok(())), [(t(), 0, 42), (t(), 1, 42)]);
     }

@@ -5,19 +5,17 @@
 use super::partitions::{Layout, TOPICS, accepted};
 use super::{COORDINATOR_IS_FULL, Translation, limit_repeats};
 use crate::coordinator::is_internal;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::group::OFFSETS_TOPIC;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
 };
-use crate::messages::complete_list_transactions::{
-    CompleteListTransactionsRequest, CompleteListTransactionsResponse,
-};
 use crate::messages::describe_transactions::{DescribeTransactionsRequest, DescribeTransactionsResponse};
 use crate::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use crate::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::time::Micros;
 use crate::wire::Refusal;
@@ -38,7 +36,7 @@ pub(super) fn producer_of(fields: &Struct) -> ProducerIdAndEpoch {
 }
 
 /// Builds the response to InitProducerId or EndTxn.
-fn producer_response(result: Result<ProducerIdAndEpoch, KafkaError>) -> Struct {
+fn producer_response(result: Result<ProducerIdAndEpoch, ErrorCode>) -> Struct {
     let (id, epoch) = result.unwrap_or(NO_PRODUCER);
     fields! { ErrorCode: result.err(), ProducerId: id, ProducerEpoch: epoch }
 }
@@ -47,7 +45,7 @@ pub(super) fn init_producer_id(request: &Struct, context: &mut Context<'_>) -> R
     let refused = |error| Ok(Translation::immediate(producer_response(Err(error))));
     let producer = match producer_of(request) {
         NO_PRODUCER => None,
-        (-1, _) | (_, -1) => return refused(KafkaError::InvalidRequest),
+        (-1, _) | (_, -1) => return refused(ErrorCode::INVALID_REQUEST),
         producer => Some(producer),
     };
     let transactional_id = request.nullable_str("TransactionalId");
@@ -85,7 +83,7 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
         }
         // The coordinator adds either all partitions or none, so one refused partition fails the others.
         let refusal = match requested.iter().any(|one| one.partition.is_err()) {
-            true => Some(KafkaError::OperationNotAttempted),
+            true => Some(ErrorCode::OPERATION_NOT_ATTEMPTED),
             false => context.is_memory_full().then_some(COORDINATOR_IS_FULL),
         };
         let transactional_id = entry.str("TransactionalId");
@@ -102,7 +100,7 @@ pub(super) fn add_partitions(request: &Struct, context: &mut Context<'_>) -> Res
     }
     Ok(Translation::many(requests, move |responses: Vec<AddPartitionsToTxnResponse>, context| {
         let mut errors = responses.iter().flat_map(|response| &response.partitions);
-        if errors.any(|(_, error)| *error == Some(KafkaError::CLUSTER_DENIED)) {
+        if errors.any(|(_, error)| *error == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)) {
             return fields! { ErrorCode: ErrorCode::CLUSTER_AUTHORIZATION_FAILED };
         }
         let mut responses = responses.into_iter();
@@ -199,7 +197,7 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
 }
 
 pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
-    let list = CompleteListTransactionsRequest {
+    let list = ListTransactionsRequest {
         states: request.strs("StateFilters"),
         producer_ids: request.i64s("ProducerIdFilters"),
         longer_than: Some(request.i64("DurationFilter"))
@@ -207,7 +205,7 @@ pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation,
             .map(Micros::from_millis),
         pattern: request.nullable_str("TransactionalIdPattern"),
     };
-    Ok(Translation::one(list, |response: CompleteListTransactionsResponse, _| {
+    Ok(Translation::one(list, |response: ListTransactionsResponse, _| {
         let states = response.transactions.into_iter().map(|listed| {
             fields! {
                 TransactionalId: listed.transactional_id,

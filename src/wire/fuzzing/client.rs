@@ -3,7 +3,7 @@
 use super::Random;
 use super::batches::RECORDS;
 use crate::collections::SortedMap;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::messages::ApiKey;
 use crate::wire::value::{Struct, Value};
 use std::sync::Arc;
@@ -123,33 +123,39 @@ impl Client {
 
     /// Prepares the request with which a real client would recover from an error.
     pub fn on_error(&mut self, api: ApiKey, code: i16, response: &Struct) {
-        use KafkaError::*;
-        let is = |errors: &[KafkaError]| errors.iter().any(|error| error.code() == code);
-        self.next = Some(if is(&[MemberIdRequired, UnknownMemberId, FencedInstanceId]) {
-            let given = response.find("MemberId").filter(|_| is(&[MemberIdRequired]));
-            self.member = if let Some(Value::Str(member)) = given { member.clone() } else { Arc::default() };
-            ApiKey::JoinGroup
-        } else if is(&[IllegalGeneration, RebalanceInProgress]) {
-            ApiKey::JoinGroup
-        } else if is(&[
-            InvalidProducerIdMapping,
-            InvalidProducerEpoch,
-            ProducerFenced,
-            OutOfOrderSequenceNumber,
-        ]) {
-            self.producer = (-1, -1);
-            ApiKey::InitProducerId
-        } else if is(&[InvalidTxnState]) {
-            ApiKey::AddPartitionsToTxn
-        } else if is(&[FetchSessionIdNotFound, InvalidFetchSessionEpoch]) {
-            self.session = (0, 0);
-            api
-        } else if is(&[UnknownTopicOrPartition]) {
-            ApiKey::Metadata
-        } else if is(&[NotCoordinator, CoordinatorNotAvailable]) {
-            ApiKey::FindCoordinator
-        } else {
-            return;
-        });
+        let is = |errors: &[ErrorCode]| errors.iter().any(|error| error.code() == code);
+        self.next = Some(
+            if is(&[
+                ErrorCode::MEMBER_ID_REQUIRED,
+                ErrorCode::UNKNOWN_MEMBER_ID,
+                ErrorCode::FENCED_INSTANCE_ID,
+            ]) {
+                let given = response.find("MemberId").filter(|_| is(&[ErrorCode::MEMBER_ID_REQUIRED]));
+                self.member =
+                    if let Some(Value::Str(member)) = given { member.clone() } else { Arc::default() };
+                ApiKey::JoinGroup
+            } else if is(&[ErrorCode::ILLEGAL_GENERATION, ErrorCode::REBALANCE_IN_PROGRESS]) {
+                ApiKey::JoinGroup
+            } else if is(&[
+                ErrorCode::INVALID_PRODUCER_ID_MAPPING,
+                ErrorCode::INVALID_PRODUCER_EPOCH,
+                ErrorCode::PRODUCER_FENCED,
+                ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
+            ]) {
+                self.producer = (-1, -1);
+                ApiKey::InitProducerId
+            } else if is(&[ErrorCode::INVALID_TXN_STATE]) {
+                ApiKey::AddPartitionsToTxn
+            } else if is(&[ErrorCode::FETCH_SESSION_ID_NOT_FOUND, ErrorCode::INVALID_FETCH_SESSION_EPOCH]) {
+                self.session = (0, 0);
+                api
+            } else if is(&[ErrorCode::UNKNOWN_TOPIC_OR_PARTITION]) {
+                ApiKey::Metadata
+            } else if is(&[ErrorCode::NOT_COORDINATOR, ErrorCode::COORDINATOR_NOT_AVAILABLE]) {
+                ApiKey::FindCoordinator
+            } else {
+                return;
+            },
+        );
     }
 }

@@ -16,7 +16,7 @@ pub use request::USERS;
 use crate::collections::SortedMap;
 use crate::config::ConfigKind;
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::ApiKey;
 use crate::time::Timestamp;
@@ -222,7 +222,7 @@ impl Generator {
             _ => client.on_error(frame.api, code, &response),
         }
         let wrong_broker =
-            [KafkaError::NotLeaderOrFollower, KafkaError::NotCoordinator, KafkaError::NotController];
+            [ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::NOT_COORDINATOR, ErrorCode::NOT_CONTROLLER];
         let route = self.routes.entry(client.resource(frame.api)).or_default();
         if wrong_broker.iter().any(|error| error.code() == code) && self.brokers[*route] == frame.broker {
             *route = (*route + 1) % self.brokers.len();

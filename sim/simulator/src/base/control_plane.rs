@@ -40,9 +40,6 @@ pub trait ControlPlane {
         &[]
     }
     /// Returns the broker that is elected if there is neither an ISR nor an eligible leader replica (KIP-966).
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     fn last_known_leader(&self, _: TopicPartition) -> Option<BrokerId> {
         None
     }
@@ -53,9 +50,6 @@ pub trait ControlPlane {
     }
     /// Returns whether a reassignment is both adding and removing one replica. With KRaft, that happens if a second
     /// reassignment reverses the first one, and it may then never complete.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     fn is_reversed(&self, _: TopicPartition) -> bool {
         false
     }
@@ -187,9 +181,6 @@ struct Partition {
 
 impl Agreed {
     /// Returns the highest offset of the KRaft metadata log that any controller has known to be committed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_to(&self) -> Offset {
         self.committed_to
     }

@@ -8,7 +8,7 @@
 
 use super::nodes::Process;
 use crate::base::record_name::RecordName;
-use kafka::command::{Command, Delivery, NodeCommand, SendId, TransactionCommand};
+use kafka::command::{Delivery, NodeCommand, SendId, TransactionCommand};
 use kafka::consumer::calls::ConsumerCall;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Request, Response};
@@ -41,8 +41,7 @@ pub enum Fact<'a> {
     /// A node logged a description of something that it did (a [`Note`]).
     Note(&'a Note),
     /// A node received a command from outside the cluster, for example an application's call to its producer.
-    /// The kernel reports commands to the recorder directly, because `Command` cannot express all of them.
-    Command(&'a Command),
+    Command(&'a NodeCommand),
     /// A client delivered this result to its application.
     Delivery(&'a Delivery),
     /// A lifecycle event of a process, with the exit reason if the process exited by itself.

@@ -4,13 +4,12 @@ use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
-use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
 use kafka::consumer::member::Member;
 use kafka::coordinator::partition_for;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Topic, TopicPartition};
-use kafka::node::{Channel, Env, Input, Node};
+use kafka::node::{Channel, Node};
 use kafka::producer::Producer;
 use kafka::quorum::QuorumController;
 use kafka::quorum::server::ControllerServer;
@@ -35,7 +34,7 @@ pub enum Process {
     Consumer(Box<Consumer>),
     /// The operator's admin tools.
     Operator(Box<Operator>),
-    /// A custom process, defined by a test or a library user.
+    /// A custom process, defined by a test.
     Custom(Box<dyn CustomProcess>),
 }
 
@@ -67,33 +66,6 @@ impl Process {
     }
 }
 
-/// What a process handles in one step.
-#[derive(Clone, Debug)]
-#[allow(clippy::large_enum_variant, reason = "nearly all inputs are of the large variant")]
-pub enum ProcessInput {
-    /// A command from an application or an operator.
-    Command(Box<NodeCommand>),
-    /// Any other input, such as a request or an expired timer.
-    Other(Input),
-}
-
-impl ProcessInput {
-    /// Lets `node` handle this input.
-    #[inline(always)]
-    pub fn pass_to(self, node: &mut (impl Node + ?Sized), env: &mut Env<'_>) {
-        match self {
-            ProcessInput::Command(command) => node.step_command(*command, env),
-            ProcessInput::Other(input) => node.step(input, env),
-        }
-    }
-}
-
-impl From<NodeCommand> for ProcessInput {
-    fn from(command: NodeCommand) -> ProcessInput {
-        ProcessInput::Command(Box::new(command))
-    }
-}
-
 /// A summary of a process's role in the cluster, such as whether it is the active controller. Partition leadership is
 /// not included. The simulator watches this value for changes, to know when to re-evaluate a condition that a scenario
 /// is waiting for.
@@ -114,7 +86,7 @@ impl Default for ProcessRole {
     }
 }
 
-/// A simulated process that a test or a library user defines, instead of a built-in one such as a broker. Implemented
+/// A simulated process that a test defines, instead of a built-in one such as a broker. Implemented
 /// for every [`Node`] that is `Clone`, `Send` and `Sync`.
 pub trait CustomProcess: Node + Send + Sync {
     /// Returns a boxed clone of the process.
@@ -201,20 +173,12 @@ pub fn is_external_name(name: &str) -> bool {
 #[derive(Clone, Default)]
 pub struct Nodes {
     /// The name, status and process of each node. The index is the `NodeId`.
-    #[doc(hidden)]
     pub slots: Vec<NodeSlot>,
     /// The current virtual time.
-    #[doc(hidden)]
     pub now: Time,
     /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub agreed: Option<Arc<Agreed>>,
     /// In `trial serve`, the node that stands for all real clients. All later nodes are real clients or operators.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub all_clients: Option<NodeId>,
 }
 
@@ -226,9 +190,6 @@ impl Nodes {
     }
 
     /// Returns the node that stands for all real clients, and then the node of each.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn external(&self) -> impl Iterator<Item = NodeId> {
         let end = self.slots.len() as u16;
         (self.all_clients.map_or(end, |first| first.0)..end)
@@ -237,9 +198,6 @@ impl Nodes {
     }
 
     /// Returns the nodes that run admin commands. Only `trial serve` can have more than one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn operators(&self) -> impl Iterator<Item = NodeId> {
         (0..self.slots.len() as u16).map(NodeId).filter(|node| self.is_operator(*node))
     }
@@ -249,7 +207,6 @@ impl Nodes {
     }
 
     /// Returns the name, status and process of a node.
-    #[doc(hidden)]
     pub fn slot(&self, node: NodeId) -> &NodeSlot {
         &self.slots[usize::from(node.0)]
     }
@@ -260,13 +217,11 @@ impl Nodes {
     }
 
     /// Returns the node with the given name.
-    #[doc(hidden)]
     pub fn find(&self, name: &str) -> Option<NodeId> {
         self.slots.iter().position(|slot| &*slot.name == name).map(|index| NodeId(index as u16))
     }
 
     /// Returns the broker on a node, if it is running or paused.
-    #[doc(hidden)]
     pub fn broker(&self, node: NodeId) -> Option<&Broker> {
         let slot = self.slot(node);
         match (&*slot.process, slot.status) {
@@ -285,9 +240,6 @@ impl Nodes {
     }
 
     /// Returns the partition of an internal topic that stores a group or a transactional id, if the topic exists.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn coordinator_partition(&self, topic: &str, id: &str) -> Option<TopicPartition> {
         let topic = Topic::new(topic);
         let exists = |partition: &i32| {
@@ -309,7 +261,6 @@ impl Nodes {
     /// Returns whether a node refuses a connection because its broker is still starting. Only connections to the broker
     /// are refused: a combined broker and KRaft controller already accepts connections to its controller. `channel`
     /// gives the kind of connection.
-    #[doc(hidden)]
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
         let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
@@ -317,7 +268,6 @@ impl Nodes {
 
     /// Returns a broker's replica of a partition. Returns `None` if the broker has no replica, or if the replica's log
     /// has the topic id of a deleted topic.
-    #[doc(hidden)]
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
         // Exclude a replica of a deleted topic: its topic id differs from the one in the cluster metadata. The metadata
@@ -336,7 +286,6 @@ impl Nodes {
     }
 
     /// Returns the broker id and node of every broker, whether or not it is running.
-    #[doc(hidden)]
     pub fn broker_nodes(&self) -> impl Iterator<Item = (BrokerId, NodeId)> + '_ {
         self.slots.iter().enumerate().filter_map(|(index, slot)| match &*slot.process {
             Process::Broker(broker) => Some((broker.id(), NodeId(index as u16))),
@@ -345,7 +294,6 @@ impl Nodes {
     }
 
     /// Returns the node of the broker or KRaft controller with this id. Brokers and controllers never share an id.
-    #[doc(hidden)]
     pub fn broker_node(&self, id: BrokerId) -> Option<NodeId> {
         let broker = self.broker_nodes().find(|(broker, _)| *broker == id).map(|(_, node)| node);
         broker.or_else(|| {
@@ -356,7 +304,6 @@ impl Nodes {
     }
 
     /// Returns the custom process of a node, if it has the type `T`.
-    #[doc(hidden)]
     pub fn custom<T: 'static>(&self, node: NodeId) -> Option<&T> {
         match &*self.slot(node).process {
             Process::Custom(custom) => (**custom).as_any().downcast_ref(),
@@ -366,7 +313,6 @@ impl Nodes {
 
     /// Returns the cluster metadata, from ZooKeeper or from the KRaft metadata log.
     #[inline]
-    #[doc(hidden)]
     pub fn control_plane(&self) -> &dyn ControlPlane {
         match &self.agreed {
             Some(agreed) => &**agreed,
@@ -380,13 +326,11 @@ impl Nodes {
     }
 
     /// Returns whether the cluster uses ZooKeeper.
-    #[doc(hidden)]
     pub fn has_zookeeper(&self) -> bool {
         self.agreed.is_none()
     }
 
     /// Returns the node and name of every KRaft controller, whether or not it is running.
-    #[doc(hidden)]
     pub fn controllers(&self) -> impl Iterator<Item = (NodeId, &str)> {
         let slots = self.slots.iter().enumerate();
         let of_quorum = slots.filter(|(_, slot)| slot.process.as_controller().is_some());
@@ -394,9 +338,6 @@ impl Nodes {
     }
 
     /// Returns the id and the node of every KRaft controller.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn controller_nodes(&self) -> impl Iterator<Item = (BrokerId, NodeId)> {
         self.controllers().filter_map(|(node, _)| match &*self.slot(node).process {
             Process::Controller(server) => Some((server.id(), node)),
@@ -407,7 +348,6 @@ impl Nodes {
 
     /// Returns the KRaft controller on a node and its Raft client, if the process is running or paused.
     #[inline]
-    #[doc(hidden)]
     pub fn quorum_controller(&self, node: NodeId) -> Option<(&QuorumController, &RaftClient)> {
         let slot = self.slot(node);
         slot.process.as_controller().filter(|_| slot.status != Status::Down)
@@ -415,7 +355,6 @@ impl Nodes {
 
     /// Returns the node that considers itself the active controller. Of several, returns the one with the highest
     /// epoch.
-    #[doc(hidden)]
     pub fn active_controller(&self) -> Option<(NodeId, ControllerEpoch)> {
         let active = |index: usize| {
             let node = NodeId(index as u16);
@@ -443,7 +382,6 @@ impl Nodes {
 
     /// Returns ZooKeeper. A KRaft cluster also has a ZooKeeper node, which never starts.
     #[inline]
-    #[doc(hidden)]
     pub fn zookeeper(&self) -> &ZooKeeper {
         match &*self.slots[0].process {
             Process::ZooKeeper(zookeeper) => zookeeper,

@@ -5,7 +5,7 @@
 //! checks or its hash. When logging is off, each event costs only one read of a static variable, and nothing is
 //! formatted.
 
-use super::nodes::ProcessInput;
+use kafka::node::Input;
 use kafka::time::Time;
 use std::cell::Cell;
 use tracing::level_filters::LevelFilter;
@@ -40,12 +40,8 @@ pub fn now() -> Time {
 /// input that the node is about to handle.
 #[cold]
 #[inline(never)]
-pub(crate) fn enter(name: &str, life: u32, input: &ProcessInput) -> EnteredSpan {
+pub(crate) fn enter(name: &str, life: u32, input: &Input) -> EnteredSpan {
     let span = tracing::debug_span!(target: "trial::kernel", "node", name, life).entered();
-    let input: &dyn std::fmt::Debug = match input {
-        ProcessInput::Command(_) => input,
-        ProcessInput::Other(other) => other,
-    };
     tracing::trace!(target: "trial::kernel", ?input);
     span
 }

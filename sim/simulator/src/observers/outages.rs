@@ -76,12 +76,8 @@ impl Outage {
 /// consumer group member that reads it.
 #[derive(Clone, Default, Debug)]
 pub struct Outages {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub partitions: Arc<PartitionMap<Partition>>,
     readers: Readers,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub errors: ClientErrors,
     blocked_elections: BlockedElections,
     /// Whether any network link between two nodes is cut.
@@ -223,9 +219,6 @@ impl Outages {
     }
 
     /// Returns each reason why the cluster could not elect a leader while a partition had none.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn blocked_elections(&self, now: Time) -> SortedSet<NoElection> {
         self.blocked_elections.all(now)
     }

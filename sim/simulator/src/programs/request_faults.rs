@@ -12,7 +12,7 @@ use crate::base::programs::instance::{InstanceFault, InstanceId};
 use crate::engine::net::rules::Effects;
 use crate::observers::checkers::accounts::external::RecordId;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};
 use kafka::messages::partition_errors::{PartitionErrors, SharePartitionError};
 use kafka::messages::produce::Acks;
@@ -398,7 +398,7 @@ impl RequestFaults {
             Action::Reject(_) => {
                 let rejected =
                     Some(self.rejected(index, request, record_id)).filter(|all| !all.is_empty())?;
-                (KafkaError::MessageTooLarge.into(), false, rejected)
+                (ErrorCode::MESSAGE_TOO_LARGE, false, rejected)
             }
             Action::Client(..) | Action::Instance(_) => return None,
         };

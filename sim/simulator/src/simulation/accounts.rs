@@ -34,9 +34,6 @@ impl World {
     }
 
     /// Changes the accounts at every broker at once, also at those that are down.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn change_accounts(&mut self, change: impl FnOnce(&mut Accounts)) {
         change(Arc::make_mut(self.accounts.get_or_insert_default()));
         for (_, node) in Vec::from_iter(self.nodes.broker_nodes()) {

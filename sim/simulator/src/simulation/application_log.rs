@@ -41,17 +41,11 @@ pub enum What {
 
 impl World {
     /// Starts to keep the log. This does not change the run's hash.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn keep_application_log(&mut self) {
         self.application_log = Some(Vec::new());
     }
 
     /// Returns the log, oldest entry first, if the run keeps it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn application_log(&self) -> Option<&[Entry]> {
         self.application_log.as_deref()
     }

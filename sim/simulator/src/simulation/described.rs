@@ -25,9 +25,6 @@ impl World {
     ///
     /// # Panics
     /// If the node is not a broker.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn describe_machine(&mut self, node: NodeId, spec: MachineSpec) {
         let values = [u64::from(spec.cores), spec.network, spec.disk, spec.seek.0, spec.page_cache];
         let id = self.fault(Code::Machine, node, &values);
@@ -75,18 +72,12 @@ impl World {
     }
 
     /// Returns the hardware limits of a node's machine, if it has any.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn machine_spec(&self, node: NodeId) -> Option<&MachineSpec> {
         Some(self.kernel.machines[usize::from(node.0)].server.as_ref()?.spec())
     }
 
     /// Returns the utilization of a broker's threads and hardware. Returns `None` if the broker has no hardware limits
     /// or is down.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn usage(&self, node: NodeId) -> Option<Usage> {
         let server = self.kernel.machines[usize::from(node.0)].server.as_ref()?;
         (self.nodes.slot(node).status != Status::Down).then(|| server.usage(self.nodes.now))
@@ -94,17 +85,11 @@ impl World {
 
     /// Returns the broker and the times of each request that was completed since the previous call. The first call
     /// starts the collection.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn take_request_times(&mut self) -> Vec<(NodeId, RequestTimes)> {
         self.kernel.scratch.request_times.replace(Vec::new()).unwrap_or_default()
     }
 
     /// Returns whether a broker is running, has loaded its logs, and has applied all changes of leaders and ISRs.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_serving(&self, node: NodeId) -> bool {
         let machine = &self.kernel.machines[usize::from(node.0)];
         // Handling any input keeps a broker busy for a microsecond. A longer time means that it is loading logs.

@@ -1,21 +1,21 @@
 //! Calls a process, whatever its kind.
 
-use crate::base::nodes::{Process, ProcessInput};
-use kafka::node::{Env, Node};
+use crate::base::nodes::Process;
+use kafka::node::{Env, Input, Node};
 use kafka::time::Time;
 
 impl Process {
     /// Passes one input to the process, whatever its kind.
     #[inline]
-    pub(super) fn step(&mut self, input: ProcessInput, env: &mut Env<'_>) {
+    pub(super) fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match self {
-            Process::ZooKeeper(zookeeper) => input.pass_to(zookeeper, env),
-            Process::Broker(broker) => input.pass_to(&mut **broker, env),
-            Process::Controller(server) => input.pass_to(&mut **server, env),
-            Process::Producer(producer) => input.pass_to(&mut **producer, env),
-            Process::Consumer(consumer) => input.pass_to(&mut **consumer, env),
-            Process::Operator(operator) => input.pass_to(&mut **operator, env),
-            Process::Custom(custom) => input.pass_to(&mut **custom, env),
+            Process::ZooKeeper(zookeeper) => zookeeper.step(input, env),
+            Process::Broker(broker) => broker.step(input, env),
+            Process::Controller(server) => server.step(input, env),
+            Process::Producer(producer) => producer.step(input, env),
+            Process::Consumer(consumer) => consumer.step(input, env),
+            Process::Operator(operator) => operator.step(input, env),
+            Process::Custom(custom) => custom.step(input, env),
         }
     }
 

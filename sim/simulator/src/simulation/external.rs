@@ -42,9 +42,6 @@ impl Node for Inert {
 
 impl World {
     /// Adds the node `clients`, which allows further external nodes, and limits the size of the timeline.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn accept_external_clients(&mut self, spec: &WorldSpec, era: &Era) {
         let machine = Machine::new(Arc::new(Process::Custom(Box::new(Inert))), spec);
         self.nodes.all_clients = Some(NodeId(self.nodes.slots.len() as u16));
@@ -55,9 +52,6 @@ impl World {
     }
 
     /// Returns the node of the real client with this `client.id`, and adds it if it is new.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn external_node(&mut self, client_id: &str) -> NodeId {
         let all = self.nodes.all_clients.expect("the cluster accepts external clients");
         let name = client_node_name(client_id);
@@ -121,9 +115,6 @@ impl World {
 
     /// Opens a connection from an external node to a broker. Requests can be sent at once, and wait behind the SYN.
     /// `certified` is the user that the client's certificate names.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn connect_external(
         &mut self,
         node: NodeId,
@@ -137,17 +128,11 @@ impl World {
     }
 
     /// Returns the broker of a connection that an external node has just opened.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn broker_of_external(&self, connection: ConnectionId) -> NodeId {
         self.kernel.network.connections.acceptor(connection).expect("the connection is new")
     }
 
     /// Opens a further connection of an external node, which has the user of its connection `original`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn connect_as(&mut self, original: ConnectionId, (node, broker): (NodeId, NodeId)) -> ConnectionId {
         let connection = self.connect_external(node, broker, None);
         if let Process::Broker(broker) = self.process_mut(broker) {
@@ -158,9 +143,6 @@ impl World {
 
     /// Sends a request on a connection of an external node. Every request gets a response: with `acks=0`, that is
     /// [`Response::None`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn send_external(&mut self, connection: ConnectionId, version: i16, request: Request) {
         let Some(open) = self.kernel.network.connections.get(connection) else { return };
         let (node, broker, is_alive, call) =
@@ -183,9 +165,6 @@ impl World {
     }
 
     /// Closes the client's end of a connection of an external node.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn close_external(&mut self, connection: ConnectionId) -> Option<EventId> {
         let open = self.kernel.network.connections.get(connection)?;
         let node = Some(open.opener).filter(|_| open.opener_end != OpenerEnd::Closed)?;
@@ -198,26 +177,17 @@ impl World {
     }
 
     /// Takes the oldest response or loss of a connection that has arrived for an external node.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn next_external(&mut self) -> Option<ExternalEvent> {
         self.kernel.scratch.external.pop_front()
     }
 
     /// Returns whether a broker's machine refuses the connections of clients. One without power is silent instead.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn refuses_clients(&self, broker: NodeId) -> bool {
         self.kernel.machines[usize::from(broker.0)].powered
             && (self.nodes.slot(broker).status == Status::Down || self.nodes.is_closed(broker, Channel::Data))
     }
 
     /// Frees the memory of deleted records before the brokers remove their files. Returns at once if there are none.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn discard_deleted_records(&mut self) {
         for (_, node) in self.nodes.broker_nodes() {
             self.kernel.machines[usize::from(node.0)].disk.discard_deleted_files();
@@ -234,9 +204,6 @@ impl World {
     }
 
     /// Adds a request or an exit to the hash of a run with a service, so that it shows whether the service repeats.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn hash_of_service(&mut self, bytes: &[u8]) {
         if !self.programs.instances.is_empty() {
             self.kernel.hash.put_bytes(bytes);

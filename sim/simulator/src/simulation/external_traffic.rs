@@ -5,7 +5,7 @@ use super::log_changes::read_batch;
 use crate::base::facts::{EventId, Handed};
 use crate::observers::checkers::accounts::external::{Exchange, RecordId};
 use kafka::ids::{CallId, ConnectionId, NodeId};
-use kafka::messages::complete_delete_topics::TopicKey;
+use kafka::messages::delete_topics::TopicKey;
 use kafka::messages::{Request, Response};
 
 /// Something that an external client has sent or received.
@@ -50,14 +50,13 @@ impl World {
                     delete.partitions.iter().filter(|(partition, _)| history.get(*partition).is_some());
                 handed.extend(known.map(|&(partition, before)| (node, Handed::deletion(partition, before))));
             }
-            Request::CompleteDeleteTopics(delete) => {
+            Request::DeleteTopics(delete) => {
                 let topics = delete.topics.iter().filter_map(|key| match key {
                     TopicKey::Name(topic) => Some(*topic),
                     TopicKey::Id(id) => history
                         .partitions()
                         .map(|of| of.topic)
                         .find(|topic| metadata.topic_id(*topic) == Some(*id)),
-                    _ => None,
                 });
                 handed.extend(topics.map(|topic| (node, Handed::TopicDeletion(topic))));
             }
@@ -66,17 +65,11 @@ impl World {
     }
 
     /// Sets the part of a record that holds its id (`--record-id`). Call this before the first request.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_record_id(&mut self, record_id: RecordId) {
         self.checks.external.application.record_id = Some(record_id);
     }
 
     /// Adds a report of the user's application (`POST /report`) to the earlier ones. An invalid report changes nothing.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn report_application(&mut self, json: &str) -> Result<(), String> {
         self.checks.external.application.add_report(json)
     }

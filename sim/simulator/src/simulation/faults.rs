@@ -86,7 +86,6 @@ impl Code {
     }
 }
 
-#[doc(hidden)]
 impl World {
     /// Kills a process with SIGKILL: its memory is lost, its connections close, and the page cache is kept. Has no
     /// effect on a process that is down.

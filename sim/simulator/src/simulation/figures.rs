@@ -257,9 +257,6 @@ impl Figures {
     }
 
     /// Returns the phrases of [`Figures::damage`], in which only the `stuck` records count as unfinished.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn damage_with(&self, stuck: Unfinished) -> Vec<String> {
         let mut damage = Vec::new();
         if self.failed() > 0 {
@@ -300,17 +297,9 @@ impl Figures {
         damage
     }
 
-    /// Describes the problems that remain when the run ends, even if no client noticed them: records in open
-    /// transactions, and partitions without a leader. Returns one short phrase for each.
-    pub fn left_over(&self) -> Vec<String> {
-        self.left_over_with(Unfinished::all(self))
-    }
-
-    /// Returns the phrases of [`Figures::left_over`], in which only the `stuck` records count as unfinished.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub fn left_over_with(&self, stuck: Unfinished) -> Vec<String> {
+    /// Describes the problems that remain when the run ends, even if no client noticed them: the `stuck` records in
+    /// open transactions, and partitions without a leader. Returns one short phrase for each.
+    pub fn left_over(&self, stuck: Unfinished) -> Vec<String> {
         let open =
             (stuck.open > 0).then(|| format!("{} {} in OPEN transactions", stuck.open, records(stuck.open)));
         let leaderless = self.left_leaderless.split_first().map(|(partition, others)| match others.len() {
@@ -327,9 +316,6 @@ impl Figures {
     }
 
     /// Returns the line of [`Figures::in_words`] with other phrases for the failures.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn in_words_with(&self, failures: Vec<String>) -> String {
         let mut parts = Vec::new();
         if self.wanted() > 0 {

@@ -35,9 +35,6 @@ impl World {
     }
 
     /// Returns the last halt of each node.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn halted(&self) -> impl Iterator<Item = Halted<'_>> {
         self.halts.iter().filter_map(|(node, halt)| {
             let slot = self.nodes.slot(*node);

@@ -26,9 +26,6 @@ impl World {
 
     /// Calls the callback `see` for every request in the cluster that has been sent, but that its receiver has not yet
     /// handled.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn under_way(&self, see: &mut dyn FnMut(&Request)) {
         let mut packet = |packet: &Packet| {
             if let Packet::Request { request, .. } = packet {

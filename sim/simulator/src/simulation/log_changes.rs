@@ -76,17 +76,11 @@ pub(super) fn read_batch(
 impl World {
     /// Makes [`World::next_log_change`] report these topics too, each partition from its start at its next change.
     /// This does not change the run.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn watch_topics(&mut self, topics: BTreeSet<Topic>) {
         self.log_changes.get_or_insert_default().topics.extend(topics);
     }
 
     /// Takes the oldest change of a watched topic, with its time.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn next_log_change(&mut self) -> Option<(Time, TopicPartition, LogChange)> {
         self.log_changes.as_mut()?.changes.pop_front()
     }

@@ -9,7 +9,6 @@ use crate::observers::trace::Damage;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
 
-#[doc(hidden)]
 impl World {
     /// Returns the configured log directories of a broker, even if it is down. Returns `None` for other nodes.
     pub fn log_directories(&self, node: NodeId) -> Option<&LogDirsConfig> {

@@ -9,7 +9,6 @@ use crate::observers::metrics::Value;
 use kafka::ids::NodeId;
 use kafka::time::Time;
 
-#[doc(hidden)]
 impl World {
     /// Starts collecting metrics. This does not change the hash of the run's events.
     pub fn measure(&mut self) {

@@ -77,25 +77,17 @@ pub struct World {
     /// The processes of all nodes.
     pub nodes: Nodes,
     /// The checkers of the correctness properties.
-    #[doc(hidden)]
     pub checks: Checks,
     /// The measurements of how consumers process records.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub consumption: Consumption,
     /// The event recorder. The readable timeline of the run is printed from the recorded events.
-    #[doc(hidden)]
     pub recorder: Recorder,
     /// The metrics of clients and brokers, if enabled.
-    #[doc(hidden)]
     pub metrics: Metrics,
     /// How long partitions had no leader or too few in-sync replicas.
-    #[doc(hidden)]
     pub outages: Outages,
     /// The run's timeline, which `trial view` displays: the cluster's state after every event. `None` unless the
     /// timeline is enabled.
-    #[doc(hidden)]
     pub moments: Option<Box<Timeline>>,
     /// Whether periodic tasks, such as ZooKeeper pings, get a random time offset when the scenario starts. The offset
     /// depends on the seed.
@@ -108,21 +100,13 @@ pub struct World {
     failed_logins: SortedMap<Arc<str>, u64>,
     /// The state of the simulation kernel: the event queue, the network, the machines, and the hash of all events so
     /// far.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub kernel: Kernel,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub programs: Programs,
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
     halts: SortedMap<NodeId, halts::Halt>,
     /// The simplifications that have affected the run.
     /// The nodes that had not exited when their grace period ended.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub killed_after_grace_period: Vec<NodeId>,
     pub(crate) simplified: Simplified,
     /// The places at which nodes have performed known flaws.
@@ -150,19 +134,16 @@ pub enum Stopped {
 
 impl World {
     /// Returns whether the node's process is in a busy loop: it wakes up repeatedly without changing anything.
-    #[doc(hidden)]
     pub fn spins(&self, node: NodeId) -> bool {
         self.kernel.machines[usize::from(node.0)].spin.is_some()
     }
 
     /// Creates a simulated cluster at time zero. Each node starts at its [`spec::NodeSpec::starts_at`].
-    #[doc(hidden)]
     pub fn new(spec: &WorldSpec, options: &RunOptions) -> World {
         World::with_processes(spec, options, process_maker(spec))
     }
 
     /// Creates a simulated cluster with custom processes. `make` returns the initial state of each node's process.
-    #[doc(hidden)]
     pub fn with_processes(
         spec: &WorldSpec,
         options: &RunOptions,
@@ -250,7 +231,6 @@ impl World {
     ///
     /// # Panics
     /// If the process has already started.
-    #[doc(hidden)]
     pub fn replace_process(&mut self, node: NodeId, make: impl FnOnce(&Process) -> Process) {
         let slot = &mut self.nodes.slots[usize::from(node.0)];
         assert_eq!(slot.life, 0, "{} has already started", slot.name);
@@ -284,20 +264,17 @@ impl World {
 
     /// Randomizes the order of events that are due at the same virtual time, from now on. Different seeds then test
     /// different orders. Messages on one connection are never reordered.
-    #[doc(hidden)]
     pub fn draw_ties(&mut self) {
         self.kernel.scheduler.draw_ties();
     }
 
     /// Switches to a different seed for all further random values. A clone of the simulation that calls this continues
     /// differently from the original.
-    #[doc(hidden)]
     pub fn reseed(&mut self, seed: u64) {
         self.kernel.scheduler.reseed(seed);
     }
 
     /// Returns the id of the earlier simulation event that caused the most recently handled event.
-    #[doc(hidden)]
     pub fn cause(&self) -> EventId {
         self.kernel.cause
     }
@@ -314,9 +291,6 @@ impl World {
 
     /// Returns a counter that increases when the parts of the cluster state selected by `looks_at` change. A caller
     /// that waits for a condition on those parts can skip re-evaluating the condition until the counter increases.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn version(&self, looks_at: LooksAt) -> u64 {
         // Metadata changes must increase the returned counter in both ZooKeeper and KRaft mode. `kernel.changes` covers
@@ -326,7 +300,6 @@ impl World {
 
     /// Enables a timeline of the cluster's state and metrics, which begins when the scenario starts. Enabling it does
     /// not change the run's hash.
-    #[doc(hidden)]
     pub fn keep_moments(&mut self) {
         self.measure();
         self.moments = Some(Box::default());
@@ -347,66 +320,54 @@ impl World {
     }
 
     /// Turns off the checkers, so that a benchmark can measure their cost.
-    #[doc(hidden)]
     pub fn stop_checking(&mut self) {
         self.checks.stop();
         self.consumption = Consumption::default();
     }
 
     /// Stops computing the hash of the run's events, so that a benchmark can measure the cost of hashing.
-    #[doc(hidden)]
     pub fn stop_hashing(&mut self) {
         self.kernel.hash.mute();
     }
 
     /// Returns the hash of all events so far.
-    #[doc(hidden)]
     pub fn hash(&self) -> u64 {
         self.kernel.hash.value()
     }
 
     /// Returns the results, such as a completed `send()`, that nodes reported to applications and operators during the
     /// most recent simulation event.
-    #[doc(hidden)]
     pub fn deliveries(&self) -> &[(NodeId, kafka::command::Delivery)] {
         &self.kernel.scratch.deliveries
     }
 
     /// Returns the number of records delivered to consumers. Used by the benchmarks.
-    #[doc(hidden)]
     pub fn delivered_records(&self) -> u64 {
         self.kernel.delivered_records
     }
 
     /// Returns the CPU time that a node has used so far.
-    #[doc(hidden)]
     pub fn cpu_time(&self, node: NodeId) -> Micros {
         self.kernel.machines[usize::from(node.0)].cpu
     }
 
     /// Returns the current reading of a node's wall clock.
-    #[doc(hidden)]
     pub fn wall_clock(&self, node: NodeId) -> kafka::time::Timestamp {
         self.kernel.machines[usize::from(node.0)].clock.read(self.nodes.now)
     }
 
     /// Returns the disk of a node.
-    #[doc(hidden)]
     pub fn disk(&self, node: NodeId) -> &crate::engine::disk::SimDisk {
         &self.kernel.machines[usize::from(node.0)].disk
     }
 
     /// Returns the number of connections, including half-open ones.
-    #[doc(hidden)]
     pub fn connections(&self) -> usize {
         self.kernel.network.connection_count()
     }
 
     /// Returns whether a real client waits for a response on a connection that the broker no longer has, as after a
     /// power failure.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_half_open_request(&self) -> bool {
         use crate::engine::net::connection::{AcceptorEnd, OpenerEnd};
         self.kernel.network.connections.all().any(|connection| {
@@ -417,16 +378,12 @@ impl World {
     }
 
     /// Returns the number of entries in the event queue: packets, commands and timeouts.
-    #[doc(hidden)]
     pub fn pending(&self) -> usize {
         self.kernel.scheduler.queue.len()
     }
 
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn submit(&mut self, node: NodeId, command: NodeCommand) {
         let now = self.nodes.now;
         let cause = self.kernel.scheduler.cause;
@@ -435,7 +392,7 @@ impl World {
 
     /// Schedules a command for a node, such as to produce records, at the virtual time `at`. If `at` is in the past,
     /// the command is scheduled for the current time.
-    pub(crate) fn submit_at(&mut self, at: Time, node: NodeId, command: NodeCommand) {
+    pub fn submit_at(&mut self, at: Time, node: NodeId, command: NodeCommand) {
         let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
         self.kernel.scheduler.calendar.add(key, node, command);
     }

@@ -92,9 +92,6 @@ impl World {
 
     /// Returns a clause that says why the oldest request on a real client's connection has no response, if the state
     /// of the cluster shows that.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn why_unanswered(&self, connection: ConnectionId, awaited: &Awaited) -> Option<String> {
         let World { nodes, kernel, outages, consumption, programs, .. } = self;
         let process_of = |group: &Arc<str>, member: &Arc<str>| {
@@ -111,9 +108,6 @@ impl World {
     }
 
     /// Returns the steps that did not go as written, in the order in which that was found.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn unmet_steps(&self) -> &[UnmetStep] {
         &self.unmet_steps
     }
@@ -132,25 +126,16 @@ impl World {
     }
 
     /// Makes this run find the causes of a wait that an equal run has had. A run can follow several waits.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn follow_wait(&mut self, wait: &Wait) {
         self.wait_traces.push(WaitTrace::new(wait.clone()));
     }
 
     /// Returns the first wait of [`World::follow_wait`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn followed_wait(&self) -> Option<&Wait> {
         self.wait_traces.first().map(WaitTrace::wait)
     }
 
     /// Returns the parts of the first wait of [`World::follow_wait`], once the run has passed it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn wait_parts(&self) -> Vec<WaitPart> {
         self.wait_traces.first().map_or_else(Vec::new, |trace| trace.divide().parts)
     }

@@ -23,7 +23,6 @@ use std::sync::Arc;
 /// offsets. The event is hashed like an injected fault, whose codes are in `faults::Code`.
 const CODE: u32 = 16;
 
-#[doc(hidden)]
 impl World {
     /// Gives each periodic task, such as a heartbeat, a random time offset when the scenario starts. The offset depends
     /// on the seed.

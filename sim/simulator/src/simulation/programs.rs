@@ -18,8 +18,6 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use kafka::transaction::records::TransactionState;
 
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 impl ServesPrograms for World {
     fn programs(&mut self) -> &mut Programs {
         &mut self.programs
@@ -72,9 +70,6 @@ impl ServesPrograms for World {
 
 impl World {
     /// Adds a line about an instance to the story. It does not change the run.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn remark_on_instance(&mut self, id: InstanceId, text: &str) {
         let Some(node) = self.nodes.find(&id.node_name()) else { return };
         let last = EventId(self.events() - 1);
@@ -82,9 +77,6 @@ impl World {
     }
 
     /// Returns whether a coordinator still waits for a group member or a transaction of a process that has ended.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn awaits_ended_process(&self) -> bool {
         self.programs
             .instances

@@ -23,9 +23,6 @@ impl World {
     }
 
     /// Returns what has become of all faults that wait for a request or a response.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn effects_on_messages(&self) -> Effects {
         self.programs.effects(self.kernel.network.rules.effects())
     }

@@ -17,9 +17,6 @@ pub const MOST_RESETS: u32 = 1 << 30;
 
 impl World {
     /// Sets how many resets have preceded this cluster. Call this once, before any process starts.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_resets(&mut self, resets: u32) {
         assert!(resets <= MOST_RESETS, "{resets} resets leave no unused identifiers");
         self.resets = resets;

@@ -1,7 +1,7 @@
 //! Handles one event: takes it from the scheduler, and passes it to a process.
 
 use crate::base::facts::{EventId, Fact, Handed, LifeEvent, MessageEvent};
-use crate::base::nodes::{Process, ProcessInput, Status};
+use crate::base::nodes::{Process, Status};
 use crate::base::tracing_log;
 use crate::engine::disk::replay::RecordingDisk;
 use crate::engine::kernel::encoding::{self, EventKind};
@@ -21,14 +21,13 @@ use crate::simulation::faults::interruptions::Phase;
 use kafka::disk::Disk;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
-use kafka::messages::list_transactions::ListTransactionsRequest;
+use kafka::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input};
 use kafka::simplification::Simplification;
 use kafka::time::{Micros, Time};
 use kafka::{flaw, safety};
 use std::sync::Arc;
 
-#[doc(hidden)]
 impl World {
     /// Handles the next event. If there is none at or before `until`, advances virtual time to `until` and returns
     /// `None`.
@@ -43,9 +42,6 @@ impl World {
     /// Handles the next simulator event like `step`, but does not advance madsim's clock. Madsim is the deterministic
     /// async runtime that hosts the simulation. Use this method to handle many events in a row, and then advance that
     /// clock once.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
         self.kernel.turns_to(Category::Kernel);
         loop {
@@ -101,7 +97,7 @@ impl World {
             let skipped = machine.spin.map_or(0, |spin| spin.turns(self.nodes.now));
             let cause = machine.deadline_cause;
             let id = self.begin(EventKind::Wake, node, cause, u32::try_from(skipped + 1).unwrap_or(u32::MAX));
-            self.run(node, id, ProcessInput::Other(Input::Wake));
+            self.run(node, id, Input::Wake);
             return Some(id);
         }
         let Some(item) = machine.inbox.pop_front() else {
@@ -216,9 +212,6 @@ impl World {
 
     /// Schedules the next time at which a node's process runs, to handle a queued input or an expired timer. A process
     /// that is down or paused is not scheduled.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn reschedule(&mut self, node: NodeId) {
         let index = usize::from(node.0);
@@ -279,8 +272,9 @@ impl World {
                 self.checks.on_request(id, exchange, (&request, version), &self.nodes);
                 // Move the request out of its `Box` only just before the process handles it. The request struct is
                 // large, and this avoids extra copies.
-                let request = self.kernel.scratch.requests.unpack(request, ListTransactionsRequest.into());
-                self.run(node, id, ProcessInput::Other(Input::Request { reply_to, from, version, request }));
+                let request =
+                    self.kernel.scratch.requests.unpack(request, ListPartitionReassignmentsRequest {}.into());
+                self.run(node, id, Input::Request { reply_to, from, version, request });
                 return Some(id);
             }
             Work::Response { connection, call, response } => {
@@ -308,7 +302,7 @@ impl World {
                     self.log_for_application(id, node, || What::ShareFetch(fetched.clone()));
                 }
                 let answer = Ok(self.kernel.scratch.responses.unpack(response, Response::None));
-                self.run(node, id, ProcessInput::Other(Input::Answer { call, answer }));
+                self.run(node, id, Input::Answer { call, answer });
                 return Some(id);
             }
             Work::Pushed { connection, event } => {
@@ -331,7 +325,7 @@ impl World {
                         self.kernel.scratch.handed.push((node, handed));
                     }
                 }
-                self.run(node, id, ProcessInput::Command(command));
+                self.run(node, id, Input::Command(command));
                 return Some(id);
             }
             Work::Connected(connection) => self.connected(node, cause, connection)?,
@@ -364,7 +358,7 @@ impl World {
                 (id, Input::PeerGone { connection })
             }
         };
-        self.run(node, id, ProcessInput::Other(input));
+        self.run(node, id, input);
         Some(id)
     }
 
@@ -431,7 +425,7 @@ impl World {
         let life = slot.life;
         let id = self.begin(EventKind::Start, node, cause, life);
         self.life_event(id, node, LifeEvent::Started, None);
-        self.run(node, id, ProcessInput::Other(Input::Start));
+        self.run(node, id, Input::Start);
         id
     }
 
@@ -457,7 +451,7 @@ impl World {
     }
 
     /// Lets a process handle one input to completion, and applies the effects, such as sent messages.
-    pub(super) fn run(&mut self, node: NodeId, id: EventId, input: ProcessInput) {
+    pub(super) fn run(&mut self, node: NodeId, id: EventId, input: Input) {
         let index = usize::from(node.0);
         let (now, counts_logins) = (self.nodes.now, self.counts_failed_logins());
         let Kernel {
@@ -465,7 +459,7 @@ impl World {
         } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
-        let woken = matches!(input, ProcessInput::Other(Input::Wake));
+        let woken = matches!(input, Input::Wake);
         let wall = machine.clock.read(now);
         machine.disk.set_now(now);
         machine.disk.set_wall_clock(wall);

@@ -7,7 +7,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-#[doc(hidden)]
 impl World {
     /// Writes the current contents of every disk, flushed or not, to `folder`, with one subfolder per node. Returns the
     /// paths of the files, relative to `folder`.

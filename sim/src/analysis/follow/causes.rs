@@ -91,7 +91,6 @@ fn by_cleaner(before: &World, after: &World, removal: &Removal) -> Option<String
         log::Removal::ExpiredMarker => {
             "no records remain for this transaction marker, and delete.retention.ms has passed".to_owned()
         }
-        _ => return None,
     };
     Some(format!("compaction REMOVES offset {offset}: {reason}", offset = removal.offset))
 }

@@ -233,7 +233,7 @@ impl<'a> Requests<'a> {
                 let Some(outcome) = produce.partitions.iter().find(|one| one.partition == partition) else {
                     return;
                 };
-                let produce_result = match produce.result_of(outcome) {
+                let produce_result = match outcome.result {
                     Ok(base_offset) => format!("success, base offset {base_offset}"),
                     Err(error) => error.name(&world.nodes.slot(broker).era).to_owned(),
                 };

@@ -9,7 +9,6 @@ use kafka::consumer::rebalance_event::RebalanceEvent;
 use kafka::ids::Topic;
 use kafka::node::{Effect, Env, Input, Node};
 use kafka::time::Time;
-use simulator::base::nodes::ProcessInput;
 
 /// A process that runs the consumer test. It delivers [`Delivery::Done`] when it has its partitions, and again when it
 /// has received enough records.
@@ -60,7 +59,7 @@ impl Node for ConsumerTool {
                 }
                 None if !is_woken && self.deadline().is_some_and(|due| due <= env.now) => {
                     is_woken = true;
-                    self.network.step(&mut self.consumer, ProcessInput::Other(Input::Wake), env);
+                    self.network.step(&mut self.consumer, Input::Wake, env);
                 }
                 Some(Event::Closed) | None => return,
             }

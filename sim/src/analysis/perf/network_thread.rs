@@ -6,14 +6,13 @@
 use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
 use kafka::command::{Delivery, NodeCommand};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{CallId, NodeId};
 use kafka::log::batch::RecordSet;
 use kafka::log::records::seal;
 use kafka::messages::{Request, Response};
 use kafka::node::{Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
-use simulator::base::nodes::ProcessInput;
 use simulator::engine::disk::blank;
 use simulator::engine::load::{Size, request_size};
 use std::collections::{BTreeMap, VecDeque};
@@ -86,7 +85,7 @@ struct InFlight {
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "a client has only one task")]
 enum Task {
-    Read(ProcessInput),
+    Read(Input),
     Write(Effect),
 }
 
@@ -94,7 +93,7 @@ enum Task {
 #[allow(clippy::large_enum_variant, reason = "a value is matched at once, and never stored")]
 pub(super) enum Event {
     /// The thread has read this input, and the Kafka client must now handle it.
-    Input(ProcessInput),
+    Input(Input),
     /// The Kafka client reports this result to the application.
     Result(Delivery),
     /// The Kafka client has closed.
@@ -107,7 +106,7 @@ pub(super) struct NetworkThread {
     costs: ClientCosts,
     /// Whether the records of Produce requests are replaced by zeros, which take no memory in the brokers' logs.
     blanks_records: bool,
-    inputs: VecDeque<ProcessInput>,
+    inputs: VecDeque<Input>,
     /// The effects of the Kafka client that are not yet carried out.
     effects: VecDeque<Effect>,
     task: Option<Task>,
@@ -148,7 +147,7 @@ impl NetworkThread {
                     for (outcome, size) in produce.partitions.iter().zip(&request.batch_sizes) {
                         if matches!(
                             outcome.result,
-                            Err(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge)
+                            Err(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
                         ) {
                             connection.rejected_batches += 1;
                             connection.rejected_bytes += size;
@@ -168,7 +167,7 @@ impl NetworkThread {
             }
         }
         if !matches!(input, Input::Wake) {
-            self.inputs.push_back(ProcessInput::Other(input));
+            self.inputs.push_back(input);
         }
     }
 
@@ -183,9 +182,9 @@ impl NetworkThread {
     }
 
     /// Lets the Kafka client handle an input, and queues its effects.
-    pub fn step(&mut self, client: &mut impl Node, input: ProcessInput, env: &mut Env<'_>) {
+    pub fn step(&mut self, client: &mut impl Node, input: Input, env: &mut Env<'_>) {
         let earlier = env.effects.len();
-        input.pass_to(client, env);
+        client.step(input, env);
         self.effects.extend(env.effects.drain(earlier..));
     }
 
@@ -226,18 +225,14 @@ impl NetworkThread {
                 let bytes = body.partitions.iter().map(|(_, records)| records.size()).sum();
                 produce.request / 2 + produce.of(Size { bytes, ..request_size(request) })
             }
-            Task::Read(ProcessInput::Other(Input::Answer {
-                answer: Ok(Response::Fetch(response)), ..
-            })) => {
+            Task::Read(Input::Answer { answer: Ok(Response::Fetch(response)), .. }) => {
                 let batches = || response.partitions.iter().flat_map(|partition| &partition.records);
                 let bytes = batches().map(|batch| batch.size()).sum();
                 let records = batches().map(|batch| batch.header.records_count.max(1) as u64).sum();
                 fetch.request / 2
                     + fetch.of(Size { partitions: response.partitions.len() as u64, bytes, records })
             }
-            Task::Write(Effect::Send { .. }) | Task::Read(ProcessInput::Other(Input::Answer { .. })) => {
-                produce.request / 2
-            }
+            Task::Write(Effect::Send { .. }) | Task::Read(Input::Answer { .. }) => produce.request / 2,
             _ => 0,
         }
     }

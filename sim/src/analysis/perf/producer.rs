@@ -16,7 +16,6 @@ use kafka::producer::Producer;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
-use simulator::base::nodes::ProcessInput;
 use std::collections::BTreeMap;
 
 /// The CPU time for which the application generates records before it passes them on, in nanoseconds.
@@ -221,7 +220,7 @@ impl ProducerTool {
                 }
                 None if !is_woken && self.producer.deadline().is_some_and(|due| due <= env.now) => {
                     is_woken = true;
-                    self.network.step(&mut self.producer, ProcessInput::Other(Input::Wake), env);
+                    self.network.step(&mut self.producer, Input::Wake, env);
                 }
                 None => return,
             }

@@ -79,8 +79,8 @@ fn note_topics(request: &Request, conduct: &mut Conduct) {
         }
     };
     match request {
-        Request::CompleteMetadata(metadata) => {
-            for topic in metadata.by_name.topics.iter().flatten() {
+        Request::Metadata(metadata) => {
+            for topic in metadata.topics.iter().flatten() {
                 note(*topic, &|usage| usage.requests += 1);
             }
         }
@@ -289,10 +289,7 @@ impl ServiceObserver {
         if waited >= SLOW && !may_wait {
             self.on_trouble(instance, Trouble::SlowResponse, now);
         }
-        if matches!(
-            response,
-            Response::Metadata(_) | Response::CompleteMetadata(_) | Response::FindCoordinator(_)
-        ) {
+        if matches!(response, Response::Metadata(_) | Response::FindCoordinator(_)) {
             self.observed().conduct.work.entry(instance).or_default().knows_cluster = true;
         }
         if let Response::Fetch(fetch) = response {

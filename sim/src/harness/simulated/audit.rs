@@ -91,7 +91,7 @@ impl Transactions {
         let refused = failed.refused.iter().map(|one| RefusedCommit {
             transactional_id: one.transactional_id.to_string(),
             at_ms: one.at.millis(),
-            error: one.error.of_client().name(&result.era),
+            error: one.error.name(&result.era),
         });
         Transactions {
             committed: counts.committed_transactions,

@@ -80,7 +80,6 @@ pub(super) fn note_faults(faults: &mut Faults, world: &World, observed: Observed
 fn error_in(response: &Response) -> Option<ErrorCode> {
     let topics = match response {
         Response::Metadata(metadata) => &metadata.topics,
-        Response::CompleteMetadata(complete) => &complete.metadata.topics,
         Response::ShareFetch(fetch) => {
             return fetch
                 .session
@@ -89,11 +88,10 @@ fn error_in(response: &Response) -> Option<ErrorCode> {
         }
         _ => return response.first_error(None),
     };
-    let error = topics.iter().find_map(|topic| match &topic.partitions {
+    topics.iter().find_map(|topic| match &topic.partitions {
         Ok(partitions) => partitions.iter().find_map(|partition| partition.error),
         Err(error) => Some(*error),
-    });
-    error.map(ErrorCode::from)
+    })
 }
 
 impl Background for World {

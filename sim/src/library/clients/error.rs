@@ -3,7 +3,7 @@
 use kafka::command::{ClientError, CommitError};
 use kafka::consumer::calls::Thrown;
 use kafka::era::Era;
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use simulator::observers::trace::layout::harmless;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::exceptions;
@@ -101,16 +101,15 @@ impl Error {
             Failure::Thrown(thrown) => Error::of_thrown(thrown, era),
             Failure::Refused(refusal) => {
                 let code = refusal.newest_name();
-                let is_exact = code == refusal.error.newest_name();
-                let kind = if is_exact { kind_of(refusal.error) } else { ErrorKind::Other };
+                let kind = kind_of(refusal.error);
                 Error { code: Some(code), ..Error::new(kind, format!("{code}: {}", refusal.message)) }
             }
         }
     }
 
-    pub(super) fn of_code(error: KafkaError, era: &Era) -> Error {
+    pub(super) fn of_code(error: ErrorCode, era: &Era) -> Error {
         // Up to Kafka 2.6, this code always meant that the producer was fenced.
-        let is_fenced = error == KafkaError::InvalidProducerEpoch && exceptions::means_fenced(era);
+        let is_fenced = error == ErrorCode::INVALID_PRODUCER_EPOCH && exceptions::means_fenced(era);
         let kind = if is_fenced { ErrorKind::ProducerFenced } else { kind_of(error) };
         let message = exceptions::class(ClientError::Kafka(error), era);
         Error { code: Some(error.newest_name()), ..Error::new(kind, message) }
@@ -120,7 +119,6 @@ impl Error {
         match thrown {
             Thrown::Client(error) => Error::of_client(error, era),
             Thrown::Commit(error) => Error::of_commit(error, era),
-            Thrown::Code(code) => Error::of_any_code(code, era),
             Thrown::IllegalState(why) => {
                 Error::new(ErrorKind::IllegalState, format!("IllegalStateException: {why}"))
             }
@@ -140,13 +138,6 @@ impl Error {
                 format!("LogTruncationException: {partition} was truncated below the offset {position}"),
             ),
             Thrown::Rebalance(message) => Error::new(ErrorKind::Other, message),
-        }
-    }
-
-    fn of_any_code(code: ErrorCode, era: &Era) -> Error {
-        match code.known() {
-            Some(error) => Error::of_code(error, era),
-            None => Error { code: Some(code.newest_name()), ..Error::new(ErrorKind::Other, code.name(era)) },
         }
     }
 
@@ -189,7 +180,12 @@ impl Error {
 
     /// Converts the error of `sendOffsetsToTransaction`, which throws `CommitFailedException` for a former member.
     pub(super) fn of_transactional_commit(self) -> Error {
-        let of_former_member = [KafkaError::UnknownMemberId, KafkaError::IllegalGeneration];
+        let of_former_member = [
+            ErrorCode::UNKNOWN_MEMBER_ID,
+            ErrorCode::ILLEGAL_GENERATION,
+            ErrorCode::GROUP_ID_NOT_FOUND,
+            ErrorCode::STALE_MEMBER_EPOCH,
+        ];
         match self.code {
             Some(code) if of_former_member.iter().any(|error| error.newest_name() == code) => Error {
                 kind: ErrorKind::CommitFailed,
@@ -201,22 +197,24 @@ impl Error {
     }
 }
 
-fn kind_of(error: KafkaError) -> ErrorKind {
+fn kind_of(error: ErrorCode) -> ErrorKind {
     match error {
-        KafkaError::RequestTimedOut => ErrorKind::Timeout,
-        KafkaError::NetworkException => ErrorKind::Network,
-        KafkaError::RebalanceInProgress => ErrorKind::RebalanceInProgress,
-        KafkaError::FencedInstanceId => ErrorKind::FencedInstanceId,
-        KafkaError::OffsetOutOfRange => ErrorKind::OffsetOutOfRange,
-        KafkaError::InvalidGroupId => ErrorKind::InvalidGroupId,
-        KafkaError::ProducerFenced => ErrorKind::ProducerFenced,
-        KafkaError::InvalidProducerEpoch => ErrorKind::InvalidProducerEpoch,
-        KafkaError::NotEnoughReplicas => ErrorKind::NotEnoughReplicas,
-        KafkaError::MessageTooLarge => ErrorKind::RecordTooLarge,
-        KafkaError::UnknownTopicOrPartition => ErrorKind::UnknownTopicOrPartition,
-        KafkaError::InvalidTopic => ErrorKind::InvalidTopic,
-        KafkaError::TopicAlreadyExists => ErrorKind::TopicExists,
-        KafkaError::InvalidConfig => ErrorKind::Config,
+        ErrorCode::REQUEST_TIMED_OUT => ErrorKind::Timeout,
+        ErrorCode::NETWORK_EXCEPTION => ErrorKind::Network,
+        ErrorCode::REBALANCE_IN_PROGRESS => ErrorKind::RebalanceInProgress,
+        ErrorCode::FENCED_INSTANCE_ID => ErrorKind::FencedInstanceId,
+        ErrorCode::OFFSET_OUT_OF_RANGE => ErrorKind::OffsetOutOfRange,
+        ErrorCode::INVALID_GROUP_ID => ErrorKind::InvalidGroupId,
+        ErrorCode::PRODUCER_FENCED => ErrorKind::ProducerFenced,
+        ErrorCode::INVALID_PRODUCER_EPOCH => ErrorKind::InvalidProducerEpoch,
+        ErrorCode::NOT_ENOUGH_REPLICAS => ErrorKind::NotEnoughReplicas,
+        ErrorCode::MESSAGE_TOO_LARGE => ErrorKind::RecordTooLarge,
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID => {
+            ErrorKind::UnknownTopicOrPartition
+        }
+        ErrorCode::INVALID_TOPIC_EXCEPTION => ErrorKind::InvalidTopic,
+        ErrorCode::TOPIC_ALREADY_EXISTS => ErrorKind::TopicExists,
+        ErrorCode::INVALID_CONFIG => ErrorKind::Config,
         _ => ErrorKind::Other,
     }
 }
@@ -235,3 +233,16 @@ impl fmt::Debug for Error {
 }
 
 impl std::error::Error for Error {}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_denied_call_has_the_code_and_the_class_of_its_denial() {
+        let denied = ClientError::Kafka(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        let error = Error::of_thrown(Thrown::Client(denied), &Era::parse("4.4").expect("a release"));
+        assert_eq!(error.code(), Some("TRANSACTIONAL_ID_AUTHORIZATION_FAILED"));
+        assert_eq!(error.to_string(), "TransactionalIdAuthorizationException");
+    }
+}

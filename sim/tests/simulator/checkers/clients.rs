@@ -2,7 +2,7 @@
 
 use super::*;
 use kafka::command::ClientError;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::log::batch::RecordBatch as Batch;
 
 #[test]
@@ -83,7 +83,7 @@ fn records_rewritten_below_the_position_are_a_gap() {
 }
 
 fn failed(id: u64, may_have_been_appended: bool) -> Delivery {
-    let error = ClientError::Kafka(KafkaError::NotEnoughReplicas);
+    let error = ClientError::Kafka(ErrorCode::NOT_ENOUGH_REPLICAS);
     Delivery::Failed { send: SendId(id), partition: partition(), error, may_have_been_appended }
 }
 

@@ -1,7 +1,7 @@
 //! Tests of the contracts of requests. They take the requests of a correct run, and forge their epochs.
 
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerEpoch, ConnectionId, LeaderEpoch, Offset, TopicPartition};
 use kafka::log::batch::RecordSet;
 use kafka::messages::delete_records::{DeleteRecordsRequest, DeleteRecordsResponse};
@@ -132,10 +132,10 @@ fn a_response_is_judged_by_the_demands_of_its_request() {
     let group = world.nodes.broker(server).unwrap().groups().group("classic").unwrap();
     for (ahead, error, violated) in [
         (0, None, None),
-        (0, Some(KafkaError::IllegalGeneration), Some("member-fencing")),
+        (0, Some(ErrorCode::ILLEGAL_GENERATION), Some("member-fencing")),
         (1, None, Some("member-fencing")),
-        (1, Some(KafkaError::IllegalGeneration), None),
-        (1, Some(KafkaError::UnknownServerError), Some("expected-errors")),
+        (1, Some(ErrorCode::ILLEGAL_GENERATION), None),
+        (1, Some(ErrorCode::UNKNOWN_SERVER_ERROR), Some("expected-errors")),
     ] {
         let member = group.members.first().unwrap().id.clone();
         let generation = group.generation + ahead;
@@ -164,7 +164,7 @@ fn a_coordinator_without_uncommitted_writes_must_answer_at_once() {
     let exchange = new_exchange(&world);
     let request =
         HeartbeatRequest { group: "classic".into(), generation: 0, member: "a".into(), instance: None };
-    let response = HeartbeatResponse { error: Some(KafkaError::UnknownMemberId) }.into();
+    let response = HeartbeatResponse { error: Some(ErrorCode::UNKNOWN_MEMBER_ID) }.into();
     let reply = Effect::Reply { to: exchange.reply_to, response };
     for (effects, violated) in [(vec![reply], None), (vec![], Some("member-fencing"))] {
         let mut checks = world.checks.clone();
@@ -182,10 +182,10 @@ fn a_leader_must_delete_committed_records_and_no_others() {
     let partition = TopicPartition::new("in", 0);
     for (before, result, violated) in [
         (2, Ok(Offset(2)), None),
-        (2, Err(KafkaError::RequestTimedOut), None),
+        (2, Err(ErrorCode::REQUEST_TIMED_OUT), None),
         (2, Ok(Offset(1)), Some("produce-conditions")),
-        (2, Err(KafkaError::PolicyViolation), Some("produce-conditions")),
-        (99, Err(KafkaError::OffsetOutOfRange), None),
+        (2, Err(ErrorCode::POLICY_VIOLATION), Some("produce-conditions")),
+        (99, Err(ErrorCode::OFFSET_OUT_OF_RANGE), None),
         (99, Ok(Offset(99)), Some("produce-conditions")),
     ] {
         let request =

@@ -5,11 +5,11 @@ mod reports;
 
 use super::*;
 use kafka::command::OperatorError;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{CallId, ConnectionId};
 use kafka::log::batch::RecordSet;
 use kafka::log::records::ControlRecord;
-use kafka::messages::complete_elect_leaders::{CompleteElectLeadersRequest, CompleteElectLeadersResponse};
+use kafka::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse};
 use kafka::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use kafka::messages::fetch::{
     AbortedTransaction, FetchRequest, FetchResponse, FetchedPartition, IsolationLevel,
@@ -191,6 +191,7 @@ impl Wire {
         aborted: Option<Vec<AbortedTransaction>>,
     ) {
         let request = FetchRequest {
+            cluster_id: None,
             isolation: if aborted.is_some() {
                 IsolationLevel::ReadCommitted
             } else {
@@ -567,12 +568,12 @@ fn batches_that_retention_deleted_are_only_counted_but_lost_ones_remain() {
 fn a_request_permits_unclean_elections_only_until_the_controller_has_finished_it() {
     for partitions in [None, Some(vec![partition()])] {
         for (error, is_pending) in
-            [(KafkaError::ElectionNotNeeded, false), (KafkaError::RequestTimedOut, true)]
+            [(ErrorCode::ELECTION_NOT_NEEDED, false), (ErrorCode::REQUEST_TIMED_OUT, true)]
         {
             let mut wire = Wire::new();
-            let call = wire.ask(CompleteElectLeadersRequest::new(partitions.clone(), true).into());
+            let call = wire.ask(ElectLeadersRequest::new(partitions.clone(), true).into());
             assert!(wire.checks.history.is_unclean_election_requested(partition()));
-            let mut response = CompleteElectLeadersResponse::default();
+            let mut response = ElectLeadersResponse::default();
             response.partitions.push((partition(), Err(OperatorError { error, message: String::new() })));
             wire.answer(call, response.into());
             assert_eq!(
@@ -605,11 +606,11 @@ fn fail_on_judges_only_what_it_has_seen() {
 #[test]
 fn a_commit_is_refused_once_and_only_by_a_final_error() {
     let mut wire = Wire::new();
-    for error in [KafkaError::NotCoordinator, KafkaError::ProducerFenced, KafkaError::ProducerFenced] {
+    for error in [ErrorCode::NOT_COORDINATOR, ErrorCode::PRODUCER_FENCED, ErrorCode::PRODUCER_FENCED] {
         let request = EndTxnRequest { transactional_id: "shop".into(), producer: PRODUCER, committed: true };
         wire.call(Request::EndTxn(request), Response::EndTxn(EndTxnResponse { result: Err(error) }));
     }
     let refused: Vec<_> =
         wire.checks.external.failed_transactions.refused.iter().map(|one| one.error).collect();
-    assert_eq!(refused, [KafkaError::ProducerFenced]);
+    assert_eq!(refused, [ErrorCode::PRODUCER_FENCED]);
 }

@@ -2,7 +2,7 @@
 
 use kafka::command::{ClientError, Delivery, ProducerRecord, SendId, TransactionCall};
 use kafka::era::Era;
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, CallId, ConnectionId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{self, ControlRecord};
@@ -19,7 +19,6 @@ use kafka::messages::{Request, Response};
 use kafka::node::{Channel, Effect, Input, ReplyTo};
 use kafka::time::{Micros, Timestamp};
 use simulator::base::facts::EventId;
-use simulator::base::nodes::ProcessInput;
 use simulator::engine::disk::SimDisk;
 use simulator::observers::checkers::observation::steps::FinishedStep;
 use simulator::observers::checkers::properties::protocols::ALL;
@@ -74,7 +73,7 @@ fn violated(world: &World, name: &str, steps: Vec<Forged>) -> Vec<&'static str> 
     let now = world.nodes.now;
     let mut checks = world.checks.clone();
     for (input, effects) in steps {
-        checks.before_step(node, slot, &ProcessInput::Other(input), now);
+        checks.before_step(node, slot, &input, now);
         let step = FinishedStep {
             node,
             era: &slot.era,
@@ -176,7 +175,7 @@ fn a_producer_keeps_its_epoch_only_if_its_request_for_a_new_one_was_cancelled() 
     let world = run(&ALL_CLIENTS.replace(r#"{ "hold": { "api": "WriteTxnMarkers" } }, "#, ""));
     let is_reported =
         |result| violated(&world, "producer-2", steps(result)).contains(&"producer-transactions");
-    assert!(!is_reported(Err(ClientError::Kafka(KafkaError::OutOfOrderSequenceNumber))));
+    assert!(!is_reported(Err(ClientError::Kafka(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER))));
     assert!(is_reported(Ok(())));
 }
 
@@ -235,7 +234,7 @@ fn a_member_returns_only_records_of_its_own_partitions() {
 
 #[test]
 fn a_coordinator_confirms_no_commit_that_its_log_lacks() {
-    let steps = |error: Option<KafkaError>| {
+    let steps = |error: Option<ErrorCode>| {
         let partition = input_partition();
         let offset =
             OffsetCommitPartition { partition, offset: Offset(1), leader_epoch: None, metadata: "".into() };
@@ -250,7 +249,7 @@ fn a_coordinator_confirms_no_commit_that_its_log_lacks() {
         vec![answers(request, OffsetCommitResponse { partitions: vec![(partition, error)] })]
     };
     for broker in ["broker-0", "broker-1"] {
-        tells_apart("coordinator-responses", broker, steps(Some(KafkaError::NotCoordinator)), steps(None));
+        tells_apart("coordinator-responses", broker, steps(Some(ErrorCode::NOT_COORDINATOR)), steps(None));
     }
 }
 

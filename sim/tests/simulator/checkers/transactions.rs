@@ -2,7 +2,7 @@
 
 use super::*;
 use kafka::command::{ClientError, TransactionCall, TransactionCommand};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::log::records::{ControlRecord, transactional};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
@@ -23,7 +23,7 @@ impl Small {
     }
 
     fn call_returns(&mut self, node: NodeId, call: TransactionCall, works: bool) {
-        let result = if works { Ok(()) } else { Err(ClientError::Kafka(KafkaError::ProducerFenced)) };
+        let result = if works { Ok(()) } else { Err(ClientError::Kafka(ErrorCode::PRODUCER_FENCED)) };
         self.ledger.transactions.on_result(node, call, result);
     }
 

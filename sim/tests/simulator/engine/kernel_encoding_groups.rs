@@ -1,7 +1,7 @@
 //! Tests of `simulator::engine::kernel::encoding::groups`.
 
 use bytes::Bytes;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
@@ -154,7 +154,7 @@ fn different_requests_have_different_hashes() {
 
 #[test]
 fn different_responses_have_different_hashes() {
-    let refused = Some(KafkaError::NotCoordinator);
+    let refused = Some(ErrorCode::NOT_COORDINATOR);
     let mut all: Vec<Response> = Vec::new();
     vary!(
         all,
@@ -168,7 +168,7 @@ fn different_responses_have_different_hashes() {
         OffsetFetchResponse { error: None, partitions: vec![(p(0), Ok(committed.clone()))] },
         |it| it.error = refused,
         |it| it.partitions[0].0 = p(1),
-        |it| it.partitions[0].1 = Err(KafkaError::NotCoordinator),
+        |it| it.partitions[0].1 = Err(ErrorCode::NOT_COORDINATOR),
         |it| it.partitions[0].1 = Ok(CommittedOffset { offset: Offset(-1), ..committed.clone() }),
         |it| it.partitions[0].1 =
             Ok(CommittedOffset { leader_epoch: Some(LeaderEpoch(0)), ..committed.clone() }),
@@ -179,7 +179,7 @@ fn different_responses_have_different_hashes() {
         FindCoordinatorResponse { coordinator: Ok((BrokerId(1), NodeId(1))) },
         |it| it.coordinator = Ok((BrokerId(2), NodeId(1))),
         |it| it.coordinator = Ok((BrokerId(1), NodeId(2))),
-        |it| it.coordinator = Err(KafkaError::CoordinatorNotAvailable),
+        |it| it.coordinator = Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
     );
     let member = JoinedMember { member: "m".into(), instance: None, subscription: Bytes::new() };
     vary!(

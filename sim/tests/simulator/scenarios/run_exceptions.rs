@@ -2,7 +2,7 @@
 
 use kafka::command::ClientError;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use simulator::scenarios::run::exceptions::class;
 
 #[test]
@@ -11,14 +11,14 @@ fn exceptions_have_the_names_that_a_caller_sees() {
         class(ClientError::Kafka(error), &Era::parse(release).expect("there is such a release"))
     };
     for (error, release, expected) in [
-        (KafkaError::TopicAlreadyExists, "2.8", "TopicExistsException"),
-        (KafkaError::NoReassignmentInProgress, "2.8", "NoReassignmentInProgressException"),
-        (KafkaError::NotEnoughReplicas, "2.8", "NotEnoughReplicasException"),
-        (KafkaError::InvalidTopic, "2.8", "InvalidTopicException"),
-        (KafkaError::InvalidTxnState, "2.8", "InvalidTxnStateException"),
-        (KafkaError::InvalidProducerIdMapping, "2.8", "InvalidPidMappingException"),
-        (KafkaError::InvalidProducerEpoch, "2.6", "ProducerFencedException"),
-        (KafkaError::InvalidProducerEpoch, "2.7", "InvalidProducerEpochException"),
+        (ErrorCode::TOPIC_ALREADY_EXISTS, "2.8", "TopicExistsException"),
+        (ErrorCode::NO_REASSIGNMENT_IN_PROGRESS, "2.8", "NoReassignmentInProgressException"),
+        (ErrorCode::NOT_ENOUGH_REPLICAS, "2.8", "NotEnoughReplicasException"),
+        (ErrorCode::INVALID_TOPIC_EXCEPTION, "2.8", "InvalidTopicException"),
+        (ErrorCode::INVALID_TXN_STATE, "2.8", "InvalidTxnStateException"),
+        (ErrorCode::INVALID_PRODUCER_ID_MAPPING, "2.8", "InvalidPidMappingException"),
+        (ErrorCode::INVALID_PRODUCER_EPOCH, "2.6", "ProducerFencedException"),
+        (ErrorCode::INVALID_PRODUCER_EPOCH, "2.7", "InvalidProducerEpochException"),
     ] {
         assert_eq!(class(error, release), expected);
     }

@@ -14,7 +14,6 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Effect, Input, ReplyTo};
 use kafka::time::Time;
 use simulator::base::facts::EventId;
-use simulator::base::nodes::ProcessInput;
 use simulator::engine::disk::SimDisk;
 use simulator::observers::checkers::Checks;
 use simulator::observers::checkers::observation::steps::FinishedStep;
@@ -101,7 +100,7 @@ fn step(
         version: 12,
         request: request.clone(),
     });
-    checks.before_step(node, slot, &ProcessInput::Other(input), now);
+    checks.before_step(node, slot, &input, now);
     let finished = FinishedStep {
         node,
         era: &slot.era,

@@ -4,7 +4,7 @@
 //! A test case consists of the cluster's settings and a sequence of faults, with the delays between them. At the end
 //! all faults are healed and the cluster gets time to recover.
 
-use kafka::command::{Command, ProducerRecord, SendId, StartAt};
+use kafka::command::{NodeCommand, ProducerRecord, SendId, StartAt};
 use kafka::era::Era;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -278,17 +278,18 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
     for number in 0..lasts / plan.settings.send_every_ms {
         let value = format!("v{number}");
         let record = ProducerRecord { key: None, value: Some(value.into()), headers: Vec::new() };
-        let command = Command::Produce {
+        let command = NodeCommand::Produce {
             send: SendId(number),
             partition: partitions()[number as usize % 2],
             records: vec![record],
+            timestamp: None,
         };
-        world.command_at(began + Micros(number * plan.settings.send_every_ms * 1000), producer, command);
+        world.submit_at(began + Micros(number * plan.settings.send_every_ms * 1000), producer, command);
     }
     // A second consumer repeatedly seeks to the end of the partitions.
     for number in 0..lasts / 3000 {
         let ends = partitions().map(|partition| (partition, StartAt::Latest)).to_vec();
-        world.command_at(began + Micros(number * 3_000_000), reader, Command::Assign(ends));
+        world.submit_at(began + Micros(number * 3_000_000), reader, NodeCommand::Assign(ends));
     }
     let mut cuts = Vec::new();
     let mut power_lost = false;
@@ -337,8 +338,8 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
             }
             Fault::Heal => cuts.drain(..).for_each(|(from, to)| world.heal(from, to)),
             Fault::Reset(place, other) => world.reset_connections(broker(place), whom(place, other)),
-            Fault::Expire(place) => world.command(zookeeper, Command::ExpireSession(broker(place))),
-            Fault::ElectPreferred => world.command(operator, Command::ElectPreferredLeaders(Vec::new())),
+            Fault::Expire(place) => world.submit(zookeeper, NodeCommand::ExpireSession(broker(place))),
+            Fault::ElectPreferred => world.submit(operator, NodeCommand::ElectPreferredLeaders(Vec::new())),
         }
     }
     tell_step(&mut world, "peace");

@@ -189,9 +189,7 @@ fn count_results(seen: &Seen<'_>, figures: &mut Figures) {
             Delivery::OffsetOutOfRange { .. } => ("polls", "OffsetOutOfRangeException".to_owned()),
             Delivery::LogTruncated { .. } => ("polls", "LogTruncationException".to_owned()),
             Delivery::Rebalanced(RebalanceEvent::Threw(exception)) => ("polls", exception.clone()),
-            Delivery::Rebalanced(RebalanceEvent::Refused(error)) => {
-                ("polls", error.of_client().name(era).to_owned())
-            }
+            Delivery::Rebalanced(RebalanceEvent::Refused(error)) => ("polls", error.name(era).to_owned()),
             _ => continue,
         };
         figures.add(format!("{calls}_failed"), 1..=1);

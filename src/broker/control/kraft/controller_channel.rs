@@ -61,6 +61,14 @@ impl<T> ControllerChannel<T> {
         self.queue.iter().map(|pending| &pending.request)
     }
 
+    /// Returns the queued requests that have this purpose.
+    pub fn requests_for(&self, purpose: T) -> impl Iterator<Item = &Request>
+    where
+        T: PartialEq,
+    {
+        self.queue.iter().filter(move |pending| pending.purpose == purpose).map(|pending| &pending.request)
+    }
+
     /// Queues a request, which is retried until a response arrives or the time `until` is reached.
     pub fn enqueue(&mut self, request: Request, purpose: T, until: Time) {
         self.queue.push_back(PendingRequest { request, purpose, until, timeout: None });
@@ -149,14 +157,14 @@ impl<T> ControllerChannel<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::KafkaError;
+    use crate::error::ErrorCode;
     use crate::ids::{BrokerEpoch, BrokerId, TopicPartition};
     use crate::messages::alter_partition::{AlterPartitionRequest, AlterPartitionResponse};
 
     #[test]
     fn not_controller_for_one_partition_repeats_the_request_after_a_backoff() {
         let retry = Some(Time::ZERO + RETRY_BACKOFF);
-        for (error, next_send) in [(KafkaError::NotController, retry), (KafkaError::FencedLeaderEpoch, None)]
+        for (error, next_send) in [(ErrorCode::NOT_CONTROLLER, retry), (ErrorCode::FENCED_LEADER_EPOCH, None)]
         {
             let request = AlterPartitionRequest {
                 broker: BrokerId(1),

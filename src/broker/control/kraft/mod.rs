@@ -28,14 +28,13 @@ use crate::client::{ClientSettings, NetworkClient};
 use crate::common::Component;
 use crate::config::{BrokerConfig, ConfigDescriber, TopicConfig};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, IncarnationId, NodeId, Offset, Topic};
 use crate::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::messages::broker_registration::BrokerRegistrationRequest;
-use crate::messages::complete_create_topics::{CompleteCreateTopicsRequest, NewTopic};
-use crate::messages::create_topics::CreateTopicsRequest;
+use crate::messages::create_topics::{CreateTopicsRequest, NewTopic};
 use crate::messages::{Request, Response, Route};
 use crate::metadata::features;
 use crate::metadata::fields::ConfigResourceType;
@@ -283,20 +282,20 @@ impl KRaftControl {
         self.forwarded.enqueue(request, Some(context.reply_to), env.now + FORWARDING_TIMEOUT);
     }
 
-    /// Asks the controller to create the topics that a Metadata request did not find, except those that it is already
-    /// being asked to create.
+    /// Asks the controller to create the topics that a Metadata request did not find, except those for which this
+    /// broker has already asked.
     pub(in crate::broker) fn create_automatically(
         &mut self,
         mut topics: BTreeMap<Topic, NewTopic>,
         now: Time,
     ) {
-        for pending in self.forwarded.requests() {
-            if let Request::CompleteCreateTopics(pending) = pending {
+        for pending in self.forwarded.requests_for(None) {
+            if let Request::CreateTopics(pending) = pending {
                 topics.retain(|topic, _| !pending.topics.contains_key(topic));
             }
         }
         if !topics.is_empty() && self.forwarded.requests().len() < MAX_FORWARDED {
-            let request = CompleteCreateTopicsRequest { topics, ..CompleteCreateTopicsRequest::default() };
+            let request = CreateTopicsRequest { topics, ..CreateTopicsRequest::default() };
             self.forwarded.enqueue(request.into(), None, now + FORWARDING_TIMEOUT);
         }
     }
@@ -338,12 +337,9 @@ impl KRaftControl {
         if self.directory_assignments.on_response(call, &response, env.now).is_some()
             || self.alter_partition.on_response(call, &response, env.now).is_some()
         {
-            let (response, codes) = response.into_parts();
             return match response {
                 Response::AssignReplicasToDirs(answer) => self.on_assigned(&answer, env.now),
-                Response::AlterPartition(answer) => {
-                    data.replicas.on_alter_partition_response(Ok(answer), &codes, env)
-                }
+                Response::AlterPartition(answer) => data.replicas.on_alter_partition_answer(Ok(answer), env),
                 other => {
                     unreachable!("a directory assignment or ISR change got a {:?} response", other.api())
                 }
@@ -351,7 +347,7 @@ impl KRaftControl {
         }
         let Some(client) = self.forwarded.on_response(call, &response, env.now) else { return };
         if let Some(reply_to) = client {
-            if let Response::CompleteCreateTopics(response) = &mut response {
+            if let Response::CreateTopics(response) = &mut response {
                 response.list_configs(&self.config_describer(data));
             }
             env.reply(reply_to, response);
@@ -373,7 +369,7 @@ impl KRaftControl {
                 Err(_) => None,
             },
             Response::BrokerHeartbeat(answer) => {
-                let is_stale = matches!(answer.state, Err(KafkaError::StaleBrokerEpoch));
+                let is_stale = matches!(answer.state, Err(ErrorCode::STALE_BROKER_EPOCH));
                 if is_stale && self.era.rules.stale_registration.registers_again() {
                     self.lifecycle.epoch = None;
                 } else if is_stale {
@@ -519,7 +515,7 @@ impl KRaftControl {
                 }
                 // Kafka sends the request without a broker epoch, and the controller refuses it.
                 (ControlPlaneRequest::ProducerIds, None) => {
-                    data.producer_ids.on_allocated(Err(KafkaError::StaleBrokerEpoch), env)
+                    data.producer_ids.on_allocated(Err(ErrorCode::STALE_BROKER_EPOCH), env)
                 }
                 (ControlPlaneRequest::WriteIsr(_), _) => {
                     unreachable!("a KRaft broker cannot write an ISR to ZooKeeper")
@@ -592,7 +588,7 @@ impl KRaftControl {
         if let Some((topic, placement, settings)) = data.internal_topic(which)
             && self.forwarded.requests().all(|pending| matches!(pending, Request::AllocateProducerIds(_)))
         {
-            let request = CreateTopicsRequest { topic, placement, settings };
+            let request = CreateTopicsRequest::of_one(topic, placement, settings);
             self.forwarded.enqueue(request.into(), None, env.now + FORWARDING_TIMEOUT);
         }
     }
@@ -669,5 +665,5 @@ impl KRaftControl {
 
 /// Returns the response to a request that the broker could not forward in time.
 fn timed_out(request: &Request) -> Response {
-    request.api().refused(KafkaError::RequestTimedOut, "The request timed out.")
+    request.api().refused(ErrorCode::REQUEST_TIMED_OUT, "The request timed out.")
 }

@@ -17,7 +17,7 @@ use crate::ids::{BrokerId, Topic};
 use crate::messages::describe_configs::DescribeConfigsRequest;
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{OpResult, ZkError};
-use crate::messages::{Form, Request, Response};
+use crate::messages::{Request, Response};
 use crate::node::{Env, ReplyTo};
 use crate::security::Capabilities;
 use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
@@ -27,7 +27,7 @@ use crate::zookeeper::znode::{ZnodeData, topic_config_path};
 #[derive(Clone, Debug)]
 pub(super) enum ConfigRequest {
     Describe(ReplyTo, DescribeConfigsRequest),
-    Alter(ReplyTo, Form, ConfigAlteration, Box<AlterTopicConfig>),
+    Alter(ReplyTo, ConfigAlteration, Box<AlterTopicConfig>),
     /// A change of entities, and the response once it is stored.
     Entities(ReplyTo, ChangeEntities, Box<Response>),
 }
@@ -91,19 +91,13 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn alter_configs(
         &mut self,
         reply_to: ReplyTo,
-        form: Form,
         alteration: ConfigAlteration,
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
         let tiered_storage = TieredStorage::of(&data.config, &data.era);
         let tool = Box::new(AlterTopicConfig::of_request(alteration.clone(), tiered_storage));
-        self.continue_config_request(
-            ConfigRequest::Alter(reply_to, form, alteration, tool),
-            Vec::new(),
-            data,
-            env,
-        );
+        self.continue_config_request(ConfigRequest::Alter(reply_to, alteration, tool), Vec::new(), data, env);
     }
 
     /// Handles ZooKeeper's response to the operations that a config request waits for.
@@ -153,7 +147,7 @@ impl ZooKeeperControl {
                     env.reply(reply_to, api.refused(error.error, &error.message));
                 }
             },
-            ConfigRequest::Alter(reply_to, form, alteration, mut tool) => {
+            ConfigRequest::Alter(reply_to, alteration, mut tool) => {
                 let step = match outcome.contains(&Err(ZkError::SessionExpired)) {
                     true => Err(unexpected(ZkError::SessionExpired, &tool.path())),
                     false => tool.proceed(outcome, &data.era),
@@ -161,11 +155,10 @@ impl ZooKeeperControl {
                 match step {
                     Ok(Next::Ask(ops)) => {
                         let ticket = self.session.submit(SessionUser::Broker, ops, env);
-                        self.config_requests
-                            .insert(ticket, ConfigRequest::Alter(reply_to, form, alteration, tool));
+                        self.config_requests.insert(ticket, ConfigRequest::Alter(reply_to, alteration, tool));
                     }
-                    Ok(Next::Done) => env.reply(reply_to, alteration.response(Ok(())).in_form(form)),
-                    Err(error) => env.reply(reply_to, alteration.response(Err(error)).in_form(form)),
+                    Ok(Next::Done) => env.reply(reply_to, alteration.response(Ok(()))),
+                    Err(error) => env.reply(reply_to, alteration.response(Err(error))),
                 }
             }
         }

@@ -12,7 +12,7 @@
 //! In Kafka: `ReplicationUtils.updateLeaderAndIsr`, `ZkIsrManager`, `ReplicaManager.maybePropagateIsrChanges`.
 
 use crate::broker::replica::isr_change::IsrWrite;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::node::Env;
@@ -119,7 +119,7 @@ impl IsrWriter {
         outcome: Outcome,
         session: &mut Session,
         env: &mut Env<'_>,
-    ) -> Option<(IsrWrite, Result<ZkVersion, KafkaError>)> {
+    ) -> Option<(IsrWrite, Result<ZkVersion, ErrorCode>)> {
         let result = outcome.into_iter().next()?;
         let again = result == Err(ZkError::SessionExpired) && self.rule.tries_again();
         if let Some((_, partitions)) = self.notifying.take_if(|(notifying, _)| *notifying == ticket) {
@@ -148,9 +148,9 @@ impl IsrWriter {
             Ok(OpResult::Data(ZnodeData::PartitionState(state), stat)) if state == pending.state() => {
                 Ok(stat.version)
             }
-            Ok(_) => Err(KafkaError::InvalidUpdateVersion),
-            Err(ZkError::NoNode) => Err(KafkaError::UnknownTopicOrPartition),
-            Err(_) => Err(KafkaError::UnknownServerError),
+            Ok(_) => Err(ErrorCode::INVALID_UPDATE_VERSION),
+            Err(ZkError::NoNode) => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+            Err(_) => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
         };
         if written.is_ok() {
             self.changed.insert(pending.write.partition);

@@ -41,7 +41,6 @@ use crate::controller::KafkaController;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId};
 use crate::messages::Response;
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::zookeeper::WatchEvent;
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::Phase;
@@ -174,7 +173,7 @@ impl ZooKeeperControl {
             }
             Channel::ToController => {
                 let result = self.to_controller.on_channel(to, event, &data.replicas.metadata, env);
-                self.on_controller_result(result, &ErrorCodes::NONE, data, env);
+                self.on_controller_result(result, data, env);
             }
             other => unreachable!("a broker in ZooKeeper mode has no {other:?} channel"),
         }
@@ -197,9 +196,8 @@ impl ZooKeeperControl {
                 Arc::make_mut(&mut self.controller).on_answer(call, answer, &mut self.session, env);
             }
             Component::ZooKeeperControllerChannel => {
-                let codes = answer.as_ref().map_or(ErrorCodes::NONE, |response| response.parts().1.clone());
                 let result = self.to_controller.on_answer(call, answer, env);
-                self.on_controller_result(result, &codes, data, env);
+                self.on_controller_result(result, data, env);
             }
             other => unreachable!("{other:?} is not a part of the ZooKeeper control plane"),
         }
@@ -239,7 +237,7 @@ impl ZooKeeperControl {
         }
         if is_due(self.to_controller.deadline()) {
             let result = self.to_controller.on_wake(&data.replicas.metadata, env);
-            self.on_controller_result(result, &ErrorCodes::NONE, data, env);
+            self.on_controller_result(result, data, env);
         }
         while data.replicas.directories.unreported.pop().is_some() && !self.is_closing() {
             self.notify_log_dir_event(data, env);

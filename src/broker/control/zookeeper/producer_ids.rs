@@ -8,7 +8,7 @@
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::data_plane::DataPlane;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -54,9 +54,9 @@ impl ZooKeeperControl {
         env: &mut Env<'_>,
     ) {
         let refusal = match self.controller.registered_epoch(request.broker) {
-            _ if self.controller.active_epoch().is_none() => Some(KafkaError::NotController),
-            None => Some(KafkaError::BrokerIdNotRegistered),
-            Some(epoch) => (epoch != request.epoch).then_some(KafkaError::StaleBrokerEpoch),
+            _ if self.controller.active_epoch().is_none() => Some(ErrorCode::NOT_CONTROLLER),
+            None => Some(ErrorCode::BROKER_ID_NOT_REGISTERED),
+            Some(epoch) => (epoch != request.epoch).then_some(ErrorCode::STALE_BROKER_EPOCH),
         };
         if let Some(error) = refusal {
             return env.reply(reply_to, AllocateProducerIdsResponse { block: Err(error) }.into());
@@ -107,7 +107,7 @@ impl ZooKeeperControl {
             (Some((broker, reply_to)), None) => match self.controller.active_epoch().is_some() {
                 true => self.claimants.push_front((broker, reply_to)),
                 false => {
-                    let block = Err(KafkaError::NotController);
+                    let block = Err(ErrorCode::NOT_CONTROLLER);
                     env.reply(reply_to, AllocateProducerIdsResponse { block }.into());
                 }
             },

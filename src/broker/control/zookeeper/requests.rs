@@ -34,9 +34,8 @@ use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
 use crate::collections::Collect;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::update_metadata::{UpdateMetadataRequest, UpdateMetadataResponse};
@@ -233,7 +232,7 @@ impl ZooKeeperControl {
         sender: Sender,
         data: &DataPlane,
         env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
+    ) -> Result<(), ErrorCode> {
         let own = self.lifecycle.epoch();
         let rules = &data.era.rules;
         let epoch_error = broker_epoch::validate(rules.broker_epoch, own, sender.broker_epoch).err();
@@ -241,7 +240,7 @@ impl ZooKeeperControl {
         let refused = epoch_error
             .filter(|_| !rules.planted.accepts_for_a_former_life())
             .or((deposed && !rules.planted.accepts_old_controllers())
-                .then_some(KafkaError::StaleControllerEpoch));
+                .then_some(ErrorCode::STALE_CONTROLLER_EPOCH));
         if let Some(error) = refused {
             let Sender { api, controller, controller_epoch, .. } = sender;
             env.note(|| {
@@ -274,7 +273,7 @@ impl ZooKeeperControl {
             return LeaderAndIsrResponse { error: Some(error), partitions }.into();
         }
         let mut answers = Vec::with_capacity(request.partitions.len());
-        let (mut to_lead, mut to_follow, mut codes) = (Vec::new(), Vec::new(), ErrorCodes::NONE);
+        let (mut to_lead, mut to_follow) = (Vec::new(), Vec::new());
         let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect_btree_map();
         for state in request.partitions {
             let topic_id = topic_ids.get(&state.partition.topic).copied();
@@ -285,14 +284,13 @@ impl ZooKeeperControl {
             if is_missing && validate_leader_and_isr(&state, data).is_ok() {
                 data.replicas.leave_offline(state.partition, env);
             }
-            let refused = data.replicas.check_online(state.partition).map_err(ErrorCode::from);
+            let refused = data.replicas.check_online(state.partition);
             let refused = refused.and_then(|()| data.replicas.check_log_id(state.partition, topic_id));
-            let refused = refused.and_then(|()| Ok(validate_leader_and_isr(&state, data)?)).err();
-            answers.push((state.partition, refused.map(|code| codes.store(state.partition, code))));
+            let refused = refused.and_then(|()| validate_leader_and_isr(&state, data)).err();
+            answers.push((state.partition, refused));
             match refused {
-                Some(code) => {
-                    let error = code.closest();
-                    let refusal = ReplicaNote::ControlRefused { epoch: state.leader_epoch, error, code };
+                Some(error) => {
+                    let refusal = ReplicaNote::ControlRefused { epoch: state.leader_epoch, error };
                     env.note(|| Note::Replica(state.partition, refusal));
                 }
                 None if state.leader == data.config.id => to_lead.push(state),
@@ -308,7 +306,7 @@ impl ZooKeeperControl {
             env.note(|| Note::Replica(state.partition, ReplicaNote::SettingsUnread));
             if data.era.rules.unread_settings.breaks_off() {
                 data.apply_first_roles(done, &to_lead, &to_follow, &*self.configs, env);
-                let error = Some(KafkaError::UnknownServerError);
+                let error = Some(ErrorCode::UNKNOWN_SERVER_ERROR);
                 answers.iter_mut().for_each(|answer| answer.1 = error);
                 return LeaderAndIsrResponse { error, partitions: answers }.into();
             }
@@ -327,7 +325,7 @@ impl ZooKeeperControl {
                 answer.1 = Some(error);
             }
         }
-        Response::with_codes(LeaderAndIsrResponse { error: None, partitions: answers }, codes)
+        LeaderAndIsrResponse { error: None, partitions: answers }.into()
     }
 
     fn on_stop_replica(
@@ -357,12 +355,7 @@ impl ZooKeeperControl {
             match refused {
                 Some(error) => {
                     let epoch = stop.leader_epoch.unwrap_or(LeaderEpoch::NONE);
-                    env.note(|| {
-                        Note::Replica(
-                            stop.partition,
-                            ReplicaNote::ControlRefused { epoch, error, code: error.into() },
-                        )
-                    });
+                    env.note(|| Note::Replica(stop.partition, ReplicaNote::ControlRefused { epoch, error }));
                 }
                 None => stopped.push((stop.partition, stop.delete)),
             }
@@ -426,13 +419,13 @@ fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
 }
 
 /// Checks the leader epoch and the replica list of one partition in a LeaderAndIsr request.
-fn validate_leader_and_isr(state: &LeaderAndIsrPartition, data: &DataPlane) -> Result<(), KafkaError> {
+fn validate_leader_and_isr(state: &LeaderAndIsrPartition, data: &DataPlane) -> Result<(), ErrorCode> {
     let current = data.replicas.partition(state.partition).map(|replica| replica.leader_epoch);
     let is_stale = state.leader_epoch <= current.unwrap_or(LeaderEpoch::NONE);
     if is_stale && !data.era.rules.planted.accepts_old_leader_epochs() {
-        Err(KafkaError::StaleControllerEpoch)
+        Err(ErrorCode::STALE_CONTROLLER_EPOCH)
     } else if !state.replicas.contains(&data.config.id) {
-        Err(KafkaError::UnknownTopicOrPartition)
+        Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
     } else {
         Ok(())
     }

@@ -23,7 +23,6 @@ use crate::broker::control::zookeeper::to_controller::Heard;
 use crate::broker::data_plane::DataPlane;
 use crate::ids::{BrokerId, NodeId};
 use crate::messages::controlled_shutdown::{ControlledShutdownRequest, ControlledShutdownResponse};
-use crate::messages::error_codes::ErrorCodes;
 use crate::messages::zookeeper::{Op, OpResult};
 use crate::node::{Disconnected, Effect, Env, ExitReason};
 use crate::note::{BrokerNote, Note};
@@ -214,13 +213,12 @@ impl ZooKeeperControl {
     pub(super) fn on_controller_result(
         &mut self,
         result: Option<Heard>,
-        codes: &ErrorCodes,
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
         match result {
             Some(Heard::Altered(response)) => {
-                data.replicas.on_alter_partition_response(Ok(response), codes, env);
+                data.replicas.on_alter_partition_answer(Ok(response), env);
             }
             Some(Heard::ProducerIds(answer)) => data.producer_ids.on_allocated(answer.block, env),
             Some(Heard::ShutDown(answer)) => self.on_shutdown_response(answer, data, env),

@@ -201,7 +201,7 @@ impl ToController {
             match answer {
                 Ok(response) if !response.has_not_controller() => {
                     self.retried[which] = None;
-                    return match response.into_parts().0 {
+                    return match response {
                         Response::AlterPartition(response) => Some(Heard::Altered(response)),
                         Response::AllocateProducerIds(response) => Some(Heard::ProducerIds(response)),
                         other => unreachable!(
@@ -401,7 +401,7 @@ fn sent<R>(pending: Option<&PendingRequest<R>>, call: CallId) -> Option<NodeId> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::KafkaError;
+    use crate::error::ErrorCode;
     use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, TopicPartition};
     use crate::messages::update_metadata::UpdateMetadataRequest;
     use crate::testing::TestEnv;
@@ -460,7 +460,7 @@ mod tests {
             self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0 })
         }
 
-        fn answer(&mut self, call: CallId, error: Option<KafkaError>) -> Option<Heard> {
+        fn answer(&mut self, call: CallId, error: Option<ErrorCode>) -> Option<Heard> {
             let response = AlterPartitionResponse { error, partitions: vec![] };
             self.to_controller.on_answer(call, Ok(response.into()), &mut self.env.env())
         }
@@ -508,7 +508,7 @@ mod tests {
         let call = fixture.effects().1.expect("sent again");
 
         // Broker 2 is no longer the controller, so it responds with NOT_CONTROLLER.
-        assert_eq!(fixture.answer(call, Some(KafkaError::NotController)), None);
+        assert_eq!(fixture.answer(call, Some(ErrorCode::NOT_CONTROLLER)), None);
         assert_eq!(fixture.effects().0, "disconnect 2");
         fixture.controller_is(3);
         fixture.wake();
@@ -537,7 +537,7 @@ mod tests {
         let call = fixture.effects().1.expect("the connection is open");
         // Respond with NOT_CONTROLLER for a partition instead of at the top level. The broker must still disconnect and
         // look up the controller again.
-        let partitions = vec![(TopicPartition::new("t", 0), Err(KafkaError::NotController))];
+        let partitions = vec![(TopicPartition::new("t", 0), Err(ErrorCode::NOT_CONTROLLER))];
         let response = AlterPartitionResponse { error: None, partitions };
         assert_eq!(fixture.to_controller.on_answer(call, Ok(response.into()), &mut fixture.env.env()), None);
         assert_eq!(fixture.effects().0, "disconnect 2");

@@ -17,19 +17,13 @@ use crate::broker::data_plane::DataPlane;
 use crate::collections::Collect;
 use crate::config::TieredStorage;
 use crate::era::Era;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::Response;
 use crate::messages::api_error::ApiError;
-use crate::messages::complete_create_partitions::{
-    CompleteCreatePartitionsRequest, CompleteCreatePartitionsResponse,
-};
-use crate::messages::complete_create_topics::{
-    CompleteCreateTopicsRequest, CompleteCreateTopicsResponse, CreatedTopic, NewTopic,
-};
-use crate::messages::complete_delete_topics::{
-    CompleteDeleteTopicsRequest, CompleteDeleteTopicsResponse, TopicKey,
-};
+use crate::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
+use crate::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, NewTopic};
+use crate::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse, TopicKey};
 use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::{Env, ReplyTo};
 use crate::time::{Micros, Time};
@@ -70,9 +64,9 @@ struct Operation {
 enum Reply {
     /// The response to a simulated or a real client.
     Metadata(Response),
-    CreateTopics(CompleteCreateTopicsResponse),
-    CreatePartitions(CompleteCreatePartitionsResponse),
-    DeleteTopics(CompleteDeleteTopicsResponse),
+    CreateTopics(CreateTopicsResponse),
+    CreatePartitions(CreatePartitionsResponse),
+    DeleteTopics(DeleteTopicsResponse),
 }
 
 /// The change to one topic. The `i32` is the topic's partition count after the change.
@@ -89,11 +83,9 @@ impl Reply {
             Reply::Metadata(response) => {
                 // If the topic already exists or its creation timed out, it only needs more time to get leaders, so the
                 // Metadata response has LEADER_NOT_AVAILABLE.
-                let pending = [KafkaError::TopicAlreadyExists, KafkaError::RequestTimedOut];
-                let error = match error.code.known() {
-                    Some(error) if !pending.contains(&error) => error,
-                    _ => KafkaError::LeaderNotAvailable,
-                };
+                let pending = [ErrorCode::TOPIC_ALREADY_EXISTS, ErrorCode::REQUEST_TIMED_OUT];
+                let error =
+                    if pending.contains(&error.code) { ErrorCode::LEADER_NOT_AVAILABLE } else { error.code };
                 let metadata = response.metadata_mut().expect("this answers a Metadata request");
                 let failed = metadata.topics.iter_mut().filter(|listed| listed.topic == topic);
                 failed.for_each(|listed| listed.partitions = Err(error));
@@ -123,7 +115,7 @@ impl Change {
         env: &mut Env<'_>,
     ) -> Result<Next, ApiError> {
         if outcome.contains(&Err(ZkError::SessionExpired)) {
-            return Err(ApiError::new(KafkaError::UnknownServerError, "KeeperErrorCode = Session expired"));
+            return Err(ApiError::new(ErrorCode::UNKNOWN_SERVER_ERROR, "KeeperErrorCode = Session expired"));
         }
         match self {
             Change::Create(create, partitions) => {
@@ -156,7 +148,7 @@ impl Operation {
     fn create(&mut self, topic: Topic, new: NewTopic, data: &DataPlane) -> Result<CreatedTopic, ApiError> {
         if data.replicas.metadata.partitions_of(topic).is_some() {
             return Err(ApiError::new(
-                KafkaError::TopicAlreadyExists,
+                ErrorCode::TOPIC_ALREADY_EXISTS,
                 format!("Topic '{topic}' already exists."),
             ));
         }
@@ -174,7 +166,7 @@ impl Operation {
     fn respond(mut self, cache: &MetadataCache, env: &mut Env<'_>) {
         let unwritten = self.unwritten.iter().map(|(topic, _)| *topic);
         for topic in unwritten.chain(self.unpublished.iter().map(|(topic, _)| *topic)) {
-            self.response.fail(topic, KafkaError::RequestTimedOut.into());
+            self.response.fail(topic, ErrorCode::REQUEST_TIMED_OUT.into());
         }
         let response: Response = match self.response {
             Reply::Metadata(response) => response,
@@ -236,7 +228,7 @@ impl TopicAdmin {
 
 impl ZooKeeperControl {
     fn check_controller(&self) -> Result<(), ApiError> {
-        self.controller.active_epoch().map(|_| ()).ok_or(KafkaError::NotController.into())
+        self.controller.active_epoch().map(|_| ()).ok_or(ErrorCode::NOT_CONTROLLER.into())
     }
 
     /// Creates the topics that a Metadata request did not find, and then sends `response`.
@@ -261,11 +253,11 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn create_topics(
         &mut self,
         reply_to: ReplyTo,
-        request: CompleteCreateTopicsRequest,
+        request: CreateTopicsRequest,
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let mut response = CompleteCreateTopicsResponse { topics: BTreeMap::new() };
+        let mut response = CreateTopicsResponse { error: None, topics: BTreeMap::new() };
         let mut operation = Operation::new(reply_to, request.timeout, Reply::CreateTopics(response.clone()));
         let mut create = |topic: Topic, new| {
             self.check_controller()?;
@@ -284,12 +276,12 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn create_partitions(
         &mut self,
         reply_to: ReplyTo,
-        request: CompleteCreatePartitionsRequest,
+        request: CreatePartitionsRequest,
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
         let topics = request.topics.keys().map(|topic| (*topic, self.check_controller())).collect_btree_map();
-        let reply = Reply::CreatePartitions(CompleteCreatePartitionsResponse { topics });
+        let reply = Reply::CreatePartitions(CreatePartitionsResponse { error: None, topics });
         let mut operation = Operation::new(reply_to, request.timeout, reply);
         operation.validate_only = request.validate_only;
         for (topic, more) in request.topics.into_iter().filter(|_| self.check_controller().is_ok()) {
@@ -303,7 +295,7 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn delete_topics(
         &mut self,
         reply_to: ReplyTo,
-        request: &CompleteDeleteTopicsRequest,
+        request: &DeleteTopicsRequest,
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
@@ -318,13 +310,16 @@ impl ZooKeeperControl {
             match key {
                 TopicKey::Id(id) => Ok((*names.get(&id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?, Some(id))),
                 TopicKey::Name(topic) if cache.partitions_of(topic).is_some() => Ok((topic, None)),
-                TopicKey::Name(_) => Err(KafkaError::UnknownTopicOrPartition.into()),
+                TopicKey::Name(_) => Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
             }
         };
         let topics: BTreeMap<_, _> = request.topics.iter().map(|key| (*key, find(*key))).collect_btree_map();
         let unwritten = topics.values().flatten().map(|(topic, _)| (*topic, Change::Delete)).collect();
-        let reply =
-            Reply::DeleteTopics(CompleteDeleteTopicsResponse { topics, denied_names: Default::default() });
+        let reply = Reply::DeleteTopics(DeleteTopicsResponse {
+            error: None,
+            topics,
+            denied_names: Default::default(),
+        });
         self.start_operation(
             Operation { unwritten, ..Operation::new(reply_to, request.timeout, reply) },
             data,

@@ -4,7 +4,7 @@ use crate::broker::control::zookeeper::isr_writer::IsrWriter;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{
     BrokerEpoch, BrokerId, CallId, ConnectionId, ControllerEpoch, LeaderEpoch, NodeId, Offset,
     TopicPartition, ZkVersion,
@@ -237,7 +237,7 @@ impl Bench {
 
     /// Returns the offset or error in the response to a single-batch Produce request, or `None` if the broker has not
     /// responded yet.
-    pub fn produced(&mut self, number: u32) -> Option<Result<Offset, KafkaError>> {
+    pub fn produced(&mut self, number: u32) -> Option<Result<Offset, ErrorCode>> {
         match self.answer(number)? {
             Response::Produce(response) => Some(response.partitions[0].result),
             other => unreachable!("{other:?}"),
@@ -259,6 +259,7 @@ impl Bench {
     /// Builds a fetch of one partition that waits up to 500 ms for any data.
     pub fn fetch_request(replica: i32, asked: FetchPartition) -> FetchRequest {
         FetchRequest {
+            cluster_id: None,
             isolation: Default::default(),
             replica_epoch: None,
             replica: BrokerId(replica),
@@ -288,12 +289,7 @@ impl Bench {
     }
 
     /// Sends a fetch that must complete immediately. Returns the error, the high watermark and the number of batches.
-    pub fn read(
-        &mut self,
-        replica: i32,
-        tp: TopicPartition,
-        offset: i64,
-    ) -> (Option<KafkaError>, i64, usize) {
+    pub fn read(&mut self, replica: i32, tp: TopicPartition, offset: i64) -> (Option<ErrorCode>, i64, usize) {
         let number = self.fetch(replica, tp, offset);
         let fetched = self.fetched(number).expect("there is something to read");
         (fetched.error, fetched.high_watermark.0, fetched.records.len())
@@ -385,7 +381,7 @@ impl Bench {
     }
 
     /// Delivers the controller's AlterPartition response for `t-0`.
-    pub fn controller_answers(&mut self, result: Result<(&[i32], i32, i32), KafkaError>) {
+    pub fn controller_answers(&mut self, result: Result<(&[i32], i32, i32), ErrorCode>) {
         let result = result.map(|(isr, epoch, version)| AlteredPartition {
             leader: BrokerId(1),
             leader_epoch: LeaderEpoch(epoch),

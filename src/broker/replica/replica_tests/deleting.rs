@@ -2,7 +2,7 @@
 
 use super::bench::{Bench, t};
 use crate::config::CleanupPolicy;
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, NodeId, Offset};
 use crate::messages::Response;
 use crate::messages::delete_records::DeleteRecordsRequest;
@@ -51,7 +51,7 @@ impl Bench {
     }
 
     /// Returns the result of a DeleteRecords request, if its response has been sent.
-    fn deleted(&mut self, number: u32) -> Option<Result<i64, KafkaError>> {
+    fn deleted(&mut self, number: u32) -> Option<Result<i64, ErrorCode>> {
         match self.answer(number)? {
             Response::DeleteRecords(response) => Some(response.partitions[0].1.map(|offset| offset.0)),
             other => unreachable!("{other:?}"),
@@ -99,7 +99,7 @@ fn a_deletion_times_out_if_a_live_follower_does_not_fetch() {
     // does not check the pending DeleteRecords request again, so the request times out.
     broker.knows(&[], &[1, 2]);
     broker.pass(1);
-    assert_eq!(broker.deleted(delete), Some(Err(KafkaError::RequestTimedOut)));
+    assert_eq!(broker.deleted(delete), Some(Err(ErrorCode::REQUEST_TIMED_OUT)));
     assert_eq!(broker.log_start(), 2, "the leader has deleted despite the timeout");
 }
 
@@ -108,14 +108,14 @@ fn invalid_deletions_are_refused() {
     let mut broker = leader("2.8.2", &[1, 2]);
     for before in [5, -2] {
         let delete = broker.delete(before);
-        assert_eq!(broker.deleted(delete), Some(Err(KafkaError::OffsetOutOfRange)), "{before}");
+        assert_eq!(broker.deleted(delete), Some(Err(ErrorCode::OFFSET_OUT_OF_RANGE)), "{before}");
     }
     broker.follow(t(0), 2, 2);
     let delete = broker.delete(2);
-    assert_eq!(broker.deleted(delete), Some(Err(KafkaError::NotLeaderOrFollower)));
+    assert_eq!(broker.deleted(delete), Some(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
     let mut broker = Bench::new("2.8.2");
     let delete = broker.delete(0);
-    assert_eq!(broker.deleted(delete), Some(Err(KafkaError::UnknownTopicOrPartition)));
+    assert_eq!(broker.deleted(delete), Some(Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn a_compacted_topic_refuses_before_it_deletes_since_1_1() {
         broker.topic.cleanup = CleanupPolicy { delete: false, compact: true };
         broker.lead(t(0), 2, &[1, 2]);
         let delete = broker.delete(2);
-        assert_eq!(broker.deleted(delete), Some(Err(KafkaError::PolicyViolation)), "{release}");
+        assert_eq!(broker.deleted(delete), Some(Err(ErrorCode::POLICY_VIOLATION)), "{release}");
         assert_eq!(broker.log_start(), start, "{release}");
     }
 }

@@ -128,10 +128,8 @@ fn a_consumer_of_the_old_message_format_gets_no_transaction_markers() {
 
 #[test]
 fn a_zstd_topic_refuses_fetch_versions_without_zstd_up_to_3_9() {
-    use crate::error::KafkaError::UnsupportedCompressionType;
-    for (release, version, error) in
-        [("3.9", 9, Some(UnsupportedCompressionType)), ("3.9", 10, None), ("4.0", 9, None)]
-    {
+    let unsupported = crate::error::ErrorCode::UNSUPPORTED_COMPRESSION_TYPE;
+    for (release, version, error) in [("3.9", 9, Some(unsupported)), ("3.9", 10, None), ("4.0", 9, None)] {
         let mut broker = with_an_open_transaction(release);
         let log = &mut broker.manager.partition_mut(t(0)).expect("it leads").log;
         let mut config = log.config().clone();

@@ -1,7 +1,7 @@
 //! Tests of the ISR, the high watermark, role changes, and the state that survives a restart.
 
 use super::bench::{Bench, ids, stat, t};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, ZkVersion};
 use crate::messages::produce::Acks;
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -253,7 +253,7 @@ fn from_3_3_on_only_live_brokers_join_the_isr() {
 
 #[test]
 fn a_mismatched_response_leaves_the_change_pending() {
-    let stale = Err(KafkaError::InvalidUpdateVersion);
+    let stale = Err(ErrorCode::INVALID_UPDATE_VERSION);
     // In each row, the leader proposes an ISR change and the controller responds with `answer`. `pending` says whether
     // the leader still treats the change as pending afterwards.
     for (release, answer, pending) in [
@@ -262,7 +262,7 @@ fn a_mismatched_response_leaves_the_change_pending() {
         ("2.8.0", Ok((&[1][..], 1, 10)), true),
         ("2.8.1", Ok((&[1][..], 1, 10)), false),
         ("2.8.0", Ok((&[1][..], 1, 11)), false),
-        ("3.1.2", Err(KafkaError::UnknownServerError), false),
+        ("3.1.2", Err(ErrorCode::UNKNOWN_SERVER_ERROR), false),
     ] {
         let (mut broker, _) = waiting(release);
         broker.pass(15_000);
@@ -383,8 +383,8 @@ fn deleting_a_replica_fails_its_delayed_requests_and_removes_its_files() {
     // StopReplica arrives.
     broker.manager.metadata = Default::default();
     broker.manager.stop_replica(t(0), true, &mut broker.test.env());
-    assert_eq!(broker.produced(produce), Some(Err(KafkaError::UnknownTopicOrPartition)));
+    assert_eq!(broker.produced(produce), Some(Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)));
     let fetched = broker.fetched(fetch).expect("nothing to wait for");
-    assert_eq!(fetched.error, Some(KafkaError::UnknownTopicOrPartition));
+    assert_eq!(fetched.error, Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     assert!(broker.restart().manager.partitions.is_empty());
 }

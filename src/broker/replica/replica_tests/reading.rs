@@ -1,7 +1,7 @@
 //! Tests of Fetch, ListOffsets and OffsetsForLeaderEpoch from consumers and followers.
 
 use super::bench::{Bench, batch, t};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset};
 use crate::messages::Response;
 use crate::messages::fetch::{FetchPartition, FetchRequest};
@@ -60,7 +60,7 @@ fn an_append_wakes_the_followers_that_wait() {
 #[test]
 fn out_of_range_is_below_the_start_or_above_the_end() {
     let mut broker = half_committed("2.8.2");
-    let out = (Some(KafkaError::OffsetOutOfRange), -1, 0);
+    let out = (Some(ErrorCode::OFFSET_OUT_OF_RANGE), -1, 0);
     assert_eq!(broker.read(-1, t(0), -1), out);
     assert_eq!(broker.read(-1, t(0), 3), out);
     let between = broker.fetch(-1, t(0), 2);
@@ -139,9 +139,9 @@ fn min_bytes_are_waited_for_if_a_gap_leads_to_the_active_segment() {
 fn epochs_are_fenced_from_2_1_on() {
     for (release, sender, returned) in [
         ("2.0.1", 0, None),
-        ("2.1.1", 0, Some(KafkaError::FencedLeaderEpoch)),
+        ("2.1.1", 0, Some(ErrorCode::FENCED_LEADER_EPOCH)),
         ("2.1.1", 1, None),
-        ("2.1.1", 2, Some(KafkaError::UnknownLeaderEpoch)),
+        ("2.1.1", 2, Some(ErrorCode::UNKNOWN_LEADER_EPOCH)),
     ] {
         let mut broker = half_committed(release);
         let asked =
@@ -155,8 +155,8 @@ fn epochs_are_fenced_from_2_1_on() {
 #[test]
 fn a_follower_serves_new_consumers_from_2_4_on() {
     for (release, version, returned) in [
-        ("2.3.1", 11, Some(KafkaError::NotLeaderOrFollower)),
-        ("2.4.1", 10, Some(KafkaError::NotLeaderOrFollower)),
+        ("2.3.1", 11, Some(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
+        ("2.4.1", 10, Some(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
         ("2.4.1", 11, None),
     ] {
         let mut broker = half_committed(release);
@@ -194,7 +194,7 @@ fn a_last_fetched_epoch_above_the_leaders_is_out_of_range() {
     let mut broker = half_committed("2.8.2");
     let asked = FetchPartition { last_fetched_epoch: Some(LeaderEpoch(7)), ..Bench::asked(t(0), 1) };
     let number = broker.send(Bench::fetch_request(2, asked).into());
-    assert_eq!(broker.fetched(number).unwrap().error, Some(KafkaError::OffsetOutOfRange));
+    assert_eq!(broker.fetched(number).unwrap().error, Some(ErrorCode::OFFSET_OUT_OF_RANGE));
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn an_unassigned_replica_gets_no_records_and_does_not_move_the_high_watermark() 
     assert_eq!(broker.high_watermark(t(0)), 1);
 }
 
-fn end_of(broker: &mut Bench, replica: i32, query: OffsetQuery) -> Result<i64, KafkaError> {
+fn end_of(broker: &mut Bench, replica: i32, query: OffsetQuery) -> Result<i64, ErrorCode> {
     let request = ListOffsetsRequest {
         isolation: Default::default(),
         replica: BrokerId(replica),
@@ -223,7 +223,7 @@ fn end_of(broker: &mut Bench, replica: i32, query: OffsetQuery) -> Result<i64, K
 
 #[test]
 fn the_latest_offset_for_a_client_is_the_high_watermark_once_it_reaches_the_epoch_start() {
-    for (release, returned) in [("2.1.1", Ok(1)), ("2.2.0", Err(KafkaError::OffsetNotAvailable))] {
+    for (release, returned) in [("2.1.1", Ok(1)), ("2.2.0", Err(ErrorCode::OFFSET_NOT_AVAILABLE))] {
         let mut broker = half_committed(release);
         assert_eq!(end_of(&mut broker, -1, OffsetQuery::Latest), Ok(1), "{release}");
         assert_eq!(end_of(&mut broker, -1, OffsetQuery::Earliest), Ok(0), "{release}");
@@ -231,7 +231,7 @@ fn the_latest_offset_for_a_client_is_the_high_watermark_once_it_reaches_the_epoc
         broker.follow(t(0), 2, 2);
         assert_eq!(
             end_of(&mut broker, -1, OffsetQuery::Latest),
-            Err(KafkaError::NotLeaderOrFollower),
+            Err(ErrorCode::NOT_LEADER_OR_FOLLOWER),
             "{release}"
         );
         broker.lead(t(0), 3, &[1, 2]);

@@ -2,7 +2,7 @@
 
 use super::bench::{Bench, t};
 use crate::command::ProducerRecord;
-use crate::error::{ErrorCode, KafkaError};
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::log::batch::{BatchHeader, RecordBatch, RecordSet, RejectedBy};
 use crate::log::records::{self, ControlRecord, LOG_APPEND_TIME};
@@ -33,7 +33,7 @@ fn send(broker: &mut Bench, acks: Acks, partitions: Vec<(TopicPartition, RecordS
     broker.send(request.into())
 }
 
-fn write(broker: &mut Bench, records: impl Into<RecordSet>) -> Option<Result<Offset, KafkaError>> {
+fn write(broker: &mut Bench, records: impl Into<RecordSet>) -> Option<Result<Offset, ErrorCode>> {
     let number = send(broker, Acks::Leader, vec![(t(0), records.into())]);
     broker.produced(number)
 }
@@ -49,13 +49,13 @@ fn list(broker: &mut Bench, query: OffsetQuery) -> (i64, i64) {
 #[test]
 fn only_the_leader_reports_the_error_of_refused_records() {
     let mut broker = leader("3.9", &[1]);
-    for error in [KafkaError::InvalidRecord, KafkaError::KafkaStorageError] {
+    for error in [ErrorCode::INVALID_RECORD, ErrorCode::KAFKA_STORAGE_ERROR] {
         assert_eq!(write(&mut broker, RecordSet::refused(error)), Some(Err(error)));
     }
     assert_eq!(write(&mut broker, timed(&[1])), Some(Ok(Offset(0))));
     broker.follow(t(0), 2, 2);
-    let refused = RecordSet::refused(KafkaError::InvalidRecord);
-    assert_eq!(write(&mut broker, refused), Some(Err(KafkaError::NotLeaderOrFollower)));
+    let refused = RecordSet::refused(ErrorCode::INVALID_RECORD);
+    assert_eq!(write(&mut broker, refused), Some(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn waiting_requests_and_sessions_accept_any_partition_number() {
         let session = Some(FetchMetadata::INITIAL);
         let fetch = broker
             .send(FetchRequest { session, ..Bench::fetch_request(-1, Bench::asked(unknown, 0)) }.into());
-        assert_eq!(broker.fetched(fetch).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
+        assert_eq!(broker.fetched(fetch).unwrap().error, Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     }
 }
 
@@ -110,10 +110,10 @@ fn extreme_sequence_numbers_timestamps_and_offsets_do_not_overflow() {
     assert_eq!(write(&mut broker, wrapping.clone()), Some(Ok(Offset(0))));
     assert_eq!(write(&mut broker, wrapping), Some(Ok(Offset(0))), "a duplicate");
     let next = |sequence| records::numbered(&timed(&[i64::MIN]), (i64::MAX, i16::MAX), sequence);
-    assert_eq!(write(&mut broker, next(i32::MAX - 1)), Some(Err(KafkaError::OutOfOrderSequenceNumber)));
+    assert_eq!(write(&mut broker, next(i32::MAX - 1)), Some(Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)));
     assert_eq!(write(&mut broker, next(2)), Some(Ok(Offset(3))));
     for offset in [i64::MIN, -1, i64::MAX] {
-        assert_eq!(broker.read(-1, t(0), offset).0, Some(KafkaError::OffsetOutOfRange));
+        assert_eq!(broker.read(-1, t(0), offset).0, Some(ErrorCode::OFFSET_OUT_OF_RANGE));
     }
     assert_eq!(list(&mut broker, OffsetQuery::AtOrAfter(Timestamp(i64::MAX))), (1, i64::MAX));
 }
@@ -123,12 +123,9 @@ fn every_consumer_gets_the_last_stable_offset_with_read_uncommitted() {
     let mut broker = leader("3.9", &[1]);
     write(&mut broker, timed(&[1]));
     write(&mut broker, records::transactional(&timed(&[1]), (7, 0)));
-    for replica_epoch in [None, FetchRequest::REAL_CLIENT] {
-        let fetch = broker
-            .send(FetchRequest { replica_epoch, ..Bench::fetch_request(-1, Bench::asked(t(0), 0)) }.into());
-        let fetched = broker.fetched(fetch).unwrap();
-        assert_eq!((fetched.last_stable_offset, fetched.records.len()), (Some(Offset(1)), 2));
-    }
+    let fetch = broker.send(Bench::fetch_request(-1, Bench::asked(t(0), 0)).into());
+    let fetched = broker.fetched(fetch).unwrap();
+    assert_eq!((fetched.last_stable_offset, fetched.records.len()), (Some(Offset(1)), 2));
 }
 
 #[test]
@@ -177,15 +174,23 @@ fn a_duplicate_gets_the_timestamp_of_the_stored_batch() {
 
 #[test]
 fn only_unexpected_errors_come_with_the_log_start_offset() {
-    use KafkaError::*;
     let mut broker = leader("4.4", &[1]);
     let mut rejected = |error, by| {
         let outcome = outcome(&mut broker, RecordSet::rejected(error, by));
         (outcome.result.unwrap_err(), outcome.log_start_offset)
     };
-    assert_eq!(rejected(InvalidRecord, RejectedBy::Leader), (InvalidRecord, Some(Offset(0))));
-    assert_eq!(rejected(CorruptMessage, RejectedBy::LeaderIfFitting(100)), (CorruptMessage, None));
-    assert_eq!(rejected(InvalidRecord, RejectedBy::LeaderIfFitting(2 << 20)), (MessageTooLarge, None));
+    assert_eq!(
+        rejected(ErrorCode::INVALID_RECORD, RejectedBy::Leader),
+        (ErrorCode::INVALID_RECORD, Some(Offset(0)))
+    );
+    assert_eq!(
+        rejected(ErrorCode::CORRUPT_MESSAGE, RejectedBy::LeaderIfFitting(100)),
+        (ErrorCode::CORRUPT_MESSAGE, None)
+    );
+    assert_eq!(
+        rejected(ErrorCode::INVALID_RECORD, RejectedBy::LeaderIfFitting(2 << 20)),
+        (ErrorCode::MESSAGE_TOO_LARGE, None)
+    );
     broker.follow(t(0), 2, 2);
     assert_eq!(outcome(&mut broker, timed(&[1])).log_start_offset, None);
 }
@@ -204,7 +209,7 @@ fn a_create_time_topic_accepts_and_clears_the_log_append_time_flag_from_3_6() {
     let plain = timed(&[1, 2]);
     let flagged =
         records::seal(BatchHeader { attributes: LOG_APPEND_TIME, ..plain.header }, plain.records.clone());
-    assert_eq!(write(&mut leader("3.5", &[1]), flagged.clone()), Some(Err(KafkaError::InvalidTimestamp)));
+    assert_eq!(write(&mut leader("3.5", &[1]), flagged.clone()), Some(Err(ErrorCode::INVALID_TIMESTAMP)));
     let mut broker = leader("3.6", &[1]);
     assert_eq!(write(&mut broker, flagged), Some(Ok(Offset(0))));
     let fetch = broker.fetch(-1, t(0), 0);
@@ -231,7 +236,7 @@ fn an_unknown_partition_does_not_end_the_wait_for_a_known_one() {
     let waiting = broker.send_version(waiting_fetch(&[unknown, known]).into(), 15);
     assert!(broker.answer(waiting).is_none());
     write(&mut broker, timed(&[1]));
-    assert_eq!(broker.fetched(waiting).unwrap().error, Some(KafkaError::UnknownTopicOrPartition));
+    assert_eq!(broker.fetched(waiting).unwrap().error, Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
 }
 
 #[test]
@@ -243,7 +248,7 @@ fn a_session_keeps_to_names_and_reads_its_last_partition_once_more() {
     let session = fetch_response(&mut broker, request(FetchMetadata::INITIAL), 12).session;
     let next = request(FetchMetadata { session, epoch: 1 });
     let by_id = fetch_response(&mut broker, next.clone(), 13);
-    assert_eq!(by_id.error_code(), Some(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR));
+    assert_eq!(by_id.error, Some(ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR));
     let last = fetch_response(&mut broker, FetchRequest { forgotten: vec![t(0)], ..next }, 12);
     assert_eq!((last.session, last.partitions[0].records.len()), (FetchMetadata::NO_SESSION, 1));
 }

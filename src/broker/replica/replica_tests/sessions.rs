@@ -1,7 +1,7 @@
 //! Tests of incremental fetch sessions: their requests, their responses and their epoch checks.
 
 use super::bench::{Bench, batch, ids, t};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::messages::Response;
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse};
@@ -103,8 +103,8 @@ fn an_idle_follower_stays_in_the_isr_and_receives_every_change() {
 fn a_wrong_session_epoch_or_an_unknown_session_is_refused() {
     let (mut broker, session) = in_session("3.9");
     for (session, epoch, error) in [
-        (session, 2, KafkaError::InvalidFetchSessionEpoch),
-        (session.wrapping_add(1), 1, KafkaError::FetchSessionIdNotFound),
+        (session, 2, ErrorCode::INVALID_FETCH_SESSION_EPOCH),
+        (session.wrapping_add(1), 1, ErrorCode::FETCH_SESSION_ID_NOT_FOUND),
     ] {
         let answer = answered(&mut broker, request(session, epoch, &[])).expect("refused at once");
         assert_eq!((answer.error, answer.partitions.len()), (Some(error), 0));
@@ -117,12 +117,12 @@ fn a_wrong_session_epoch_or_an_unknown_session_is_refused() {
     let answer = answered(&mut broker, gone).expect("nothing to wait for");
     assert_eq!((answer.session, answer.partitions.len()), (FetchMetadata::NO_SESSION, 0));
     let answer = answered(&mut broker, request(full.session, 2, &[])).expect("refused at once");
-    assert_eq!(answer.error, Some(KafkaError::FetchSessionIdNotFound));
+    assert_eq!(answer.error, Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND));
 }
 
 #[test]
 fn an_epoch_is_checked_once_up_to_2_4() {
-    for (release, error) in [("2.4", None), ("2.5", Some(KafkaError::FencedLeaderEpoch))] {
+    for (release, error) in [("2.4", None), ("2.5", Some(ErrorCode::FENCED_LEADER_EPOCH))] {
         let (mut broker, session) = in_session(release);
         broker.lead(t(0), 3, &[1, 2]);
         // Check the errors for a follower with a stale leader epoch, first in an incremental Fetch request and then in
@@ -130,7 +130,7 @@ fn an_epoch_is_checked_once_up_to_2_4() {
         let answer = answered(&mut broker, request(session, 1, &[(t(0), 0)])).expect("an immediate response");
         assert_eq!(answer.partitions[0].error, error, "{release}");
         let full = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("an immediate response");
-        assert_eq!(full.partitions[0].error, Some(KafkaError::FencedLeaderEpoch), "{release}");
+        assert_eq!(full.partitions[0].error, Some(ErrorCode::FENCED_LEADER_EPOCH), "{release}");
     }
 }
 

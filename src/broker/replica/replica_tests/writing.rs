@@ -1,7 +1,7 @@
 //! Tests of Produce requests.
 
 use super::bench::{Bench, t};
-use crate::error::KafkaError;
+use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::messages::produce::Acks;
 use crate::messages::{ApiKey, Response};
@@ -47,9 +47,9 @@ fn too_small_an_isr_is_refused_before_and_after_the_append() {
     broker.lead(t(0), 1, &[1, 2]);
     let waiting = broker.produce(t(0), Acks::All, "m1");
     broker.lead(t(0), 2, &[1]);
-    assert_eq!(broker.produced(waiting), Some(Err(KafkaError::NotEnoughReplicasAfterAppend)));
+    assert_eq!(broker.produced(waiting), Some(Err(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND)));
     let refused = broker.produce(t(0), Acks::All, "m2");
-    assert_eq!(broker.produced(refused), Some(Err(KafkaError::NotEnoughReplicas)));
+    assert_eq!(broker.produced(refused), Some(Err(ErrorCode::NOT_ENOUGH_REPLICAS)));
     let accepted = broker.produce(t(0), Acks::Leader, "m3");
     assert_eq!(broker.produced(accepted), Some(Ok(Offset(1))), "m1 is in the log, m2 is not");
     assert_eq!(broker.high_watermark(t(0)), 2, "up to 3.6 acks=1 is readable below the minimum");
@@ -64,7 +64,7 @@ fn below_the_minimum_the_high_watermark_does_not_advance_from_3_7_on() {
     broker.lead(t(0), 2, &[1]);
     assert_eq!((broker.produced(waiting), broker.high_watermark(t(0))), (None, 0));
     broker.pass(30_000);
-    assert_eq!(broker.produced(waiting), Some(Err(KafkaError::RequestTimedOut)));
+    assert_eq!(broker.produced(waiting), Some(Err(ErrorCode::REQUEST_TIMED_OUT)));
 }
 
 #[test]
@@ -77,15 +77,15 @@ fn a_delayed_produce_fails_on_timeout_or_loss_of_leadership() {
     // The Produce request must still time out after exactly 30 seconds.
     assert_eq!(broker.produced(first), None);
     broker.pass(1);
-    assert_eq!(broker.produced(first), Some(Err(KafkaError::RequestTimedOut)));
+    assert_eq!(broker.produced(first), Some(Err(ErrorCode::REQUEST_TIMED_OUT)));
 
     let mut broker = Bench::new("2.0.1");
     broker.lead(t(0), 1, &[1, 2]);
     let second = broker.produce(t(0), Acks::All, "m1");
     broker.follow(t(0), 2, 2);
-    assert_eq!(broker.produced(second), Some(Err(KafkaError::NotLeaderOrFollower)));
+    assert_eq!(broker.produced(second), Some(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
     let third = broker.produce(t(0), Acks::Leader, "m2");
-    assert_eq!(broker.produced(third), Some(Err(KafkaError::NotLeaderOrFollower)));
+    assert_eq!(broker.produced(third), Some(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)));
     assert_eq!(broker.manager.partition(t(0)).unwrap().log.end_offset(), Offset(1));
 }
 
@@ -103,7 +103,7 @@ fn acks_0_gets_no_response_and_an_error_closes_the_connection() {
 #[test]
 fn a_produce_to_a_partition_that_is_not_hosted_is_refused() {
     for (release, received) in
-        [("1.1.1", KafkaError::UnknownTopicOrPartition), ("2.4.1", KafkaError::UnknownTopicOrPartition)]
+        [("1.1.1", ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), ("2.4.1", ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)]
     {
         let mut broker = Bench::new(release);
         let produce = broker.produce(t(0), Acks::Leader, "m1");
@@ -116,7 +116,7 @@ fn a_produce_to_a_partition_that_is_not_hosted_is_refused() {
     let mut broker = broker.restart();
     assert!(broker.manager.partition(t(0)).is_some());
     let produce = broker.produce(t(0), Acks::Leader, "m1");
-    assert_eq!(broker.produced(produce), Some(Err(KafkaError::UnknownTopicOrPartition)));
+    assert_eq!(broker.produced(produce), Some(Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn each_batch_is_refused_on_its_own() {
     broker.topic.max_message_bytes = 100;
     broker.lead(t(0), 1, &[1]);
     let large = broker.produce(t(0), Acks::All, &"x".repeat(60));
-    assert_eq!(broker.produced(large), Some(Err(KafkaError::MessageTooLarge)));
+    assert_eq!(broker.produced(large), Some(Err(ErrorCode::MESSAGE_TOO_LARGE)));
     let mut damaged = super::bench::batch("m1");
     damaged.header.crc ^= 1;
     let partitions = vec![(t(0), damaged.into()), (t(0), super::bench::batch("m2").into())];
@@ -140,7 +140,7 @@ fn each_batch_is_refused_on_its_own() {
     let both = broker.send(request.into());
     let Some(Response::Produce(response)) = broker.answer(both) else { panic!("answered at once") };
     let results: Vec<_> = response.partitions.iter().map(|outcome| outcome.result).collect();
-    assert_eq!(results, [Err(KafkaError::CorruptMessage), Ok(Offset(0))]);
+    assert_eq!(results, [Err(ErrorCode::CORRUPT_MESSAGE), Ok(Offset(0))]);
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn a_new_leader_adds_its_epoch_to_the_cache_immediately_from_2_0_1_on() {
 
 #[test]
 fn a_failed_disk_exits_the_process_and_returns_an_error_from_1_0_on() {
-    for (release, received) in [("0.11.0.3", None), ("1.0.0", Some(Err(KafkaError::KafkaStorageError)))] {
+    for (release, received) in [("0.11.0.3", None), ("1.0.0", Some(Err(ErrorCode::KAFKA_STORAGE_ERROR)))] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 1, &[1]);
         broker.effects();

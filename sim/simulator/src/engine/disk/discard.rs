@@ -19,9 +19,6 @@ pub(super) fn is_marked_for_deletion(path: &str) -> bool {
 impl SimDisk {
     /// Empties the files that are marked for deletion, and frees those that were removed. Commits the file system's
     /// journal first, so that no power failure can bring them back under their former names.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn discard_deleted_files(&mut self) {
         if !std::mem::take(&mut self.has_marked_files) {
             return;

@@ -23,9 +23,6 @@ pub struct FileState {
 
 impl SimDisk {
     /// Returns the state of a file at the virtual time `now`, or `None` if the file does not exist.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn file_state(&self, path: &str, now: Time) -> Option<FileState> {
         let Some(Entry::File(slot)) = self.tree.resolve(path) else { return None };
         let slot = &self.slots[slot as usize];
@@ -37,18 +34,12 @@ impl SimDisk {
     }
 
     /// Returns up to `length` bytes of a file from `position` on, or `None` if the file does not exist.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn read_range(&self, path: &str, position: u64, length: usize) -> Option<Bytes> {
         let Some(Entry::File(slot)) = self.tree.resolve(path) else { return None };
         Some(self.slots[slot as usize].file.read(position, length))
     }
 
     /// Returns the sorted names in a directory. The root directory is `""`. A missing directory has no names.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn names_in(&self, directory: &str) -> Vec<String> {
         self.tree.list(directory).unwrap_or_default()
     }

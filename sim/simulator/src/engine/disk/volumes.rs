@@ -106,9 +106,6 @@ impl SimDisk {
 
     /// Returns the state of the volume at the log directory `path`. A fault of the whole disk counts for each of its
     /// volumes.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn volume_state(&self, path: &str) -> VolumeState {
         let Volume { broken, full, capacity, .. } = self.volume(path);
         VolumeState { broken: broken || self.broken, full: full || self.full, capacity }

@@ -5,7 +5,9 @@
 //! Lists are prefixed with their length and options with a tag, so that no two messages have the same encoding. Small
 //! fields share a 64-bit word. The numbers of enum variants are assigned here, not by the compiler.
 
+mod admin;
 mod commands;
+mod debug_text;
 mod groups;
 mod quorum;
 mod transactions;
@@ -14,10 +16,10 @@ mod zookeeper;
 pub use commands::command;
 
 use crate::engine::kernel::hash::{RunningHash, two};
-use kafka::error::KafkaError;
+use debug_text::by_debug_text;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use kafka::log::batch::{RecordBatch, RecordSet};
-use kafka::messages::error_codes::{ErrorCodes, ErrorField};
 use kafka::messages::fetch::{FetchMetadata, FetchRequest, IsolationLevel};
 use kafka::messages::leader_and_isr::LeaderAndIsrPartition;
 use kafka::messages::list_offsets::OffsetQuery;
@@ -114,13 +116,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
                 records.entries().iter().for_each(|batch| record_batch(hash, batch));
             }
         }
-        Request::Fetch(fetch) => fetch_request(hash, fetch, fetch.replica_epoch.map(|epoch| epoch.0)),
-        Request::CompleteFetch(complete) => {
-            let form = if complete.cluster_id.is_some() { -2 } else { -1 };
-            fetch_request(hash, &complete.fetch, Some(form));
-            complete.fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
-            complete.cluster_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
-        }
+        Request::Fetch(fetch) => fetch_request(hash, fetch),
         Request::ListOffsets(list) => {
             let committed = u8::from(list.isolation == IsolationLevel::ReadCommitted);
             api_header(hash, ApiKey::ListOffsets, committed, list.partitions.len());
@@ -141,6 +137,12 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             let topics = metadata.topics.as_deref();
             api_header(hash, ApiKey::Metadata, u8::from(topics.is_some()), topics.map_or(0, <[_]>::len));
             topics.into_iter().flatten().for_each(|name| topic(hash, *name));
+            if metadata.wants_details {
+                let flags =
+                    u8::from(metadata.allow_auto_topic_creation) | u8::from(metadata.wants_operations) << 1;
+                api_header(hash, ApiKey::Metadata, flags, metadata.by_id.len());
+                metadata.by_id.iter().for_each(|id| put_u128(hash, id.0));
+            }
         }
         Request::LeaderAndIsr(control) => {
             api_header(hash, ApiKey::LeaderAndIsr, 0, control.partitions.len());
@@ -188,7 +190,9 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::WriteTxnMarkers(request) => transactions::markers(hash, request),
         Request::TxnOffsetCommit(request) => transactions::commit_offsets(hash, request),
         Request::DescribeProducers(request) => transactions::describe(hash, request),
-        Request::ListTransactions(_) => api_header(hash, ApiKey::ListTransactions, 0, 0),
+        Request::ListTransactions(filters) if *filters == Default::default() => {
+            api_header(hash, ApiKey::ListTransactions, 0, 0)
+        }
         Request::DescribeTransactions(request) => transactions::describe_id(hash, &request.transactional_id),
         Request::OffsetsForLeaderEpoch(asked) => {
             api_header(hash, ApiKey::OffsetsForLeaderEpoch, 0, asked.partitions.len());
@@ -211,21 +215,17 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::BrokerHeartbeat(request) => quorum::heartbeat(hash, request),
         Request::AllocateProducerIds(request) => quorum::producer_ids(hash, request),
         Request::AssignReplicasToDirs(request) => quorum::directories(hash, request),
-        Request::CreateTopics(request) => {
-            api_header(hash, ApiKey::CreateTopics, 0, request.settings.len());
-            commands::new_topic(hash, request.topic, &request.placement, &request.settings);
-        }
-        Request::DeleteTopics(request) => {
-            api_header(hash, ApiKey::DeleteTopics, 0, 0);
-            topic(hash, request.topic);
-        }
-        Request::CreatePartitions(request) => quorum::create_partitions(hash, request),
-        Request::IncrementalAlterConfigs(request) => quorum::alter_configs(hash, request),
-        Request::ElectLeaders(request) => quorum::elect_leaders(hash, request),
+        Request::CreateTopics(request) => admin::create_topics(hash, request),
+        Request::DeleteTopics(request) => admin::delete_topics(hash, request),
+        Request::CreatePartitions(request) => admin::create_partitions(hash, request),
+        Request::IncrementalAlterConfigs(request) => admin::alter_configs(hash, request),
+        Request::AlterClientQuotas(request) => admin::alter_quotas(hash, request),
+        Request::ElectLeaders(request) => admin::elect_leaders(hash, request),
+
         Request::AddRaftVoter(request) => quorum::add_voter(hash, request),
         Request::RemoveRaftVoter(request) => quorum::remove_voter(hash, request),
-        Request::UpdateFeatures(request) => quorum::update_features(hash, request),
-        Request::AlterPartitionReassignments(request) => quorum::reassignments(hash, request),
+        Request::UpdateFeatures(request) => admin::update_features(hash, request),
+        Request::AlterPartitionReassignments(request) => admin::reassignments(hash, request),
         Request::ListPartitionReassignments(_) => api_header(hash, ApiKey::ListPartitionReassignments, 0, 0),
         Request::Vote(request) => quorum::vote(hash, request),
         Request::BeginQuorumEpoch(request) => quorum::begin(hash, request),
@@ -246,21 +246,25 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::ZooKeeper(request) => zookeeper::request(hash, request),
-        #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
     }
 }
 
-/// Hashes a Fetch request. `sender` is the follower's broker epoch, or the negated flags of the complete form.
+/// Hashes a Fetch request.
 #[inline]
-fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest, sender: Option<i64>) {
+fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest) {
     let committed = u8::from(fetch.isolation == IsolationLevel::ReadCommitted) << 2;
     let flags = u8::from(fetch.rack.is_some()) | u8::from(fetch.session.is_some()) << 1 | committed;
     api_header(hash, ApiKey::Fetch, flags, fetch.partitions.len());
     let bounds = u64::from(fetch.min_bytes) | u64::from(fetch.max_bytes) << 32;
     hash.put_all([fetch.max_wait.0, bounds, fetch.replica.0 as u64]);
     fetch.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
-    sender.iter().for_each(|word| hash.put(*word as u64));
+    if let Some(cluster_id) = fetch.cluster_id {
+        // No broker epoch has this value.
+        hash.put(-2i64 as u64);
+        hash.put_bytes(cluster_id.as_bytes());
+    }
+    fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
     // Hash the fetch request's directory id only if it is not zero. It is non-zero only in a KRaft quorum with
     // dynamic voters.
     if let Some(directory) = fetch.directory.filter(|directory| directory.0 != 0) {
@@ -286,10 +290,6 @@ fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest, sender: Option<i6
 pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
-    }
-    let (response, codes) = response.parts();
-    if !codes.is_empty() {
-        error_codes(hash, codes);
     }
     match response {
         Response::None => head(hash, 255, 0, 0),
@@ -381,6 +381,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                     }
                 });
             }
+            metadata.details.iter().for_each(|details| by_debug_text(hash, details));
         }
         Response::LeaderAndIsr(response) => partition_errors(hash, 4, response.error, &response.partitions),
         Response::StopReplica(response) => partition_errors(hash, 5, response.error, &response.partitions),
@@ -441,26 +442,17 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         Response::BrokerHeartbeat(response) => quorum::heartbeat_response(hash, response),
         Response::AllocateProducerIds(response) => quorum::producer_ids_response(hash, response),
         Response::AssignReplicasToDirs(response) => quorum::directories_response(hash, response),
-        Response::CreateTopics(response) => quorum::outcome(hash, ApiKey::CreateTopics, &response.outcome),
-        Response::DeleteTopics(response) => quorum::outcome(hash, ApiKey::DeleteTopics, &response.outcome),
-        Response::CreatePartitions(response) => {
-            quorum::outcome(hash, ApiKey::CreatePartitions, &response.outcome)
-        }
-        Response::IncrementalAlterConfigs(response) => {
-            quorum::outcome(hash, ApiKey::IncrementalAlterConfigs, &response.outcome)
-        }
-        Response::AddRaftVoter(response) => quorum::outcome(hash, ApiKey::AddRaftVoter, &response.outcome),
-        Response::RemoveRaftVoter(response) => {
-            quorum::outcome(hash, ApiKey::RemoveRaftVoter, &response.outcome)
-        }
-        Response::UpdateFeatures(response) => {
-            quorum::outcome(hash, ApiKey::UpdateFeatures, &response.outcome)
-        }
-        Response::ElectLeaders(response) => quorum::outcome(hash, ApiKey::ElectLeaders, &response.outcome),
-        Response::ListPartitionReassignments(response) => quorum::list_reassignments_response(hash, response),
-        Response::AlterPartitionReassignments(response) => {
-            quorum::outcome(hash, ApiKey::AlterPartitionReassignments, &response.outcome)
-        }
+        Response::CreateTopics(_)
+        | Response::DeleteTopics(_)
+        | Response::CreatePartitions(_)
+        | Response::IncrementalAlterConfigs(_)
+        | Response::AddRaftVoter(_)
+        | Response::RemoveRaftVoter(_)
+        | Response::UpdateFeatures(_)
+        | Response::ElectLeaders(_)
+        | Response::AlterPartitionReassignments(_) => admin::outcome(hash, response),
+        Response::AlterClientQuotas(quotas) => admin::quotas_response(hash, quotas),
+        Response::ListPartitionReassignments(response) => admin::list_reassignments_response(hash, response),
         Response::Vote(response) => quorum::vote_response(hash, response),
         Response::FetchSnapshot(response) => quorum::fetch_snapshot_response(hash, response),
         Response::BeginQuorumEpoch(response) => {
@@ -482,24 +474,10 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
             }
         }
         Response::ZooKeeper(response) => zookeeper::response(hash, response),
-        #[allow(unreachable_patterns, reason = "this match arm handles APIs that are added later")]
         other => by_debug_text(hash, other),
     }
     if response.throttle_time().0 > 0 {
         hash.put(response.throttle_time().0);
-    }
-}
-
-/// Hashes the error codes of a response that its error fields cannot hold.
-#[cold]
-fn error_codes(hash: &mut RunningHash, codes: &ErrorCodes) {
-    head(hash, 253, 0, codes.iter().count());
-    for (field, code) in codes.iter() {
-        match field {
-            ErrorField::Partition(partition) => topic_partition(hash, partition),
-            other => hash.put_bytes(format!("{other:?}").as_bytes()),
-        }
-        hash.put_two(i32::from(code.code()), 0);
     }
 }
 
@@ -517,14 +495,6 @@ pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
 
 /// The value that represents `None` in a four-byte field of the hash input. No id or epoch has this value.
 const NONE: i32 = i32::MIN;
-
-/// Hashes a message by its `Debug` text, for messages that have no hand-written encoding. That text has the API's name
-/// and every field, and is the same on every machine. It is slow, so frequent messages need their own encoding.
-#[cold]
-fn by_debug_text(hash: &mut RunningHash, message: &dyn std::fmt::Debug) {
-    head(hash, 254, 0, 0);
-    hash.put_bytes(format!("{message:?}").as_bytes());
-}
 
 /// Adds the header of a request or response to the run hash, as one 64-bit word. The header holds the Kafka API key, a
 /// byte of flags and a length. The length is that of a list in the message, such as its partitions.
@@ -544,7 +514,7 @@ fn epoch(epoch: Option<LeaderEpoch>) -> i32 {
 }
 
 #[inline]
-pub fn error(error: Option<KafkaError>) -> i32 {
+pub fn error(error: Option<ErrorCode>) -> i32 {
     error.map_or(0, |error| i32::from(error.code()))
 }
 
@@ -577,7 +547,7 @@ fn option_bytes(hash: &mut RunningHash, bytes: Option<&[u8]>) {
 
 fn result<T>(
     hash: &mut RunningHash,
-    result: &Result<T, KafkaError>,
+    result: &Result<T, ErrorCode>,
     value: impl FnOnce(&mut RunningHash, &T),
 ) {
     match result {
@@ -634,8 +604,8 @@ fn leadership(hash: &mut RunningHash, partition: &LeaderAndIsrPartition) {
 fn partition_errors(
     hash: &mut RunningHash,
     variant: u8,
-    whole: Option<KafkaError>,
-    partitions: &[(TopicPartition, Option<KafkaError>)],
+    whole: Option<ErrorCode>,
+    partitions: &[(TopicPartition, Option<ErrorCode>)],
 ) {
     head(hash, variant, 0, partitions.len());
     hash.put_two(error(whole), 0);

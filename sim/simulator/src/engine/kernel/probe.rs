@@ -3,7 +3,7 @@
 //! A simulation cannot time itself, because real clocks are frozen inside madsim, the deterministic runtime in which it
 //! runs. It only publishes what kind of work it is doing now, which costs one atomic store.
 
-use crate::base::nodes::{Process, ProcessInput};
+use crate::base::nodes::Process;
 use kafka::messages::ApiKey;
 use kafka::node::Input;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
@@ -83,7 +83,7 @@ impl Probe {
     }
 
     #[cold]
-    pub(crate) fn steps(&self, process: &Process, input: &ProcessInput) {
+    pub(crate) fn steps(&self, process: &Process, input: &Input) {
         let node = match process {
             Process::ZooKeeper(_) => 0,
             Process::Broker(_) => 1,
@@ -95,18 +95,15 @@ impl Probe {
         };
         let request_of = |api: ApiKey| PLAIN.len() + 2 * api as usize;
         let input = match input {
-            ProcessInput::Command(_) => 2,
-            ProcessInput::Other(input) => match input {
-                Input::Start => 0,
-                Input::Wake => 1,
-                Input::Pushed { .. } => 3,
-                Input::Request { request, .. } => request_of(request.api()),
-                Input::Answer { answer: Ok(response), .. } => {
-                    request_of(response.api().expect("a delivered response belongs to an API")) + 1
-                }
-                Input::Channel { .. } | Input::PeerGone { .. } | Input::Answer { answer: Err(_), .. } => 4,
-                Input::Command(_) => unreachable!("a command is a `ProcessInput::Command`"),
-            },
+            Input::Start => 0,
+            Input::Wake => 1,
+            Input::Command(_) => 2,
+            Input::Pushed { .. } => 3,
+            Input::Request { request, .. } => request_of(request.api()),
+            Input::Answer { answer: Ok(response), .. } => {
+                request_of(response.api().expect("a delivered response belongs to an API")) + 1
+            }
+            Input::Channel { .. } | Input::PeerGone { .. } | Input::Answer { answer: Err(_), .. } => 4,
         };
         let place = CATEGORIES.len() + node * INPUTS + input;
         self.counts[place].events.fetch_add(1, Relaxed);

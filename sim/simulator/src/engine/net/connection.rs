@@ -163,8 +163,6 @@ impl Connection {
 /// reused.
 #[derive(Clone, Default)]
 pub struct Connections {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub slots: Vec<Slot>,
     free: Vec<u16>,
 }

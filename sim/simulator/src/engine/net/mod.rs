@@ -66,9 +66,6 @@ pub struct Network {
     pub rules: MessageRules,
     pub(crate) idle: idle::IdleTimeouts,
     /// All connections, including half-open ones.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub connections: Connections,
     /// For each node, the outgoing connections that are open or being opened. An entry holds the destination node, the
     /// purpose of the connection (its channel), and the connection id.

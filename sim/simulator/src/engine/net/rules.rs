@@ -31,9 +31,6 @@ pub struct MessageRules {
 }
 
 /// What has become of the faults that wait for messages.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 #[derive(Copy, Clone, Default, PartialEq, Eq, Debug)]
 pub struct Effects {
     /// The number of faults so far.
@@ -105,9 +102,6 @@ impl MessageRules {
     }
 
     /// Returns whether a rule has found a message, even if it was removed since.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_applied(&self, id: MessageRuleId) -> bool {
         self.taken(id) > 0 || self.applied.contains(&id)
     }
@@ -122,9 +116,6 @@ impl MessageRules {
     }
 
     /// Returns whether some message is being held.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_holding(&self) -> bool {
         self.rules.iter().any(|rule| rule.fate == MessageFate::Hold && rule.taken > 0)
     }

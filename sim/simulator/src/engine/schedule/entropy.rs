@@ -51,8 +51,6 @@ pub(crate) enum RecordPart {
 
 /// The source of all random values in a run: a random-access table that is computed from the seed.
 pub struct Entropy {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub key: [u32; 8],
     /// The bits that are inverted in the random values of identifiers, such as topic ids. Usually there are none.
     identifier_mask: u64,

@@ -12,12 +12,10 @@ pub struct Violation {
     /// The partition in which the property was violated.
     pub partition: TopicPartition,
     /// The offset in the partition at which the property was violated.
-    #[doc(hidden)]
     pub offset: Offset,
     /// The virtual time at which the violation was detected.
     pub at: Time,
     /// The event after which the violation was detected.
-    #[doc(hidden)]
     pub event: EventId,
     /// The lines of the report that explains the violation to the user.
     pub report: Vec<String>,

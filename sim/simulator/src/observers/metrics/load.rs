@@ -241,9 +241,6 @@ impl Metrics {
 
     /// Returns the broker whose request handlers were idle for the smallest part of the run, with its load over the
     /// run. Returns `None` if no broker's threads have been sampled.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn busiest_broker(&self) -> Option<(NodeId, &Totals)> {
         let sampled = self.machines.iter().filter(|(_, totals)| totals.handlers.total > 0);
         let idle = |IdleTime { idle, total }| u128::from(idle) * 1_000_000_000 / u128::from(total);

@@ -342,8 +342,6 @@ pub struct Metrics {
     brokers: Vec<NodeId>,
     /// The totals for all clients over the whole scenario.
     pub story: Story,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub isr_changes: IsrChanges,
     /// The load over the whole run of each broker whose hardware `machines` limits.
     machines: SortedMap<NodeId, load::Totals>,
@@ -401,9 +399,7 @@ impl Metrics {
                         sensors.in_flight.push((*to, ApiKey::Produce, at));
                     }
                 }
-                Request::Fetch(_) | Request::CompleteFetch(_) => {
-                    sensors.in_flight.push((*to, ApiKey::Fetch, at))
-                }
+                Request::Fetch(_) => sensors.in_flight.push((*to, ApiKey::Fetch, at)),
                 request => sensors.group.on_request(request, *to),
             },
             Fact::Response { to, response, event: MessageEvent::Arrived } => {

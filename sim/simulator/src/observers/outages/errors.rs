@@ -8,7 +8,7 @@ use crate::observers::checkers::observation::empty_isr::EmptyIsr;
 use crate::observers::trace::layout::counted;
 use kafka::broker::replica::view::Role;
 use kafka::collections::SortedMap;
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Response};
@@ -180,18 +180,18 @@ impl ClientError {
 
     /// Explains an error that Kafka returns for only one reason, and that a retry cannot overcome.
     fn rejected_setting(&self) -> Option<&'static str> {
-        Some(match self.error.known()? {
-            KafkaError::MessageTooLarge => "a batch is larger than max.message.bytes (message.max.bytes)",
-            KafkaError::RecordListTooLarge => "a batch is larger than segment.bytes",
-            KafkaError::InvalidSessionTimeout => {
+        Some(match self.error {
+            ErrorCode::MESSAGE_TOO_LARGE => "a batch is larger than max.message.bytes (message.max.bytes)",
+            ErrorCode::RECORD_LIST_TOO_LARGE => "a batch is larger than segment.bytes",
+            ErrorCode::INVALID_SESSION_TIMEOUT => {
                 "session.timeout.ms is not between group.min.session.timeout.ms and group.max.session.timeout.ms"
             }
-            KafkaError::GroupMaxSizeReached => "the group has reached group.max.size",
-            KafkaError::InconsistentGroupProtocol => {
+            ErrorCode::GROUP_MAX_SIZE_REACHED => "the group has reached group.max.size",
+            ErrorCode::INCONSISTENT_GROUP_PROTOCOL => {
                 "the members have no partition.assignment.strategy in common"
             }
-            KafkaError::FencedInstanceId => "another consumer has joined with the same group.instance.id",
-            KafkaError::InvalidTransactionTimeout => {
+            ErrorCode::FENCED_INSTANCE_ID => "another consumer has joined with the same group.instance.id",
+            ErrorCode::INVALID_TRANSACTION_TIMEOUT => {
                 "transaction.timeout.ms is above transaction.max.timeout.ms"
             }
             _ => return None,
@@ -219,15 +219,15 @@ struct Occurrences {
 pub struct ClientErrors(Arc<SortedMap<ClientError, Occurrences>>);
 
 /// Returns the error in the response of a group coordinator or a transaction coordinator.
-fn coordinator_error(response: &Response) -> Option<KafkaError> {
+fn coordinator_error(response: &Response) -> Option<ErrorCode> {
     let first =
-        |partitions: &[(TopicPartition, Option<KafkaError>)]| partitions.iter().find_map(|(_, error)| *error);
+        |partitions: &[(TopicPartition, Option<ErrorCode>)]| partitions.iter().find_map(|(_, error)| *error);
     match response {
         Response::FindCoordinator(it) => it.coordinator.err(),
         Response::JoinGroup(it) => it.error,
         Response::SyncGroup(it) => it.error,
         Response::Heartbeat(it) => it.error,
-        Response::ConsumerGroupHeartbeat(it) => it.error.map(ErrorCode::closest),
+        Response::ConsumerGroupHeartbeat(it) => it.error,
         Response::OffsetCommit(it) => first(&it.partitions),
         Response::OffsetFetch(it) => {
             it.error.or_else(|| it.partitions.iter().find_map(|(_, offset)| offset.as_ref().err().copied()))
@@ -244,33 +244,28 @@ fn coordinator_error(response: &Response) -> Option<KafkaError> {
 impl ClientErrors {
     /// Stores the errors of a response that a producer or a consumer receives.
     pub fn on_response(&mut self, client: NodeId, response: &Response, nodes: &Nodes) {
-        let (response, codes) = response.parts();
         let Some(api) = response.api() else { return };
-        let mut add = |partition: Option<TopicPartition>, error: KafkaError| {
+        let mut add = |partition: Option<TopicPartition>, error: ErrorCode| {
             let of_coordinator = || Cause::of_coordinator(nodes, client, api);
             let cause = match (error, partition) {
                 // A leader also returns NOT_ENOUGH_REPLICAS if it cannot add its partition to the transaction.
                 (
-                    KafkaError::NotEnoughReplicas | KafkaError::NotEnoughReplicasAfterAppend,
+                    ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND,
                     Some(partition),
                 ) => Cause::below_min_isr(nodes, partition).or_else(of_coordinator),
-                (KafkaError::LeaderNotAvailable, Some(partition)) => Cause::offline(nodes, partition),
-                (KafkaError::CoordinatorNotAvailable | KafkaError::ConcurrentTransactions, _) => {
+                (ErrorCode::LEADER_NOT_AVAILABLE, Some(partition)) => Cause::offline(nodes, partition),
+                (ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::CONCURRENT_TRANSACTIONS, _) => {
                     of_coordinator()
                 }
                 _ => None,
             };
             let is_routine = matches!(
                 error,
-                KafkaError::MemberIdRequired
-                    | KafkaError::RebalanceInProgress
-                    | KafkaError::ConcurrentTransactions
+                ErrorCode::MEMBER_ID_REQUIRED
+                    | ErrorCode::REBALANCE_IN_PROGRESS
+                    | ErrorCode::CONCURRENT_TRANSACTIONS
             );
             if cause.is_some() || !is_routine {
-                let of_partition = partition.map(|partition| codes.code(partition, error));
-                let stored = || codes.iter().map(|(_, code)| code).find(|code| code.closest() == error);
-                let own = if let Response::ConsumerGroupHeartbeat(it) = response { it.error } else { None };
-                let error = of_partition.or(own).or_else(stored).unwrap_or(error.into());
                 self.add(ClientError { client, partition, api, error, cause }, nodes.now);
             }
         };

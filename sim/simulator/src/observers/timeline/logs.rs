@@ -28,9 +28,6 @@ pub struct Log {
     /// list of all batches that the log has ever contained.
     there: Vec<usize>,
     /// The index in `cells` of each removed batch, and why it was removed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub removals: Vec<(usize, Removal)>,
     /// The broker's incarnation, and the number of segments that its cleaner had replaced, at the last update.
     version: (u32, u64),

@@ -62,9 +62,6 @@ pub struct Messages {
     /// index.
     pub words: Vec<String>,
     /// The indexes in `all` of the messages of each kind.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub traffic: SortedMap<Traffic, Vec<usize>>,
     /// Whether ZooKeeper pings are recorded.
     pub(super) has_pings: bool,
@@ -196,7 +193,6 @@ fn message_fact(fact: &Fact<'_>, wants_pings: bool) -> Option<MessageFact> {
             let is_idle = matches!(
                 request,
                 Request::Fetch(_)
-                    | Request::CompleteFetch(_)
                     | Request::Heartbeat(_)
                     | Request::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest {
                         epoch: 1..,

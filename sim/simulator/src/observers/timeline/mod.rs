@@ -160,13 +160,8 @@ pub struct Timeline {
     pub done: Vec<Done>,
     /// The requests and responses that nodes sent during the run, in the order in which they were sent.
     pub messages: Messages,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub details: details::Details,
     /// The events after which all metrics were read.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub samples: Vec<EventId>,
     /// If set, messages and samples are recorded only during this time, and the metadata quorum not at all.
     window: Option<Range<Time>>,

@@ -43,7 +43,7 @@ impl Traffic {
     fn of_request(request: &Request) -> Traffic {
         match request {
             Request::Produce(_) => Traffic::Writes,
-            Request::Fetch(_) | Request::CompleteFetch(_) | Request::ShareFetch(_) => Traffic::Fetches,
+            Request::Fetch(_) | Request::ShareFetch(_) => Traffic::Fetches,
             Request::BrokerHeartbeat(_)
             | Request::ZooKeeper(ZooKeeperRequest::Ping)
             | Request::Heartbeat(_)
@@ -56,7 +56,7 @@ impl Traffic {
     fn of_response(response: &Response) -> Option<Traffic> {
         match response {
             Response::Produce(produce) => {
-                let is_accepted = produce.partitions.iter().all(|outcome| produce.result_of(outcome).is_ok());
+                let is_accepted = produce.partitions.iter().all(|outcome| outcome.result.is_ok());
                 Some(if is_accepted { Traffic::Acknowledgements } else { Traffic::Rejections })
             }
             Response::Fetch(fetch) => {

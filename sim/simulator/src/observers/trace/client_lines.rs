@@ -39,12 +39,12 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             let (broker, leader_changes) = (context.nodes.name(*broker), few(&changes, ", "));
             plain(zoom, format!("refreshes its metadata from {broker}: {leader_changes}"))
         }
-        ClientNote::Retries { send, partition, error, code, broker } => {
+        ClientNote::Retries { send, partition, error, broker } => {
             let named = context.name_of(*send);
             let zoom = if named.is_some() { Zoom::Story } else { Zoom::Messages };
             context.if_recorded(zoom)?;
             let what = named.map_or("a batch".to_owned(), |name| name.to_string());
-            let error = code.map_or(error.name(context.era()), |code| code.name(context.era()));
+            let error = error.name(context.era());
             let broker = context.broker(*broker);
             let before = format!("gets {error} from {broker}, will retry sending ");
             context.ongoing(*partition, listed(zoom, before, what, ""))
@@ -92,16 +92,13 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             super::security_lines::of_client(note, context)
         }
         ClientNote::CanOnlyAbort { error, decided } => {
-            let text = format!(
-                "can only ABORT its transaction: {error}",
-                error = error.of_client().name(context.era())
-            );
+            let text = format!("can only ABORT its transaction: {error}", error = error.name(context.era()));
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::TransactionsEnd { error, decided } => {
             let text = format!(
                 "has a FATAL error, and can run NO further transactions: {error}",
-                error = error.of_client().name(context.era())
+                error = error.name(context.era())
             );
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
@@ -217,7 +214,7 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         ClientNote::PollReturned { records } => {
             plain(Zoom::Effects, format!("`poll` returns {records} records"))
         }
-        ClientNote::FetchRefused { partition, offset, code: error, .. } => {
+        ClientNote::FetchRefused { partition, offset, error } => {
             let before =
                 format!("gets {error} when fetching from offset ", error = error.name(context.era()));
             let wording = listed(Zoom::Story, before, offset.to_string(), "");

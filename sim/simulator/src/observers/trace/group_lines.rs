@@ -3,7 +3,7 @@
 
 use super::Zoom;
 use super::layout::few;
-use super::wording::{LineContext, Received, Wording, listed, load_time, partitions, plain};
+use super::wording::{LineContext, Wording, listed, load_time, partitions, plain};
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
 use kafka::command::CommitError;
@@ -13,10 +13,9 @@ use kafka::consumer::membership::RebalanceEvent;
 use kafka::consumer::protocol;
 use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::group::rebalance::Reason;
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use kafka::messages::error_codes::{ErrorCodes, ErrorField};
 use kafka::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use kafka::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use kafka::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
@@ -26,8 +25,8 @@ use kafka::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
 use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use kafka::note::{ClientNote, GroupNote, OffsetsRemoval};
 
-fn refused(error: Option<impl Received>, era: &Era, otherwise: impl FnOnce() -> String) -> String {
-    error.map_or_else(otherwise, |error| error.received_name(era).to_owned())
+fn refused(error: Option<ErrorCode>, era: &Era, otherwise: impl FnOnce() -> String) -> String {
+    error.map_or_else(otherwise, |error| error.name(era).to_owned())
 }
 
 /// Formats an assignment: its partitions if it uses the consumer protocol, or else its size in bytes.
@@ -189,7 +188,7 @@ pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> W
             )
         }
         RebalanceEvent::Threw(exception) => return thrown(exception),
-        RebalanceEvent::Refused(error) => return thrown(error.of_client().name(context.era())),
+        RebalanceEvent::Refused(error) => return thrown(error.name(context.era())),
     };
     plain(Zoom::Story, text)
 }
@@ -340,9 +339,8 @@ pub(super) fn offset_commit(commit: &OffsetCommitRequest) -> String {
     format!("for group {group}{sent_by_member}; offsets to commit: {offsets_to_commit}")
 }
 
-pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, codes: &ErrorCodes, era: &Era) -> String {
-    let exact = answer.partitions.iter().map(|(of, error)| (*of, error.map(|error| codes.code(*of, error))));
-    super::wording::outcome(None, &exact.collect::<Vec<_>>(), era)
+pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, era: &Era) -> String {
+    super::wording::outcome(None, &answer.partitions, era)
 }
 
 pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
@@ -350,14 +348,14 @@ pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
     format!("group {group_id}; {requested_partitions}", group_id = fetch.group)
 }
 
-pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, codes: &ErrorCodes, era: &Era) -> String {
-    refused(answer.error.map(|error| codes.code(ErrorField::TopLevel, error)), era, || {
+pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, era: &Era) -> String {
+    refused(answer.error, era, || {
         super::wording::joined(answer.partitions.iter().map(|(partition, committed)| match committed {
             Ok(committed) if committed.offset.0 < 0 => format!("{partition} none"),
             Ok(committed) => {
                 format!("{partition} at {committed_offset}", committed_offset = committed.offset)
             }
-            Err(error) => format!("{partition} {}", error.received_name(era)),
+            Err(error) => format!("{partition} {}", error.name(era)),
         }))
     })
 }
@@ -373,7 +371,7 @@ pub(super) fn find_coordinator(find: &FindCoordinatorRequest) -> String {
 pub(super) fn find_coordinator_response(answer: &FindCoordinatorResponse, era: &Era) -> String {
     match answer.coordinator {
         Ok((broker, _)) => format!("broker {broker}"),
-        Err(error) => error.received_name(era).to_owned(),
+        Err(error) => error.name(era).to_owned(),
     }
 }
 
@@ -389,10 +387,10 @@ pub(super) fn join_group(join: &JoinGroupRequest) -> String {
 
 pub(super) fn join_group_response(answer: &JoinGroupResponse, era: &Era) -> String {
     match answer.error {
-        Some(KafkaError::MemberIdRequired) => {
+        Some(ErrorCode::MEMBER_ID_REQUIRED) => {
             format!("MEMBER_ID_REQUIRED, must rejoin with member id {id}", id = answer.member)
         }
-        Some(error) => error.received_name(era).to_owned(),
+        Some(error) => error.name(era).to_owned(),
         None if answer.members.is_empty() => {
             format!(
                 "joined generation {generation}, group leader is {leader}",

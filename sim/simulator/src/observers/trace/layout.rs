@@ -3,6 +3,7 @@
 use kafka::time::Micros;
 use std::borrow::Cow;
 use std::sync::OnceLock;
+use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 
 /// The maximum width of an output line, in characters.
 pub const PAGE: usize = 120;
@@ -102,20 +103,16 @@ fn length_of_color(text: &str) -> usize {
 /// Wraps text at spaces into lines of at most `width` characters. Every line gets the indentation of the first.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let (text, width) = (harmless(text), width.min(page()));
-    let indent = " ".repeat(text.len() - text.trim_start_matches(' ').len());
-    let mut lines = vec![indent.clone()];
-    for word in text[indent.len()..].split(' ') {
-        let last = lines.last_mut().expect("there is always at least one line");
-        if *last != indent && last.chars().count() + 1 + word.chars().count() > width {
-            lines.push(format!("{indent}{word}"));
-        } else {
-            if *last != indent {
-                last.push(' ');
-            }
-            last.push_str(word);
-        }
-    }
-    lines
+    let words = text.trim_start_matches(' ');
+    let indent = &text[..text.len() - words.len()];
+    let options = Options::new(width)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .wrap_algorithm(WrapAlgorithm::FirstFit);
+    textwrap::wrap(words, options).into_iter().map(Cow::into_owned).collect()
 }
 
 /// Like [`wrapped`], but makes the lines about equally long, so that the last line is not just a word or two.

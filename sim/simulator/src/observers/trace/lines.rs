@@ -4,7 +4,7 @@
 use super::Zoom;
 use super::wording::{LineContext, Wording, isr, listed, plain, story_line};
 use kafka::controller::{PartitionState, ReplicaState};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::PartitionLog;
 use kafka::messages::zookeeper::WatchKind;
@@ -55,7 +55,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
             let leader = context.broker(*leader);
             plain(Zoom::Story, format!("{prefix}keeps following {leader}, epoch {epoch}"))
         }
-        ReplicaNote::ControlRefused { epoch, code: error, .. } => {
+        ReplicaNote::ControlRefused { epoch, error } => {
             // The controller often sends the same leader epoch twice. The broker's rejection of the duplicate is not
             // printed at the default level of detail.
             let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
@@ -104,7 +104,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
         ReplicaNote::DeletionRefused { before, error } => {
             let offset = if before.0 == -1 { "the high watermark".to_owned() } else { before.to_string() };
             let why =
-                if *error == KafkaError::PolicyViolation { " (cleanup.policy lacks delete)" } else { "" };
+                if *error == ErrorCode::POLICY_VIOLATION { " (cleanup.policy lacks delete)" } else { "" };
             let error = error.name(context.era());
             plain(Zoom::Story, format!("{prefix}REFUSES to delete records below {offset}: {error}{why}"))
         }
@@ -188,19 +188,19 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
             let (old_isr, new_isr, brokers) = (isr(from), isr(to), context.brokers(&new));
             plain(Zoom::Story, format!("{prefix}expands ISR {old_isr} → {new_isr}: adds {brokers}"))
         }
-        ReplicaNote::IsrChangeRefused { wanted, code: error, .. } => {
+        ReplicaNote::IsrChangeRefused { wanted, error } => {
             let (new_isr, error) = (isr(wanted), error.name(context.era()));
             plain(Zoom::Story, format!("{prefix}its proposed ISR {new_isr} is REJECTED: {error}"))
         }
-        ReplicaNote::ProduceRefused { from, error, code } => {
+        ReplicaNote::ProduceRefused { from, error } => {
             let sender = context.nodes.name(*from);
             // A leader rejects a record without a key on a compacted topic. The error is INVALID_RECORD, or
             // CORRUPT_MESSAGE before Kafka 2.4, so add an explanation to the printed line for both errors.
             let view = context.nodes.broker(context.node).and_then(|broker| broker.replica(partition));
-            let lacks_key = matches!(error, KafkaError::InvalidRecord | KafkaError::CorruptMessage)
+            let lacks_key = matches!(*error, ErrorCode::INVALID_RECORD | ErrorCode::CORRUPT_MESSAGE)
                 && view.is_some_and(|view| view.log.config().cleanup.compact);
             let reason = if lacks_key { " (a compacted topic needs a key)" } else { "" };
-            let error = code.name(context.era());
+            let error = error.name(context.era());
             let text = format!("rejects Produce from {sender}: {error}{reason}");
             context.ongoing(partition, plain(Zoom::Story, text))
         }
@@ -213,7 +213,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
                 ),
             )
         }
-        ReplicaNote::ReadRefused { from, offset, code: error, .. } => {
+        ReplicaNote::ReadRefused { from, offset, error, .. } => {
             let sender = context.nodes.name(*from);
             let error = error.name(context.era());
             let wording = match *offset {
@@ -232,7 +232,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
             plain(Zoom::Story, text)
         }
         // The default output omits the follower's report of a rejected fetch. It shows only the leader's report.
-        ReplicaNote::FetchRefused { leader, offset, code: error, .. } => {
+        ReplicaNote::FetchRefused { leader, offset, error } => {
             let (leader, error) = (context.broker(*leader), error.name(context.era()));
             let text = format!("{prefix}its fetch at offset {offset} was rejected by {leader}: {error}");
             plain(Zoom::Messages, text)

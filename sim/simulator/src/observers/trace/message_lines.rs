@@ -1,20 +1,19 @@
 //! One-line descriptions of requests and responses: the API name, then only the most important fields.
 
 use super::names::Names;
-use super::wording::Received;
 use super::wording::{isr, joined, outcome};
 use super::{group_lines, quorum_lines, share_lines, transaction_lines};
 use crate::base::nodes::Nodes;
 use kafka::era::Era;
-use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId};
-use kafka::messages::error_codes::ErrorField;
+use kafka::messages::delete_topics::TopicKey;
 use kafka::messages::fetch::FetchResponse;
 use kafka::messages::incremental_alter_configs::ConfigResource;
 use kafka::messages::leader_and_isr::LeaderAndIsrPartition;
 use kafka::messages::list_offsets::OffsetQuery;
 use kafka::messages::zookeeper::{Op, OpResult, ZooKeeperAnswer, ZooKeeperRequest, ZooKeeperResponse};
 use kafka::messages::{Request, Response};
+use kafka::security::CLIENT_ID;
 
 fn epoch(epoch: Option<LeaderEpoch>) -> String {
     epoch.map_or(String::new(), |leader_epoch| format!(" in epoch {leader_epoch}"))
@@ -37,8 +36,7 @@ pub fn request(request: &Request, era: &Era) -> String {
             });
             format!("acks={acks} {}", joined(batches))
         }
-        Request::Fetch(_) | Request::CompleteFetch(_) => {
-            let fetch = request.as_fetch().expect("the request is a fetch");
+        Request::Fetch(fetch) => {
             let asked = fetch.partitions.iter().map(|part| {
                 let in_leader_epoch = epoch(part.current_leader_epoch);
                 let (partition, fetch_offset) = (part.partition, part.fetch_offset);
@@ -116,7 +114,7 @@ pub fn request(request: &Request, era: &Era) -> String {
                 None => end_offset_query,
             }
         })),
-        Request::ListTransactions(_) => "all".to_owned(),
+        Request::ListTransactions(filters) if *filters == Default::default() => "all".to_owned(),
         Request::DescribeTransactions(request) => request.transactional_id.to_string(),
         Request::AlterReplicaLogDirs(request) => {
             let (partition, directory) = (request.partition, &request.directory);
@@ -136,25 +134,37 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::AssignReplicasToDirs(request) => {
             format!("for the replicas on broker {broker_id}", broker_id = request.broker)
         }
-        Request::CreateTopics(request) => request.topic.to_string(),
-        Request::DeleteTopics(request) => request.topic.to_string(),
-        Request::CreatePartitions(request) => {
-            let (topic, partition_count) = (&request.topic, request.count);
-            format!("grow {topic} to {partition_count} partitions")
-        }
+        Request::CreateTopics(request) => joined(request.topics.keys().map(ToString::to_string)),
+        Request::DeleteTopics(request) => joined(request.topics.iter().map(|key| match key {
+            TopicKey::Name(topic) => topic.to_string(),
+            TopicKey::Id(id) => format!("the topic with the id {id}"),
+        })),
+        Request::CreatePartitions(request) => joined(
+            request
+                .topics
+                .values()
+                .map(|added| format!("grow {} to {} partitions", added.topic, added.count)),
+        ),
         Request::IncrementalAlterConfigs(request) => match request.resource {
             ConfigResource::Topic(topic) => topic.to_string(),
             ConfigResource::Broker(Some(broker)) => format!("broker {broker}"),
             ConfigResource::Broker(None) => "all brokers".to_owned(),
         },
-        Request::AlterClientQuotas(request) => {
-            request.client_id.as_deref().unwrap_or("the default client").to_owned()
-        }
+        Request::AlterClientQuotas(request) => joined(request.entries.iter().map(|entry| {
+            match entry.entity.0.get(CLIENT_ID).filter(|_| entry.entity.0.len() == 1) {
+                Some(client_id) => client_id.as_deref().unwrap_or("the default client").to_owned(),
+                None => entry.entity.name().to_string(),
+            }
+        })),
         Request::AddRaftVoter(request) => format!("controller {}", request.voter.id),
         Request::RemoveRaftVoter(request) => format!("controller {}", request.voter),
         Request::UnregisterBroker(request) => format!("broker {}", request.broker),
-        Request::UpdateFeatures(request) => format!("{} {}", request.feature, request.level),
-        Request::ElectLeaders(request) => joined(request.partitions.iter().map(ToString::to_string)),
+        Request::UpdateFeatures(request) => {
+            joined(request.updates.iter().map(|update| format!("{} {}", update.feature, update.level)))
+        }
+        Request::ElectLeaders(request) => {
+            joined(request.partitions.iter().flatten().map(ToString::to_string))
+        }
         Request::AlterPartitionReassignments(request) => {
             joined(request.partitions.keys().map(ToString::to_string))
         }
@@ -217,26 +227,21 @@ fn op(op: &Op, era: &Era) -> String {
 
 /// Describes a response in one line.
 pub fn response(response: &Response, names: &Names, era: &Era) -> String {
-    let (response, codes) = response.parts();
     let body = match response {
         Response::None => return "no response".to_owned(),
-        Response::Produce(produce) => {
-            joined(produce.partitions.iter().map(|outcome| match produce.result_of(outcome) {
-                Ok(offset) => {
-                    format!("{partition} appended at offset {offset}", partition = outcome.partition)
-                }
-                Err(error) => format!("{} {}", outcome.partition, error.received_name(era)),
-            }))
-        }
-        Response::Fetch(FetchResponse { error: Some(error), .. }) => {
-            codes.code(ErrorField::TopLevel, *error).name(era).to_owned()
-        }
+        Response::Produce(produce) => joined(produce.partitions.iter().map(|outcome| match outcome.result {
+            Ok(offset) => {
+                format!("{partition} appended at offset {offset}", partition = outcome.partition)
+            }
+            Err(error) => format!("{} {}", outcome.partition, error.name(era)),
+        })),
+        Response::Fetch(FetchResponse { error: Some(error), .. }) => error.name(era).to_owned(),
         Response::Fetch(fetch) if fetch.partitions.is_empty() && fetch.throttle_time.0 > 0 => {
             format!("empty, throttled for {} ms", fetch.throttle_time.millis())
         }
         Response::Fetch(fetch) if fetch.partitions.is_empty() => "no changes".to_owned(),
         Response::Fetch(fetch) => {
-            joined(fetch.partitions.iter().map(|part| match (fetch.error_of(part), part.diverging_epoch) {
+            joined(fetch.partitions.iter().map(|part| match (part.error, part.diverging_epoch) {
                 (Some(error), _) => format!("{} {}", part.partition, error.name(era)),
                 (None, Some(diverging)) => {
                     let (partition, epoch, end_offset) =
@@ -261,7 +266,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         Response::ListOffsets(list) => {
             joined(list.partitions.iter().map(|(partition, result)| match result {
                 Ok(found) => format!("{partition} {}", found.offset),
-                Err(error) => format!("{partition} {}", error.received_name(era)),
+                Err(error) => format!("{partition} {}", error.name(era)),
             }))
         }
         Response::Metadata(metadata) => {
@@ -277,21 +282,15 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             let (broker_ids, partition_leaders) = (isr(&brokers), joined(leaders));
             format!("live brokers {broker_ids}; {partition_leaders}")
         }
-        Response::LeaderAndIsr(control) => {
-            let errors = control.partitions.iter();
-            let errors: Vec<_> = errors
-                .map(|(partition, error)| (partition, error.map(|error| codes.code(*partition, error))))
-                .collect();
-            outcome(control.error.map(ErrorCode::from), &errors, era)
-        }
+        Response::LeaderAndIsr(control) => outcome(control.error, &control.partitions, era),
         Response::StopReplica(control) => outcome(control.error, &control.partitions, era),
         Response::UpdateMetadata(control) => control.error.map_or("ok", |error| error.name(era)).to_owned(),
         Response::ControlledShutdown(shutdown) => match shutdown.error {
             Some(error) => error.name(era).to_owned(),
             None => format!("the broker still leads {} partitions", shutdown.remaining.len()),
         },
-        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, codes, era),
-        Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, codes, era),
+        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, era),
+        Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, era),
         Response::FindCoordinator(answer) => group_lines::find_coordinator_response(answer, era),
         Response::JoinGroup(answer) => group_lines::join_group_response(answer, era),
         Response::Heartbeat(answer) => group_lines::heartbeat_response(answer, era),
@@ -302,7 +301,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         Response::SyncGroup(answer) => group_lines::sync_group_response(answer, era),
         Response::InitProducerId(answer) => match answer.producer {
             Ok(producer) => transaction_lines::producer(producer),
-            Err(error) => error.received_name(era).to_owned(),
+            Err(error) => error.name(era).to_owned(),
         },
         Response::AddPartitionsToTxn(answer) => outcome(None, &answer.partitions, era),
         Response::AddOffsetsToTxn(answer) => transaction_lines::or_ok(answer.error, era),
@@ -318,25 +317,25 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                         None => format!("{partition}: requested epoch ended at {end_offset}"),
                     }
                 }
-                Err(error) => format!("{partition} {}", error.received_name(era)),
+                Err(error) => format!("{partition} {}", error.name(era)),
             }))
         }
-        Response::ListTransactions(answer) => match &answer.transactions {
-            Ok(all) => transaction_lines::listed(all),
-            Err(error) => error.received_name(era).to_owned(),
+        Response::ListTransactions(answer) => match answer.error {
+            None => transaction_lines::listed(&answer.transactions),
+            Some(error) => error.name(era).to_owned(),
         },
         Response::DescribeTransactions(answer) => match &answer.transaction {
             Ok(described) => transaction_lines::description(described),
-            Err(error) => error.received_name(era).to_owned(),
+            Err(error) => error.name(era).to_owned(),
         },
         Response::AlterReplicaLogDirs(answer) => {
-            answer.error.map_or("ok", |error| error.received_name(era)).to_owned()
+            answer.error.map_or("ok", |error| error.name(era)).to_owned()
         }
         Response::DescribeProducers(answer) => transaction_lines::described(answer, era),
         Response::DeleteRecords(answer) => {
             joined(answer.partitions.iter().map(|(partition, result)| match result {
                 Ok(low_watermark) => format!("{partition} low watermark {low_watermark}"),
-                Err(error) => format!("{partition} {}", error.received_name(era)),
+                Err(error) => format!("{partition} {}", error.name(era)),
             }))
         }
         Response::ControllerRegistration(answer) => {
@@ -358,17 +357,19 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Ok(_) => "done".to_owned(),
             Err(error) => error.name(era).to_owned(),
         },
-        Response::CreateTopics(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::DeleteTopics(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::CreatePartitions(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::AlterClientQuotas(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::IncrementalAlterConfigs(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::AddRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::RemoveRaftVoter(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::UnregisterBroker(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::UpdateFeatures(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::ElectLeaders(answer) => quorum_lines::outcome(&answer.outcome, era),
-        Response::AlterPartitionReassignments(answer) => quorum_lines::outcome(&answer.outcome, era),
+        Response::CreateTopics(_)
+        | Response::DeleteTopics(_)
+        | Response::CreatePartitions(_)
+        | Response::AlterClientQuotas(_)
+        | Response::IncrementalAlterConfigs(_)
+        | Response::AddRaftVoter(_)
+        | Response::RemoveRaftVoter(_)
+        | Response::UnregisterBroker(_)
+        | Response::UpdateFeatures(_)
+        | Response::ElectLeaders(_)
+        | Response::AlterPartitionReassignments(_) => {
+            response.refusal().map_or("ok", |refusal| refusal.name(era)).to_owned()
+        }
         Response::ListPartitionReassignments(answer) => match &answer.outcome {
             Ok(moving) if moving.is_empty() => "none".to_owned(),
             Ok(moving) => joined(moving.iter().map(|one| one.partition.to_string())),
@@ -395,7 +396,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                     let (isr, partition_epoch) = (isr(&state.isr), state.zk_version);
                     format!("{partition}: ISR is {isr}, state version {partition_epoch}")
                 }
-                Err(error) => format!("{partition} {}", codes.code(*partition, *error).name(era)),
+                Err(error) => format!("{partition} {}", error.name(era)),
             })),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),

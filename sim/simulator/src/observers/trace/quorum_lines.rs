@@ -3,9 +3,8 @@
 
 use super::Zoom;
 use super::wording::{LineContext, Wording, epoch_of, isr, plain};
-use kafka::command::OperatorError;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch};
 use kafka::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
@@ -32,7 +31,7 @@ pub fn vote_response(answer: &VoteResponse, era: &Era) -> String {
 
 /// Describes a voter's response to BeginQuorumEpoch or EndQuorumEpoch, or an error response to Vote.
 pub fn epoch_response(
-    error: Option<KafkaError>,
+    error: Option<ErrorCode>,
     leader: Option<BrokerId>,
     epoch: LeaderEpoch,
     era: &Era,
@@ -71,11 +70,6 @@ pub fn heartbeat_response(answer: &BrokerHeartbeatResponse, era: &Era) -> String
         Ok(_) => "unfenced".to_owned(),
         Err(error) => error.name(era).to_owned(),
     }
-}
-
-/// Describes the response to an admin request: `ok`, or the name of the error.
-pub fn outcome(outcome: &Result<(), OperatorError>, era: &Era) -> String {
-    outcome.as_ref().map_or_else(|refusal| refusal.name(era).to_owned(), |()| "ok".to_owned())
 }
 
 /// Describes the ongoing reassignments, as `kafka-reassign-partitions.sh --list` prints them.

@@ -317,8 +317,6 @@ impl Recorder {
         }
     }
 
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn presentation(&self) -> &Presentation {
         &self.presentation
     }
@@ -450,10 +448,10 @@ impl Recorder {
                     self.news.forgets(broker.id());
                 }
             }
-            Fact::Note(Note::Client(ClientNote::Retries { send, error, code, .. })) => {
+            Fact::Note(Note::Client(ClientNote::Retries { send, error, .. })) => {
                 if let Some(name) = ledger.own_name(*send) {
                     let (era, error_time) = (&nodes.slot(node).era, at.millis());
-                    let produce_error = code.map_or(error.name(era), |code| code.name(era));
+                    let produce_error = error.name(era);
                     self.refused.insert(name, format!("{produce_error} at {error_time} ms"));
                 }
             }

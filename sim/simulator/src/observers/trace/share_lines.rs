@@ -7,7 +7,7 @@ use crate::base::nodes::{NodeSlot, Nodes, Process};
 use crate::observers::checkers::accounts::share_account::{Entry, ShareAccount};
 use crate::observers::checkers::accounts::share_fates::Fate;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::messages::share_acknowledge::{CLOSE, OPEN, ShareAcknowledgeRequest, ShareAcknowledgeResponse};
 use kafka::messages::share_state::{self, StateCall};
 use kafka::messages::{Request, Response};
@@ -216,8 +216,7 @@ pub(crate) fn failures(nodes: &Nodes) -> Vec<String> {
     let failure = |slot: &NodeSlot| {
         let Process::Consumer(consumer) = &*slot.process else { return None };
         let error = consumer.share()?.failure()?;
-        let hint =
-            if error == KafkaError::UnsupportedVersion.into() { " (it needs share.version 1)" } else { "" };
+        let hint = if error == ErrorCode::UNSUPPORTED_VERSION { " (it needs share.version 1)" } else { "" };
         Some(format!("{} has STOPPED, because `poll` threw {}{hint}", slot.name, error.newest_name()))
     };
     nodes.slots.iter().filter_map(failure).collect()

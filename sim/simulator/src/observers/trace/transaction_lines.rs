@@ -2,10 +2,10 @@
 //! events that the transaction coordinator reports.
 
 use super::Zoom;
-use super::wording::{Received, Wording, joined, outcome, plain};
+use super::wording::{Wording, joined, outcome, plain};
 use kafka::command::{ClientError, TransactionCall};
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use kafka::messages::describe_producers::{DescribeProducersResponse, ProducerState};
@@ -75,18 +75,18 @@ pub(super) fn end_response(answer: &EndTxnResponse, era: &Era) -> String {
             let next_producer_id_and_epoch = producer(next);
             format!("ok, the producer continues with {next_producer_id_and_epoch}")
         }
-        Err(error) => error.received_name(era).to_owned(),
+        Err(error) => error.name(era).to_owned(),
     }
 }
 
 pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String {
     joined(answer.partitions.iter().map(|(partition, result)| match result {
         Ok(producers) => {
-            let open_count = producers.iter().filter(|producer| producer.transaction.is_some()).count();
+            let open_count = producers.iter().filter(|(producer, _)| producer.transaction.is_some()).count();
             let producer_count = producers.len();
             format!("{partition} has {producer_count} producers, {open_count} open transactions")
         }
-        Err(error) => format!("{partition} {}", error.received_name(era)),
+        Err(error) => format!("{partition} {}", error.name(era)),
     }))
 }
 
@@ -128,8 +128,8 @@ pub(super) fn producers(partition: TopicPartition, all: &[ProducerState]) -> Str
     }
 }
 
-pub(super) fn or_ok(error: Option<KafkaError>, era: &Era) -> String {
-    error.map_or("ok", |error| error.received_name(era)).to_owned()
+pub(super) fn or_ok(error: Option<ErrorCode>, era: &Era) -> String {
+    error.map_or("ok", |error| error.name(era)).to_owned()
 }
 
 /// Describes the result of an application's call to the transactional producer API.
@@ -152,7 +152,7 @@ pub(super) fn returned(call: TransactionCall, result: Result<(), ClientError>, e
 fn thrown(error: ClientError, era: &Era) -> String {
     match error {
         ClientError::Because(cause) => {
-            let (exception, underlying_exception) = (error.name(era), cause.of_client().name(era));
+            let (exception, underlying_exception) = (error.name(era), cause.name(era));
             format!("{exception}, caused by {underlying_exception}")
         }
         other => other.name(era).to_owned(),

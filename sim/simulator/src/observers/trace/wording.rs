@@ -180,34 +180,17 @@ pub(super) fn joined(parts: impl Iterator<Item = String>) -> String {
     }
 }
 
-/// The error in a response to a client.
-pub(super) trait Received: Copy {
-    fn received_name(self, era: &Era) -> &'static str;
-}
-
-impl Received for ErrorCode {
-    fn received_name(self, era: &Era) -> &'static str {
-        self.name(era)
-    }
-}
-
-impl Received for kafka::error::KafkaError {
-    fn received_name(self, era: &Era) -> &'static str {
-        self.of_client().name(era)
-    }
-}
-
-pub(super) fn outcome<T: std::fmt::Display, E: Received>(
-    error: Option<E>,
-    partitions: &[(T, Option<E>)],
+pub(super) fn outcome<T: std::fmt::Display>(
+    error: Option<ErrorCode>,
+    partitions: &[(T, Option<ErrorCode>)],
     era: &Era,
 ) -> String {
     if let Some(error) = error {
-        return error.received_name(era).to_owned();
+        return error.name(era).to_owned();
     }
-    let refused = partitions.iter().filter_map(|(partition, error)| {
-        error.map(|error| format!("{partition} {}", error.received_name(era)))
-    });
+    let refused = partitions
+        .iter()
+        .filter_map(|(partition, error)| error.map(|error| format!("{partition} {}", error.name(era))));
     let refused = joined(refused);
     if refused.is_empty() { "ok".to_owned() } else { refused }
 }

@@ -2,7 +2,7 @@
 
 use kafka::command::ClientError;
 use kafka::era::{Era, RELEASES, Release};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 
 /// Returns the class name of the exception that a client of the release `era` throws for `error`.
 pub fn class(error: ClientError, era: &Era) -> String {
@@ -23,34 +23,37 @@ pub fn means_fenced(era: &Era) -> bool {
 }
 
 /// Returns the exception class that Kafka's `Errors` enum maps a protocol error to in the release `era`.
-fn class_of(error: KafkaError, era: &Era) -> String {
+fn class_of(error: ErrorCode, era: &Era) -> String {
     let odd = match error {
-        KafkaError::RequestTimedOut => "TimeoutException",
-        KafkaError::UnknownServerError => "UnknownServerException",
-        KafkaError::MessageTooLarge => "RecordTooLargeException",
-        KafkaError::RecordListTooLarge => "RecordBatchTooLargeException",
-        KafkaError::CorruptMessage => "CorruptRecordException",
-        KafkaError::KafkaStorageError => "KafkaStorageException",
-        KafkaError::TopicAlreadyExists => "TopicExistsException",
-        KafkaError::InvalidConfig => "InvalidConfigurationException",
-        KafkaError::OutOfOrderSequenceNumber => "OutOfOrderSequenceException",
-        KafkaError::DuplicateSequenceNumber => "DuplicateSequenceException",
-        KafkaError::InvalidProducerIdMapping => "InvalidPidMappingException",
-        KafkaError::InvalidTransactionTimeout => "InvalidTxnTimeoutException",
-        KafkaError::InvalidProducerEpoch if means_fenced(era) => "ProducerFencedException",
-        other => return derive_class_name(other),
+        ErrorCode::REQUEST_TIMED_OUT => "TimeoutException",
+        ErrorCode::UNKNOWN_SERVER_ERROR => "UnknownServerException",
+        ErrorCode::MESSAGE_TOO_LARGE => "RecordTooLargeException",
+        ErrorCode::RECORD_LIST_TOO_LARGE => "RecordBatchTooLargeException",
+        ErrorCode::CORRUPT_MESSAGE => "CorruptRecordException",
+        ErrorCode::KAFKA_STORAGE_ERROR => "KafkaStorageException",
+        ErrorCode::TOPIC_ALREADY_EXISTS => "TopicExistsException",
+        ErrorCode::INVALID_CONFIG => "InvalidConfigurationException",
+        ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER => "OutOfOrderSequenceException",
+        ErrorCode::DUPLICATE_SEQUENCE_NUMBER => "DuplicateSequenceException",
+        ErrorCode::INVALID_PRODUCER_ID_MAPPING => "InvalidPidMappingException",
+        ErrorCode::INVALID_TRANSACTION_TIMEOUT => "InvalidTxnTimeoutException",
+        ErrorCode::INVALID_PRODUCER_EPOCH if means_fenced(era) => "ProducerFencedException",
+        ErrorCode::STALE_CONTROLLER_EPOCH => "ControllerMovedException",
+        ErrorCode::OFFSET_METADATA_TOO_LARGE => "OffsetMetadataTooLarge",
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => "TopicAuthorizationException",
+        ErrorCode::GROUP_AUTHORIZATION_FAILED => "GroupAuthorizationException",
+        ErrorCode::CLUSTER_AUTHORIZATION_FAILED => "ClusterAuthorizationException",
+        ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => "TransactionalIdAuthorizationException",
+        ErrorCode::SASL_AUTHENTICATION_FAILED => "SaslAuthenticationException",
+        ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED => "DelegationTokenDisabledException",
+        ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED => "UnsupportedByAuthenticationException",
+        ErrorCode::DELEGATION_TOKEN_AUTHORIZATION_FAILED => "DelegationTokenAuthorizationException",
+        ErrorCode::NON_EMPTY_GROUP => "GroupNotEmptyException",
+        ErrorCode::FETCH_SESSION_TOPIC_ID_ERROR => "FetchSessionTopicIdException",
+        ErrorCode::INVALID_REGULAR_EXPRESSION => "InvalidRegularExpression",
+        other => return format!("{}Exception", other.camel_case_name().trim_end_matches("Exception")),
     };
     odd.to_owned()
-}
-
-/// Derives the class name from the error name: `NOT_ENOUGH_REPLICAS` becomes `NotEnoughReplicasException`.
-fn derive_class_name(error: KafkaError) -> String {
-    let mut class = String::new();
-    for word in error.newest_name().trim_end_matches("_EXCEPTION").split('_') {
-        let (first, rest) = word.split_at(1);
-        class += &format!("{first}{}", rest.to_lowercase());
-    }
-    class + "Exception"
 }
 
 /// Returns the sorted names of all exception classes in the newest release.
@@ -63,7 +66,7 @@ pub(crate) fn classes() -> Vec<String> {
         ClientError::IllegalState,
         ClientError::TransactionAborted,
     ];
-    let all = KafkaError::ALL.iter().map(|error| ClientError::Kafka(*error)).chain(others);
+    let all = ErrorCode::ALL.iter().map(|error| ClientError::Kafka(*error)).chain(others);
     let mut classes: Vec<String> = all.map(|error| class(error, &era)).collect();
     classes.sort_unstable();
     classes.dedup();

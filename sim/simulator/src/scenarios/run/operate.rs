@@ -241,7 +241,7 @@ impl Runner<'_> {
         let (what, instead) = match (outcome, expected) {
             (Ok(()), None) => return Ok(()),
             (Err(refused), None) => (was_refused(refused.name(self.era), &refused.message), Vec::new()),
-            // A scenario may also name the closest `KafkaError`.
+            // A scenario may also name the closest `ErrorCode`.
             (Err(refused), Some(error))
                 if [refused.newest_name(), refused.error.newest_name()].contains(&error) =>
             {

@@ -13,8 +13,7 @@ use crate::scenarios::words::{Setting, Table};
 use kafka::broker::ClientQuota;
 use kafka::collections::Collect;
 use kafka::command::NodeCommand;
-use kafka::messages::alter_client_quotas::AlterClientQuotasRequest;
-use kafka::messages::complete_alter_client_quotas::QuotaAlteration;
+use kafka::messages::alter_client_quotas::QuotaAlteration;
 use kafka::security::{CLIENT_ID, QuotaEntity, USER};
 use kafka::zookeeper::znode::ZnodeData;
 use schemars::JsonSchema;
@@ -152,10 +151,7 @@ impl Verb<SetQuota> for verb::SetQuota {
             }),
             None => {
                 let client_id = step.client_id.as_deref().map(Into::into);
-                NodeCommand::AlterClientQuotas(AlterClientQuotasRequest {
-                    client_id,
-                    settings: settings.collect_btree_map(),
-                })
+                NodeCommand::AlterClientQuotas { client_id, settings: settings.collect_btree_map() }
             }
         };
         run.order(&text, command, None, at)

@@ -2,13 +2,14 @@
 //! its logs that a broker leaves undone.
 
 use crate::base::facts::EventId;
-use crate::base::nodes::{Process, ProcessInput, Status};
+use crate::base::nodes::{Process, Status};
 use crate::engine::disk::replay::Recording;
 use crate::engine::kernel::machine::{LogWork, Machine};
 use crate::engine::schedule::scheduler::Pending;
 use crate::observers::trace::duration::elapsed;
 use crate::simulation::World;
 use kafka::ids::NodeId;
+use kafka::node::Input;
 use kafka::note::{BrokerNote, Note};
 use kafka::simplification::Simplification;
 use kafka::time::{Micros, Time};
@@ -26,9 +27,9 @@ pub(in crate::simulation) enum Phase {
 impl Phase {
     /// Returns what a process may do with all its logs when it handles `input`, if a kill could interrupt that.
     #[inline]
-    pub fn before(process: &Process, machine: &Machine, input: &ProcessInput) -> Option<Phase> {
+    pub fn before(process: &Process, machine: &Machine, input: &Input) -> Option<Phase> {
         let Process::Broker(broker) = process else { return None };
-        if broker.is_shutting_down() || matches!(input, ProcessInput::Command(_)) {
+        if broker.is_shutting_down() || matches!(input, Input::Command(_)) {
             return (!broker.is_closing()).then_some(Phase::Closing);
         }
         // Without hardware limits, a broker loads its logs at once.

@@ -7,7 +7,7 @@
 //! flushes, and its responses wait until that thread has committed all earlier records.
 
 use crate::base::facts::EventId;
-use crate::base::nodes::{Process, ProcessInput, Status};
+use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::encoding::EventKind;
 use crate::engine::load::{Delays, DiskSample, DiskUser, LONG_DISK_WAIT};
 use crate::engine::schedule::work::{Item, Work};
@@ -135,7 +135,7 @@ impl World {
             && let Process::Broker(broker) = self.process_mut(node)
         {
             broker.set_raft_blocked(false);
-            self.run(node, id, ProcessInput::Other(Input::Wake));
+            self.run(node, id, Input::Wake);
         } else {
             self.reschedule(node);
             self.finish(id);

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use kafka::consumer::assignor::Subscription;
 use kafka::consumer::protocol::{write_assignment, write_subscription};
 use kafka::era::Era;
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use kafka::group::consumer::Timeout;
 use kafka::group::records::{GroupMetadataValue, Key, MemberMetadataValue};
 use kafka::group::topics::TopicInfo;
@@ -17,7 +17,6 @@ use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::Response;
 use kafka::messages::consumer_group_describe::NamedPartitions;
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
-use kafka::messages::error_codes::ErrorField;
 use kafka::messages::heartbeat::HeartbeatRequest;
 use kafka::messages::join_group::JoinGroupRequest;
 use kafka::messages::leave_group::{LeaveGroupRequest, LeavingMember};
@@ -52,8 +51,8 @@ fn name(text: &Option<String>) -> Option<Name> {
     text.as_deref().map(Name::from)
 }
 
-fn refusal(error: impl Into<ErrorCode>) -> Value {
-    json!({ "error": error.into().newest_name() })
+fn refusal(error: ErrorCode) -> Value {
+    json!({ "error": error.newest_name() })
 }
 
 impl Player {
@@ -263,17 +262,16 @@ impl Player {
             }
         };
         let Some(response) = response else { return Ok(None) };
-        let (results, codes) = match response.parts() {
-            (Response::OffsetCommit(answer), codes) => (&answer.partitions, codes),
-            (Response::TxnOffsetCommit(answer), codes) => (&answer.partitions, codes),
-            (other, _) => unreachable!("not the response to a commit: {other:?}"),
+        let results = match &response {
+            Response::OffsetCommit(answer) => &answer.partitions,
+            Response::TxnOffsetCommit(answer) => &answer.partitions,
+            other => unreachable!("not the response to a commit: {other:?}"),
         };
-        let own = results
-            .iter()
-            .map(|(of, error)| (*of, error.map_or("NONE", |error| codes.code(*of, error).newest_name())));
-        let all = Vec::from_iter(
-            own.chain(unknown.into_iter().map(|of| (of, KafkaError::UnknownTopicOrPartition.newest_name()))),
-        );
+        let own = results.iter().map(|(of, error)| (*of, error.map_or("NONE", ErrorCode::newest_name)));
+        let all =
+            Vec::from_iter(own.chain(
+                unknown.into_iter().map(|of| (of, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.newest_name())),
+            ));
         Ok(Some(match all.first() {
             Some((_, first)) if all.iter().any(|(_, error)| error != first) => {
                 json!({ "errors": Map::from_iter(all.iter().map(|(of, error)| (of.to_string(), json!(error)))) })
@@ -307,7 +305,7 @@ impl Player {
         };
         let response =
             self.bench.ask((client, 9), |coordinator, from, env| coordinator.on_join(from, request, env));
-        if let Some((Response::JoinGroup(answer), _)) = response.as_ref().map(Response::parts)
+        if let Some(Response::JoinGroup(answer)) = &response
             && step.new
             && !answer.member.is_empty()
         {
@@ -379,8 +377,6 @@ impl Player {
 
     /// Converts the response to any request but a commit.
     fn answer(&self, response: &Response) -> Value {
-        let (response, codes) = response.parts();
-        let exact = |error: Option<KafkaError>| error.map(|error| codes.code(ErrorField::TopLevel, error));
         let (error, fields) = match response {
             Response::ConsumerGroupHeartbeat(it) => {
                 let assigned = it
@@ -398,23 +394,20 @@ impl Player {
                             .map_or_else(|error| json!(error.newest_name()), |it| json!(it.offset.0)),
                     )
                 });
-                (exact(it.error), json!({ "offsets": Map::from_iter(offsets) }))
+                (it.error, json!({ "offsets": Map::from_iter(offsets) }))
             }
             Response::DeleteGroups(it) => (it.error, json!({})),
             Response::JoinGroup(it) => {
                 let leader = Some(self.names.member(&it.leader)).filter(|leader| !leader.is_empty());
-                (exact(it.error), json!({ "generation": it.generation, "leader": leader }))
+                (it.error, json!({ "generation": it.generation, "leader": leader }))
             }
             Response::SyncGroup(it) => {
-                (exact(it.error), json!({ "assignment": classic_assignment(&it.assignment) }))
+                (it.error, json!({ "assignment": classic_assignment(&it.assignment) }))
             }
-            Response::Heartbeat(it) => (exact(it.error), json!({})),
+            Response::Heartbeat(it) => (it.error, json!({})),
             Response::LeaveGroup(it) => {
-                let of_member = it
-                    .members
-                    .first()
-                    .and_then(|member| Some(codes.code(ErrorField::Entry(0), member.error?)));
-                (exact(it.error).or(of_member), json!({}))
+                let of_member = it.members.first().and_then(|member| member.error);
+                (it.error.or(of_member), json!({}))
             }
             other => unreachable!("no step gets this response: {other:?}"),
         };

@@ -138,7 +138,6 @@ impl TopicIds {
         ProduceResponse {
             partitions: self.entries(body).into_iter().map(outcome).collect(),
             throttle_time: Micros::from_millis(body.i64("ThrottleTimeMs")),
-            codes: Default::default(),
             unmet: Vec::new(),
         }
     }
@@ -163,7 +162,6 @@ impl TopicIds {
             partitions: self.entries(body).into_iter().map(fetched).collect(),
             cut_off: 0,
             throttle_time: Micros::from_millis(body.i64("ThrottleTimeMs")),
-            codes: Default::default(),
             withheld: Vec::new(),
             incomplete_batches: Vec::new(),
         }

@@ -4,9 +4,9 @@ use kafka::consumer::protocol::read_topics;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::messages::Request;
-use kafka::messages::complete_incremental_alter_configs::ConfigOperation;
 use kafka::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use kafka::messages::fetch::{FetchRequest, IsolationLevel};
+use kafka::messages::incremental_alter_configs::ConfigOperation;
 use kafka::messages::join_group::JoinGroupRequest;
 use kafka::messages::leave_group::LeaveGroupRequest;
 use kafka::messages::produce::{Acks, ProduceRequest};
@@ -190,7 +190,6 @@ impl Clients {
                     self.actions.push((now, Action::Step(json!({ "close": self.all[index].name }))));
                 }
             }
-            Request::CompleteFetch(complete) => self.on_fetch(now, id, &complete.fetch, is_usable),
             Request::Fetch(fetch) => self.on_fetch(now, id, fetch, is_usable),
             _ => {}
         }

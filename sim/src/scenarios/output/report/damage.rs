@@ -77,7 +77,7 @@ fn counted_damage(result: &RunResult, experience: &Experience) -> Vec<String> {
             records(reader.processed_again_unasked)
         ));
     }
-    phrases.extend(result.figures.left_over_with(experience.stuck));
+    phrases.extend(result.figures.left_over(experience.stuck));
     phrases
 }
 

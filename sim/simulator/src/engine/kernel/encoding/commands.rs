@@ -138,7 +138,7 @@ pub fn command(hash: &mut RunningHash, command: &NodeCommand) {
             groups::command(hash, &MemberCommand::Process(behaviour.processing));
         }
         NodeCommand::MoveReplica { .. } => head(hash, 9, 0, 0),
-        NodeCommand::AlterClientQuotas(_) => {
+        NodeCommand::AlterClientQuotas { .. } => {
             head(hash, 24, 0, 0);
             hash.put_two(BrokerId::NONE.0, 0);
         }

@@ -1,28 +1,19 @@
 //! Encodes Raft messages and requests to the KRaft controller, with their responses, for the run hash.
 
-use super::{
-    RunningHash, api_header, brokers, error, option_bytes, put_u128, result, topic, topic_partition, with_id,
-};
-use kafka::command::OperatorError;
-use kafka::error::KafkaError;
+use super::{RunningHash, api_header, error, put_u128, result, with_id};
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch};
 use kafka::messages::ApiKey;
 use kafka::messages::add_raft_voter::AddRaftVoterRequest;
 use kafka::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
-use kafka::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use kafka::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
 use kafka::messages::begin_quorum_epoch::BeginQuorumEpochRequest;
 use kafka::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use kafka::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 use kafka::messages::controller_registration::ControllerRegistrationRequest;
-use kafka::messages::create_partitions::CreatePartitionsRequest;
-use kafka::messages::elect_leaders::ElectLeadersRequest;
 use kafka::messages::end_quorum_epoch::EndQuorumEpochRequest;
 use kafka::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse};
-use kafka::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
-use kafka::messages::list_partition_reassignments::ListPartitionReassignmentsResponse;
 use kafka::messages::remove_raft_voter::RemoveRaftVoterRequest;
-use kafka::messages::update_features::UpdateFeaturesRequest;
 use kafka::messages::vote::{VoteRequest, VoteResponse};
 use kafka::raft::Voter;
 
@@ -49,7 +40,7 @@ pub fn controller(hash: &mut RunningHash, request: &ControllerRegistrationReques
     with_id(hash, request.controller, request.incarnation.0);
 }
 
-pub fn controller_response(hash: &mut RunningHash, refused: Option<KafkaError>) {
+pub fn controller_response(hash: &mut RunningHash, refused: Option<ErrorCode>) {
     api_header(hash, ApiKey::ControllerRegistration, 0, 0);
     hash.put_two(error(refused), 0);
 }
@@ -57,12 +48,6 @@ pub fn controller_response(hash: &mut RunningHash, refused: Option<KafkaError>) 
 pub fn remove_voter(hash: &mut RunningHash, request: &RemoveRaftVoterRequest) {
     api_header(hash, ApiKey::RemoveRaftVoter, 0, 0);
     with_id(hash, request.voter, request.directory.0);
-}
-
-pub fn update_features(hash: &mut RunningHash, request: &UpdateFeaturesRequest) {
-    api_header(hash, ApiKey::UpdateFeatures, request.upgrade_type as u8, 0);
-    hash.put_bytes(request.feature.as_bytes());
-    hash.put(request.level as u64);
 }
 
 pub fn vote(hash: &mut RunningHash, request: &VoteRequest) {
@@ -114,7 +99,7 @@ pub fn fetch_snapshot_response(hash: &mut RunningHash, response: &FetchSnapshotR
 pub fn quorum_epoch_response(
     hash: &mut RunningHash,
     begins: bool,
-    refused: Option<KafkaError>,
+    refused: Option<ErrorCode>,
     leader: Option<BrokerId>,
     epoch: LeaderEpoch,
 ) {
@@ -183,66 +168,4 @@ pub fn directories_response(hash: &mut RunningHash, response: &AssignReplicasToD
     result(hash, &response.partitions, |hash, partitions| {
         partitions.iter().for_each(|refused| hash.put_two(error(*refused), 0));
     });
-}
-
-pub fn create_partitions(hash: &mut RunningHash, request: &CreatePartitionsRequest) {
-    let assignment = request.assignment.as_deref().unwrap_or_default();
-    api_header(hash, ApiKey::CreatePartitions, u8::from(request.assignment.is_some()), assignment.len());
-    topic(hash, request.topic);
-    hash.put(request.count as u64);
-    assignment.iter().for_each(|replicas| brokers(hash, replicas));
-}
-
-pub fn alter_configs(hash: &mut RunningHash, request: &IncrementalAlterConfigsRequest) {
-    match request.resource {
-        ConfigResource::Topic(of) => {
-            api_header(hash, ApiKey::IncrementalAlterConfigs, 0, request.settings.len());
-            topic(hash, of);
-        }
-        ConfigResource::Broker(broker) => {
-            api_header(hash, ApiKey::IncrementalAlterConfigs, 1, request.settings.len());
-            hash.put_two(broker.unwrap_or(BrokerId::NONE).0, 0);
-        }
-    }
-    for (name, value) in &request.settings {
-        hash.put_bytes(name.as_bytes());
-        option_bytes(hash, value.as_ref().map(|value| value.as_bytes()));
-    }
-}
-
-pub fn elect_leaders(hash: &mut RunningHash, request: &ElectLeadersRequest) {
-    api_header(hash, ApiKey::ElectLeaders, u8::from(request.unclean), request.partitions.len());
-    request.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
-}
-
-pub fn reassignments(hash: &mut RunningHash, request: &AlterPartitionReassignmentsRequest) {
-    api_header(hash, ApiKey::AlterPartitionReassignments, 0, request.partitions.len());
-    for (partition, target) in &request.partitions {
-        topic_partition(hash, *partition);
-        hash.put(u64::from(target.is_some()));
-        brokers(hash, target.as_deref().unwrap_or_default());
-    }
-}
-
-pub fn list_reassignments_response(hash: &mut RunningHash, response: &ListPartitionReassignmentsResponse) {
-    match &response.outcome {
-        Err(refusal) => outcome(hash, ApiKey::ListPartitionReassignments, &Err(refusal.clone())),
-        Ok(all) => {
-            api_header(hash, ApiKey::ListPartitionReassignments, 2, all.len());
-            for one in all {
-                topic_partition(hash, one.partition);
-                [&one.replicas, &one.adding, &one.removing].into_iter().for_each(|list| brokers(hash, list));
-            }
-        }
-    }
-}
-
-/// Hashes the result of an admin request.
-pub fn outcome(hash: &mut RunningHash, api: ApiKey, outcome: &Result<(), OperatorError>) {
-    let refusal = outcome.as_ref().err();
-    api_header(hash, api, u8::from(refusal.is_some()), 0);
-    if let Some(refusal) = refusal {
-        hash.put_two(i32::from(refusal.code().code()), 0);
-        hash.put_bytes(refusal.message.as_bytes());
-    }
 }

@@ -3,7 +3,7 @@
 use super::{api_header, epoch, head, option, partition_errors, result, topic_partition};
 use crate::engine::kernel::hash::{RunningHash, two};
 use kafka::command::TransactionCommand;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
@@ -117,7 +117,7 @@ pub(super) fn commit_offsets(hash: &mut RunningHash, request: &TxnOffsetCommitRe
 pub(super) fn errors(
     hash: &mut RunningHash,
     api: ApiKey,
-    partitions: &[(TopicPartition, Option<KafkaError>)],
+    partitions: &[(TopicPartition, Option<ErrorCode>)],
 ) {
     partition_errors(hash, api.key() as u8, None, partitions);
 }
@@ -133,7 +133,7 @@ pub(super) fn described(hash: &mut RunningHash, response: &DescribeProducersResp
         topic_partition(hash, *partition);
         result(hash, described, |hash, producers| {
             hash.put(producers.len() as u64);
-            for known in producers {
+            for (known, _) in producers {
                 producer(hash, known.producer);
                 hash.put_two(known.last_sequence, known.coordinator_epoch);
                 option(hash, known.transaction.map(|offset| offset.0));
@@ -143,9 +143,9 @@ pub(super) fn described(hash: &mut RunningHash, response: &DescribeProducersResp
 }
 
 pub(super) fn listed(hash: &mut RunningHash, response: &ListTransactionsResponse) {
-    api_header(hash, ApiKey::ListTransactions, 0, response.transactions.as_ref().map_or(0, Vec::len));
-    result(hash, &response.transactions, |hash, all| {
-        for one in all {
+    api_header(hash, ApiKey::ListTransactions, 0, response.transactions.len());
+    result(hash, &response.error.map_or(Ok(()), Err), |hash, ()| {
+        for one in &response.transactions {
             hash.put_named(one.transactional_id.as_bytes(), one.state as i32);
             hash.put(one.producer_id as u64);
         }

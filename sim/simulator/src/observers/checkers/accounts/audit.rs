@@ -49,7 +49,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::partition_map::PartitionMap;
-use records::{AuditResult, CachedView, error_of};
+use records::{AuditResult, error_of};
 use removed::Ending;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -65,13 +65,9 @@ pub struct Audit {
     pub records: Records,
     /// The records that were lost during the run: a subset of `records`.
     lost: Vec<AuditedRecord>,
-    pub(crate) lost_view: CachedView,
     /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
     /// The transactional batches in the leaders' logs, each with the outcome of its transaction.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub written: Written,
     /// The records that retention or DeleteRecords deleted before a consumer or consumer group had read them.
     pub deleted_unread: Vec<DeletedUnread>,
@@ -81,14 +77,8 @@ pub struct Audit {
     /// The readers that have skipped records of each `send()` call with a named record. Empty in a run without a story.
     pub(crate) skipped_by: SortedMap<SendId, Vec<String>>,
     /// What has become of the records that a test of a real application has reported.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub application: Option<ApplicationAccount>,
     /// What has become of the records in each share group.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub shares: Vec<super::share_account::ShareAccount>,
 }
 
@@ -223,9 +213,6 @@ impl Audit {
     }
 
     /// Returns the lost records, each with the setting or fault that allows the loss (such as `acks=1`), if any.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn losses(&self) -> impl Iterator<Item = (&AuditedRecord, Option<&'static str>)> {
         self.lost.iter().filter_map(|record| match record.fate {
             RecordFate::Lost { declared, .. } => Some((record, declared)),

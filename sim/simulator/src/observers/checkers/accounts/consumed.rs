@@ -192,7 +192,7 @@ pub(crate) fn exception_of_poll<'a>(delivery: &'a Delivery, era: &Era) -> Option
         Delivery::OffsetOutOfRange { .. } => Some("OffsetOutOfRangeException"),
         Delivery::LogTruncated { .. } => Some("LogTruncationException"),
         Delivery::Rebalanced(RebalanceEvent::Threw(exception)) => Some(exception),
-        Delivery::Rebalanced(RebalanceEvent::Refused(error)) => Some(error.of_client().name(era)),
+        Delivery::Rebalanced(RebalanceEvent::Refused(error)) => Some(error.name(era)),
         _ => None,
     }
 }

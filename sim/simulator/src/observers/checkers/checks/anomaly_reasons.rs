@@ -62,9 +62,6 @@ impl Kind {
     }
 
     /// Explains `count` anomalies of this kind, of which data loss has caused `by_loss`. See [`Anomaly::because`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn because(self, count: usize, by_loss: usize, violations: &[Violation]) -> Option<&'static str> {
         let (properties, why) = self.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));

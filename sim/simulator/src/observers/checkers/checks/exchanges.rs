@@ -14,9 +14,6 @@ use kafka::node::Effect;
 
 impl Checks {
     /// Called just before a server handles a request.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn on_request(
         &mut self,
@@ -49,9 +46,6 @@ impl Checks {
     }
 
     /// Called when a server sends a response, before any injected fault changes it.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn on_response(&mut self, event: EventId, exchange: Exchange, response: &Response, nodes: &Nodes) {
         if !self.on {
@@ -79,7 +73,7 @@ impl Checks {
             return;
         }
         self.history.on_response(exchange.server, (exchange.reply_to.connection, call), response);
-        match response.parts().0 {
+        match response {
             Response::Produce(produce) => self.resolve_batches(exchange, call, produce, nodes),
             Response::OffsetCommit(commit) => {
                 let context = &mut self.judge.context(Moment::of(event, nodes), &self.ledger);
@@ -117,18 +111,12 @@ impl Checks {
     }
 
     /// Called with the effects of a step, before a slow machine delays them or a closed connection discards them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn on_effects(&mut self, node: NodeId, effects: &[Effect]) {
         self.checkers.owed_responses.on_effects(node, effects);
     }
 
     /// Reports the requests that a node has not answered in its last step, although they have nothing to wait for.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     #[inline]
     pub fn check_owed_responses(&mut self, node: NodeId, event: EventId, nodes: &Nodes) {
         if self.checkers.owed_responses.has_any_of(node) {

@@ -14,9 +14,6 @@ use kafka::messages::{Request, Response};
 
 impl Checks {
     /// Observes a request when it leaves an external client for `broker`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_external_request(&mut self, exchange: Exchange<'_>, broker: BrokerId, request: &Request) {
         if !self.on {
             return;
@@ -32,9 +29,6 @@ impl Checks {
     }
 
     /// Observes a response when it reaches an external client.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_external_response(
         &mut self,
         exchange: Exchange<'_>,

@@ -46,9 +46,6 @@ const INSIDE_CLIENTS: &[&str] = &[
 
 impl Checks {
     /// Returns the judgement of every property, in the order of [`PROPERTIES`].
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn judgements(&self, audit: &Audit, nodes: &Nodes) -> Vec<(&'static str, Judgement)> {
         let judge = |info: &Property| match self.violations().iter().any(|one| one.property == info.name) {
             true => (info.name, Judgement::Violated),

@@ -48,9 +48,6 @@ pub struct NotJudged {
 
 impl Checks {
     /// Returns the properties that a run which ended at the time `now` did not check, by partition.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn not_judged(&self, nodes: &Nodes, now: Time) -> Vec<NotJudged> {
         let (mut all, untouched) = (Vec::new(), CleanupHistory::default());
         for committed_log in self

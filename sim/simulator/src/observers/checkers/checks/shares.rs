@@ -52,17 +52,11 @@ impl Checks {
     }
 
     /// Returns each partition that a leader has loaded for a share group, with the highest start offset so far.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn shared_partitions(&self) -> impl Iterator<Item = (TopicPartition, Offset)> {
         self.shares.fates.0.values().map(|fates| (fates.partition, Offset(fates.passed)))
     }
 
     /// Returns the account of each partition that a share group has read or subscribes to.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn share_accounts(&self, nodes: &Nodes) -> Vec<ShareAccount> {
         share_account::accounts(&self.shares.fates, &self.history, nodes)
     }

@@ -29,18 +29,12 @@ use std::sync::Arc;
 /// All property checkers of a run, and the record of what producers sent.
 #[derive(Clone, Default)]
 pub struct Checks {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub on: bool,
 
     // The observation.
     /// The last observed state of every replica, and the committed log of every partition.
     pub history: History,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub groups: GroupsSeen,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub clocks: Clocks,
     pub(super) quorum: QuorumSeen,
     pub(super) late_heartbeats: LateHeartbeats,
@@ -52,14 +46,10 @@ pub struct Checks {
     /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
     pub consumed: Consumed,
     pub(super) positions: Positions,
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub external: Box<External>,
     pub(crate) last_event: LastEvent,
 
     // The properties.
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub judge: Judge,
     pub(super) checkers: Checkers,
     pub(super) shares: Arc<Shares>,
@@ -119,17 +109,11 @@ impl Checks {
     }
 
     /// Returns the same violations as data.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn findings(&self) -> &[Finding] {
         &self.judge.recorded.findings
     }
 
     /// Returns each exception that has prevented a violation, and how often it has.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn exceptions(&self) -> impl Iterator<Item = (ExceptionId, u64)> {
         self.judge.recorded.exceptions.iter().map(|(exception, count)| (*exception, *count))
     }
@@ -155,26 +139,17 @@ impl Checks {
     }
 
     /// Adds what the checkers have reported for one event. Only the first violation of a property in a place is kept.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn record(&mut self, findings: Findings) {
         self.judge.recorded.add(findings);
     }
 
     /// Returns the observed state and the accounts, for the questions that need several of them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn accounts(&self) -> Accounts<'_> {
         let Checks { history, groups, ledger, consumed, positions, external, .. } = self;
         Accounts { history, groups, ledger, consumed, positions, external }
     }
 
     /// Returns the accounts that the messages of external clients change.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn traffic(&mut self) -> Traffic<'_> {
         Traffic { external: &mut self.external, history: &mut self.history, ledger: &mut self.ledger }
     }

@@ -2,10 +2,11 @@
 
 use super::state::Checks;
 use crate::base::facts::EventId;
-use crate::base::nodes::{NodeSlot, Nodes, ProcessInput};
+use crate::base::nodes::{NodeSlot, Nodes};
 use crate::observers::checkers::judge::Moment;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::ids::NodeId;
+use kafka::node::Input;
 use kafka::time::Time;
 
 impl Checks {
@@ -16,19 +17,13 @@ impl Checks {
     }
 
     /// Called just before a process handles an input.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
-    pub fn before_step(&mut self, node: NodeId, slot: &NodeSlot, input: &ProcessInput, now: Time) {
+    pub fn before_step(&mut self, node: NodeId, slot: &NodeSlot, input: &Input, now: Time) {
         if let Some(protocols) = &mut self.protocols {
             protocols.before_step(node, slot, input, now);
         }
     }
 
     /// Called when the process has handled that input, before its effects are performed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn after_step(&mut self, event: EventId, step: &FinishedStep<'_>, nodes: &Nodes) {
         let Some(protocols) = &mut self.protocols else { return };
         let context = self.judge.context(Moment { at: step.now, event, nodes }, &self.ledger);

@@ -42,9 +42,6 @@ impl Checks {
     }
 
     /// Returns the offsets from `first` on whose records compaction has removed on any replica.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn compacted_from(&self, partition: TopicPartition, first: Offset) -> Vec<Offset> {
         let Some(cleanup) = self.history.cleanups.get(partition) else { return Vec::new() };
         cleanup.compacted.range((first, 0)..).map(|((offset, _), _)| *offset).collect()

@@ -27,9 +27,6 @@ pub struct Context<'a> {
 
 impl<'a> Context<'a> {
     /// Returns the context of one event. The checks add their violations to `findings`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(
         at: Time,
         event: EventId,

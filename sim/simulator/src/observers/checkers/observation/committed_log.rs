@@ -223,8 +223,6 @@ pub struct Link {
 }
 
 impl CommittedLog {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(partition: TopicPartition) -> CommittedLog {
         CommittedLog {
             partition,
@@ -447,9 +445,6 @@ impl CommittedLog {
     }
 
     /// Stores a leader's value of `min.insync.replicas`, and updates the lowest value seen so far.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn set_minimum(&mut self, minimum: usize) {
         self.min_insync_replicas = minimum;
         self.lowest_minimum = self.lowest_minimum.min(minimum);
@@ -523,9 +518,6 @@ impl CommittedLog {
     /// if an unclean election has replaced that leader.
     ///
     /// Returns the length that the list had before the call.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn commit(&mut self, index: usize, passed_before: Offset, at: Time) -> usize {
         let before = self.committed.len();
         let seen = &self.replicas[index];
@@ -585,9 +577,6 @@ impl CommittedLog {
     ///
     /// `replicas` is the controller's list of assigned replicas. The znode `/admin/reassign_partitions` is ignored.
     /// After a cancelled reassignment, it still names the brokers whose new replicas are being deleted.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn record_unassigned(&mut self, replicas: &[BrokerId], brokers: impl Iterator<Item = BrokerId>) {
         let Some(state) = self.state.as_ref().filter(|_| !replicas.is_empty()) else { return };
         let is_in = |broker: &BrokerId| replicas.contains(broker) && !state.leaving.contains(broker);
@@ -600,9 +589,6 @@ impl CommittedLog {
     }
 
     /// Stops tracking the replica that `node` has deleted, and adds all its batches to the list of removed batches.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn forget(&mut self, node: NodeId, at: Time) {
         if self.deletion == Deletion::Ordered {
             self.deletion = Deletion::Begun;

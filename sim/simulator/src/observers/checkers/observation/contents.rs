@@ -154,6 +154,6 @@ pub(crate) fn key_name(key: &[u8]) -> String {
     if let Some(text) = crate::base::record_name::own(key) {
         return format!("\"{text}\"");
     }
-    let digits: String = key.iter().take(MOST_BYTES).map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(&key[..key.len().min(MOST_BYTES)]);
     format!("0x{digits}{}", if key.len() > MOST_BYTES { "…" } else { "" })
 }

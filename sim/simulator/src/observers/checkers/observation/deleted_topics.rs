@@ -6,7 +6,7 @@
 
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{CallId, ConnectionId, NodeId, Offset, TopicPartition};
 use kafka::messages::Response;
 use kafka::time::Time;
@@ -112,7 +112,7 @@ fn answers(response: &Response) -> Vec<Answer> {
     let mut add = |partition, is_from_log: bool, has_records| {
         answers.extend(is_from_log.then_some(Answer { partition, has_records }));
     };
-    match response.parts().0 {
+    match response {
         Response::Produce(produce) => {
             produce
                 .partitions
@@ -121,7 +121,7 @@ fn answers(response: &Response) -> Vec<Answer> {
         }
         Response::Fetch(fetch) => {
             for fetched in &fetch.partitions {
-                let is_from_log = matches!(fetched.error, None | Some(KafkaError::OffsetOutOfRange));
+                let is_from_log = matches!(fetched.error, None | Some(ErrorCode::OFFSET_OUT_OF_RANGE));
                 add(fetched.partition, is_from_log, !fetched.records.is_empty());
             }
         }

@@ -97,9 +97,6 @@ pub struct History {
     /// The partitions whose topic has been deleted, and what a new topic of the same name has sent to clients.
     pub(crate) deleted: DeletedTopics,
     /// For each partition, the history of what retention and compaction have removed.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub cleanups: CleanupHistories,
     /// The deleted offsets that later leaders have used again.
     pub(crate) reused: ReusedOffsets,
@@ -122,9 +119,6 @@ impl History {
     }
 
     /// Returns the observed state of every partition.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_logs(&self) -> impl Iterator<Item = &CommittedLog> {
         self.committed_logs.values().map(|committed_log| &**committed_log)
     }
@@ -149,9 +143,6 @@ impl History {
     }
 
     /// Returns the observed state of a partition for modification, and creates it if necessary.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn committed_log_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
         Arc::make_mut(
             self.committed_logs.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))),
@@ -168,9 +159,6 @@ impl History {
     }
 
     /// Marks a topic, and its existing partitions, as ones that an operator has asked to delete.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn order_deletion(&mut self, topic: Topic) {
         let of_topic = self.committed_logs.iter_mut().filter(|(partition, _)| partition.topic == topic);
         for (_, committed_log) in of_topic {
@@ -193,9 +181,6 @@ impl History {
     /// Finds the partitions that are gone from ZooKeeper or the KRaft metadata because an operator deleted their topic.
     /// Resets the checkers' state of those partitions, and returns them. A later partition with the same name is
     /// treated as part of a new topic.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
         if self.to_delete.is_empty() {
             return Vec::new();
@@ -272,8 +257,6 @@ impl History {
         self.unclean_requests.retain(|_, requests| *requests > 0);
     }
 
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_unclean_election_requested(&self, partition: TopicPartition) -> bool {
         [None, Some(partition)].iter().any(|of| self.unclean_requests.contains_key(of))
     }

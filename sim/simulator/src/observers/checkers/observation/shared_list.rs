@@ -16,9 +16,6 @@ pub const CHUNK: usize = 63;
 #[derive(Clone, Debug)]
 pub struct SharedList<T> {
     /// The full, immutable chunks of the list, each of exactly [`CHUNK`] elements.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub closed: Arc<Vec<Arc<[T]>>>,
     /// The number of elements in the full chunks (`closed`). The number is cached so that `closed` is rarely read:
     /// nearly every access needs only the last chunk (`open`).

@@ -11,7 +11,7 @@ use crate::observers::checkers::observation::history::History;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::{Phase, RebalanceEvent};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{NodeId, Offset};
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ impl OneMemberPerInstance {
                     other.instance() == Some(instance) && other.phase() == Phase::Stable && is_in
                 })
             }
-            RebalanceEvent::Refused(KafkaError::FencedInstanceId) => {
+            RebalanceEvent::Refused(ErrorCode::FENCED_INSTANCE_ID) => {
                 let counted = group.static_member(Some(instance));
                 let ids = self.0.get(&key).map_or(&[][..], Vec::as_slice);
                 let is_outdated = |counted: Option<Name>| is_older(ids, counted.as_ref(), own.latest_id());

@@ -9,7 +9,7 @@ use crate::observers::checkers::accounts::transactions::End;
 use crate::observers::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::observers::checkers::observation::history::History;
 use kafka::command::ClientError;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 
 pub(crate) const INFO: Property = Property {
     name: "writes-succeed",
@@ -61,8 +61,8 @@ fn is_too_large(send: &Send) -> bool {
     let Outcome::Failed(_, error, _) = &send.outcome else { return false };
     matches!(
         error,
-        ClientError::Kafka(KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge)
-            | ClientError::Because(KafkaError::MessageTooLarge)
+        ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE)
+            | ClientError::Because(ErrorCode::MESSAGE_TOO_LARGE)
     )
 }
 

@@ -13,7 +13,7 @@ use crate::observers::trace::{Zoom, consumer_group_lines, group_lines};
 use kafka::collections::SharedSort;
 use kafka::command::{ClientError, Delivery};
 use kafka::coordinator::is_internal;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::group::rebalance::{EpochReason, Reason};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -274,7 +274,7 @@ fn with_own_words(at: Time, fact: &Fact<'_>, context: &LineContext<'_>) -> Optio
             partition,
             error:
                 error @ ClientError::Kafka(
-                    KafkaError::NotEnoughReplicas | KafkaError::NotEnoughReplicasAfterAppend,
+                    ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND,
                 ),
             ..
         })) => {

@@ -16,7 +16,7 @@ use crate::observers::trace::wording::{LineContext, plain};
 use crate::observers::trace::{Zoom, lanes};
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
-use kafka::error::{ErrorCode, KafkaError};
+use kafka::error::ErrorCode;
 use kafka::ids::NodeId;
 use kafka::messages::{ApiKey, Response};
 use kafka::note::value::Value;
@@ -68,9 +68,6 @@ struct Series {
 
 impl Recorder {
     /// Creates the recorder of a cluster that serves real clients.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn for_real_clients() -> Recorder {
         Recorder { on: true, closest: Zoom::Story, live: Some(Box::default()), ..Recorder::default() }
     }
@@ -85,9 +82,6 @@ impl Recorder {
     }
 
     /// Adds a remark about a client's request, unless the story has it already. Returns whether the remark was added.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn say_once(&mut self, text: &str) -> bool {
         // The replay of a session with more detail has an ordinary story, which has every remark.
         let is_new = self.live.as_mut().is_none_or(|live| {
@@ -135,9 +129,6 @@ impl Recorder {
     }
 
     /// Counts the records that a response gives to a real client. `event` is the last event.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_client_response(&mut self, event: EventId, response: &Response, known: Known<'_>) {
         if let (Response::Fetch(fetch), true) = (response, self.is_live()) {
             for fetched in fetch.partitions.iter().filter(|fetched| !fetched.records.is_empty()) {
@@ -148,9 +139,6 @@ impl Recorder {
     }
 
     /// Reports an error code in the response of `broker` to a request of a real client. `event` is the last event.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_client_error(
         &mut self,
         event: EventId,
@@ -159,7 +147,7 @@ impl Recorder {
         known: Known<'_>,
     ) {
         // Clients get these two errors in the normal course of joining a group and of negotiating versions.
-        if !self.is_live() || error.known() == Some(KafkaError::MemberIdRequired) || api == "ApiVersions" {
+        if !self.is_live() || error == ErrorCode::MEMBER_ID_REQUIRED || api == "ApiVersions" {
             return;
         }
         let nodes = known.nodes;
@@ -169,7 +157,7 @@ impl Recorder {
             return;
         }
         let era = &nodes.slot(broker).era;
-        let name = error.known().map_or_else(|| format!("{error:?}"), |known| known.name(era).to_owned());
+        let name = if error.is_defined() { error.name(era).to_owned() } else { format!("{error:?}") };
         let text = format!("answers {api} from {} with {name}", nodes.name(client));
         let line = self.live_line(origin, broker, text, known);
         self.add_to_series(Some(similar), line);

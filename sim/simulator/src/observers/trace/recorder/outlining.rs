@@ -11,9 +11,6 @@ use kafka::time::Time;
 
 impl Recorder {
     /// Returns the outline of the run so far.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn outline(&self) -> &Outline {
         &self.outline
     }

@@ -21,7 +21,7 @@ use kafka::command::{
     MemberCommand, NodeCommand, OperatorError, ProducerRecord, StartAt, TransactionCommand,
 };
 use kafka::consumer::calls::{CallNumber, ConsumerCall, Offsets, Thrown};
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerEpoch, BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition, ZkVersion};
 use kafka::messages::Request;
 use kafka::messages::alter_partition::{AlterPartitionRequest, IsrChange};
@@ -262,7 +262,7 @@ impl Runner<'_> {
             other => unreachable!("validation has refused {other:?} for the admin client"),
         };
         let Some((controller, _)) = self.world.nodes.active_controller() else {
-            let error = OperatorError::new(KafkaError::NotController, "The cluster has no active controller");
+            let error = OperatorError::new(ErrorCode::NOT_CONTROLLER, "The cluster has no active controller");
             return self.return_call(number, Err(Failure::Refused(error)));
         };
         self.heading(&format!("send {} to {}", request.api().name(), self.world.nodes.name(controller)));

@@ -286,27 +286,10 @@ impl Verb<Respond> for verb::Respond {
                 Problem::new("`count`, the number of requests, must be at least 1"),
             ));
         }
-        let Some(error) = error_named(&respond.error) else {
+        if error_named(&respond.error).is_none() {
             let problem = Problem::new(format!("Trial knows no error `{}`", respond.error));
             let known = ErrorCode::ALL.iter().map(|error| error.newest_name());
             return Err((path.key("error"), problem.near_or_list(&respond.error, known)));
-        };
-        let is_for_built_in = match &respond.from {
-            Some(Role::Node(name)) => !is_external_name(name),
-            _ => !names.has_real_clients,
-        };
-        if api == ApiKey::Metadata
-            && error.known().is_none()
-            && error != ErrorCode::TOPIC_AUTHORIZATION_FAILED
-        {
-            let problem =
-                Problem::new(format!("no topic of a Metadata response has {}", error.newest_name()));
-            return Err((path.key("error"), problem));
-        }
-        if is_for_built_in && error.known().is_none() && !matches!(api, ApiKey::Produce | ApiKey::Fetch) {
-            let (error, api) = (error.newest_name(), api.name());
-            let problem = Problem::new(format!("built-in clients do not model {error} in {api} responses"));
-            return Err((path.key("error"), problem.help("only real clients can get this error there")));
         }
         Ok(())
     }

@@ -16,7 +16,7 @@ use crate::search::causes::prevention::all_steps;
 use crate::simulation::figures::Damage;
 use kafka::command::ClientError;
 use kafka::coordinator::is_internal;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::note::value::Value;
 
 /// A limit on the size of batches that is well below the default of `buffer.memory`, and above that of most records.
@@ -101,7 +101,7 @@ fn by_full_disk(run: &FailingRun<'_>) -> Option<Suspect> {
 /// Suspects the limits on the size of a batch, if one has rejected a record.
 fn by_size_limit(run: &FailingRun<'_>) -> Option<Suspect> {
     let world = &run.result().world;
-    let too_large = ClientError::Kafka(KafkaError::MessageTooLarge);
+    let too_large = ClientError::Kafka(ErrorCode::MESSAGE_TOO_LARGE);
     let send = world
         .checks
         .ledger

@@ -15,11 +15,9 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use kafka::time::Time;
-use std::any::Any;
 use std::fmt;
 use std::ops::Range;
-use std::panic::RefUnwindSafe;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 /// The final state of every produced record, oldest first.
 #[derive(Clone, Default, Debug)]
@@ -27,28 +25,6 @@ pub struct Records {
     sends: SharedList<Send>,
     /// What happened to the records of each `send()` call, in the same order as `sends`.
     accounts: Vec<Arc<AuditResult>>,
-    pub(crate) view: CachedView,
-}
-
-/// A list in the form of the released API, which lends references to it. It is built when a program first asks for it.
-#[derive(Clone, Default)]
-pub(crate) struct CachedView(OnceLock<Arc<dyn Any + std::marker::Send + Sync + RefUnwindSafe>>);
-
-impl CachedView {
-    /// Returns the list, and calls `build` if it does not exist yet.
-    pub fn get<T: Any + std::marker::Send + Sync + RefUnwindSafe>(
-        &self,
-        build: impl FnOnce() -> Vec<T>,
-    ) -> &[T] {
-        let list: &dyn Any = &**self.0.get_or_init(|| Arc::new(build()));
-        list.downcast_ref::<Vec<T>>().expect("a view is always read as the same type")
-    }
-}
-
-impl fmt::Debug for CachedView {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("CachedView")
-    }
 }
 
 /// The state of a produced record at the end of the run, such as which nodes have a copy.
@@ -79,7 +55,7 @@ pub(crate) struct AcknowledgedSend<'a> {
 impl Records {
     pub(super) fn new(sends: SharedList<Send>, accounts: Vec<Arc<AuditResult>>) -> Records {
         assert_eq!(sends.len(), accounts.len(), "each send() call has one result");
-        Records { sends, accounts, view: CachedView::default() }
+        Records { sends, accounts }
     }
 
     fn pairs(&self) -> impl Iterator<Item = (&Send, &AuditResult)> {
@@ -87,9 +63,6 @@ impl Records {
     }
 
     /// Returns the final state of each produced record.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn all(&self) -> impl Iterator<Item = AuditedRecord> {
         self.pairs().map(|(send, account)| AuditedRecord::of(send, account))
     }
@@ -97,11 +70,6 @@ impl Records {
     /// Returns the id of each `send()` call, in the order of [`Records::all`].
     pub(crate) fn ids(&self) -> impl Iterator<Item = SendId> {
         self.sends.iter().map(|send| send.id)
-    }
-
-    /// Returns how retention or compaction removed the records of each `send()` call, in the order of [`Records::all`].
-    pub(crate) fn removals(&self) -> impl Iterator<Item = Option<&Removed>> {
-        self.accounts.iter().map(|account| account.removed.as_ref())
     }
 
     pub(super) fn find_lost(&self) -> Vec<AuditedRecord> {
@@ -213,9 +181,6 @@ pub(super) fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
 
 impl SendResult {
     /// Returns the name of the error with which `send()` failed. It is empty if `send()` did not fail.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn error_name(&self) -> &'static str {
         self.error
     }

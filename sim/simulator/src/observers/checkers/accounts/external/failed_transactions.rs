@@ -3,7 +3,7 @@
 
 use crate::base::nodes::Nodes;
 use kafka::collections::SortedMap;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{NodeId, ProducerIdAndEpoch};
 use kafka::time::{Micros, Time, Timestamp};
 use kafka::transaction::records::TransactionState;
@@ -28,7 +28,7 @@ pub struct RefusedCommit {
     pub transactional_id: Arc<str>,
     /// When the response reached the client.
     pub at: Time,
-    pub error: KafkaError,
+    pub error: ErrorCode,
 }
 
 /// The transactions that have timed out and the refused commits, oldest first.
@@ -79,7 +79,7 @@ impl FailedTransactions {
         &mut self,
         transactional_id: Arc<str>,
         producer: ProducerIdAndEpoch,
-        error: Option<KafkaError>,
+        error: Option<ErrorCode>,
         at: Time,
     ) {
         let Some(error) = error else {
@@ -87,7 +87,7 @@ impl FailedTransactions {
             return;
         };
         if error.is_retriable()
-            || error == KafkaError::ConcurrentTransactions
+            || error == ErrorCode::CONCURRENT_TRANSACTIONS
             || self.last_refused.insert(Arc::clone(&transactional_id), producer) == Some(producer)
         {
             return;

@@ -7,7 +7,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::records::Record;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
-use std::fmt::{self, Write};
+use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -127,13 +127,7 @@ pub fn field_of(json: &[u8], path: &str) -> Option<Box<str>> {
 }
 
 fn text_of(bytes: &[u8]) -> Box<str> {
-    std::str::from_utf8(bytes).map_or_else(|_| hexadecimal(bytes).into(), Box::from)
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    let mut text = "0x".to_owned();
-    bytes.iter().for_each(|byte| _ = write!(text, "{byte:02x}"));
-    text
+    std::str::from_utf8(bytes).map_or_else(|_| format!("0x{}", hex::encode(bytes)).into(), Box::from)
 }
 
 impl FromStr for RecordId {

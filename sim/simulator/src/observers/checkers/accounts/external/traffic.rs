@@ -6,7 +6,7 @@ use crate::observers::checkers::accounts::ledger::Ledger;
 use crate::observers::checkers::accounts::transactions::End;
 use crate::observers::checkers::observation::history::History;
 use kafka::command::OperatorError;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::messages::end_txn::EndTxnRequest;
 use kafka::messages::list_offsets::OffsetQuery;
@@ -36,9 +36,9 @@ impl Traffic<'_> {
         let transactions = &mut self.ledger.transactions;
         match request {
             Request::Produce(produce) => Some(Asks::Produce(self.on_produce_request(exchange, produce))),
-            Request::Fetch(_) | Request::CompleteFetch(_) => {
+            Request::Fetch(fetch) => {
                 self.external.fetches.on_fetch_request(exchange.node);
-                Some(Asks::Fetch(request.as_fetch()?.isolation))
+                Some(Asks::Fetch(fetch.isolation))
             }
             Request::JoinGroup(join) => {
                 self.external.application.on_join(join);
@@ -83,7 +83,7 @@ impl Traffic<'_> {
                 end.clone(),
                 transactions.on_end_request(end.producer, end.committed),
             )),
-            Request::CompleteElectLeaders(elect) if elect.unclean => {
+            Request::ElectLeaders(elect) if elect.unclean => {
                 let partitions = match &elect.partitions {
                     Some(partitions) => partitions.iter().copied().map(Some).collect(),
                     None => vec![None],
@@ -150,12 +150,14 @@ impl Traffic<'_> {
                 counts.committed_transactions += u64::from(end == Some(End::Committed));
                 counts.aborted_transactions += u64::from(end == Some(End::Aborted));
             }
-            (Asks::UncleanElections(partitions), Response::CompleteElectLeaders(elected)) => {
+            (Asks::UncleanElections(partitions), Response::ElectLeaders(elected)) => {
                 // After these errors, the controller may still hold the election.
                 let is_pending = |refusal: &OperatorError| {
-                    matches!(refusal.error, KafkaError::RequestTimedOut | KafkaError::NotController)
+                    matches!(refusal.error, ErrorCode::REQUEST_TIMED_OUT | ErrorCode::NOT_CONTROLLER)
                 };
-                if !elected.partitions.iter().any(|(_, result)| result.as_ref().is_err_and(is_pending)) {
+                if elected.error.is_none()
+                    && !elected.partitions.iter().any(|(_, result)| result.as_ref().is_err_and(is_pending))
+                {
                     self.history.on_unclean_request_done(&partitions);
                 }
             }

@@ -63,14 +63,8 @@ pub struct Ledger {
     pub transactions: Transactions,
     /// Whether the scenario explicitly enables the property `exactly-once-append`. If so, the property is checked for
     /// every producer, not only for idempotent ones.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub once_for_all: bool,
     /// Whether the scenario explicitly enables the property `producer-order`, which then applies to every producer.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub order_for_all: bool,
 }
 
@@ -88,8 +82,6 @@ pub(super) struct ProducerTerms {
 }
 
 impl Ledger {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(spec: &WorldSpec) -> Ledger {
         let mut ledger = Ledger::default();
         for (index, node) in spec.nodes.iter().enumerate() {
@@ -115,8 +107,6 @@ impl Ledger {
         }
     }
 
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_handed(&mut self, producer: NodeId, handed: &Handed, at: Time) {
         self.enter(producer, handed, 1, at);
     }
@@ -161,8 +151,6 @@ impl Ledger {
         }
     }
 
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, at: Time, history: &History) {
         match delivery {
             Delivery::Transaction { call, result } => self.transactions.on_result(node, *call, *result),
@@ -298,9 +286,6 @@ impl Ledger {
     }
 
     /// Marks the acknowledged records of a partition as deleted, after an operator has deleted its topic.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));

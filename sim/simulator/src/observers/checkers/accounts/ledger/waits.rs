@@ -30,9 +30,6 @@ impl Ledger {
 
     /// Returns the longest wait for the result of a `send()` call to a partition, or `None` if there was no call.
     /// A waiting call counts with its time so far. A call without a known partition counts for all of its topic.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn longest_wait_for(&self, partition: TopicPartition, nodes: &Nodes) -> Option<Micros> {
         let whole_topic = TopicPartition { topic: partition.topic, partition: TopicPartition::UNKNOWN };
         let mut longest = self.longest.get(&partition).max(self.longest.get(&whole_topic)).copied();

@@ -118,9 +118,6 @@ impl Transactions {
     }
 
     /// Creates the account for these producers and their `transactional.id`s.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
         let mut transactions = Transactions::default();
         for (node, id) in ids {
@@ -202,9 +199,6 @@ impl Transactions {
     }
 
     /// Updates a transaction's state when a producer call, such as `commitTransaction()`, returns or throws.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn on_result(&mut self, producer: NodeId, call: TransactionCall, result: Result<(), ClientError>) {
         self.now += 1;
         let now = self.now;

@@ -21,7 +21,7 @@ impl Demand {
     /// Returns what the server has done, if the response does not meet the demand.
     fn breach(&self, response: &Response) -> Option<String> {
         let outcome = outcome(response, self.entry)?;
-        match (&self.required, outcome.map(|()| response.parts().0)) {
+        match (&self.required, outcome.map(|()| response)) {
             (Required::NoneOf(errors), Err(error)) => errors.contains(&error).then(|| format!("{error:?}")),
             (
                 Required::Refusal | Required::RefusalWhileUnchanged | Required::RefusalWhilePending(_),
@@ -58,12 +58,12 @@ impl Demand {
 }
 
 /// Returns the result that a response lists for a partition.
-fn result_for<T, E: Copy + Into<ErrorCode>>(
+fn result_for<T>(
     entry: Option<TopicPartition>,
-    results: &[(TopicPartition, Result<T, E>)],
+    results: &[(TopicPartition, Result<T, ErrorCode>)],
 ) -> Option<Result<&T, ErrorCode>> {
     let (_, result) = results.iter().find(|(partition, _)| Some(*partition) == entry)?;
-    Some(result.as_ref().map_err(|error| (*error).into()))
+    Some(result.as_ref().map_err(|error| *error))
 }
 
 /// Returns whether a response, or its entry for one partition, is a success. Returns `None` if it has no such entry.
@@ -71,7 +71,7 @@ fn outcome(response: &Response, entry: Option<TopicPartition>) -> Option<Result<
     if let Some(error) = response.first_error(entry) {
         return Some(Err(error));
     }
-    match response.parts().0 {
+    match response {
         // A custom process may wait for the empty response to an `acks=0` request.
         Response::None => None,
         // An incremental or throttled Fetch response omits partitions. A redirect to a follower leaves the read to it.

@@ -8,7 +8,6 @@ use super::rebalance_protocol::{self, Kept};
 use super::report::Report;
 use super::share_sessions::{self, ShareSessions};
 use super::transaction_markers::Markers;
-use crate::base::nodes::ProcessInput;
 use crate::observers::checkers::findings::Breach;
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::steps::FinishedStep;
@@ -37,8 +36,10 @@ pub(super) struct BrokerSeen {
 }
 
 impl BrokerSeen {
-    pub fn before_step(&mut self, input: &ProcessInput, broker: &Broker, now: Time) {
-        let ProcessInput::Other(input) = input else { return };
+    pub fn before_step(&mut self, input: &Input, broker: &Broker, now: Time) {
+        if matches!(input, Input::Command(_)) {
+            return;
+        }
         match input {
             Input::Request { request: Request::Fetch(_) | Request::Produce(_), .. } => {}
             Input::Request { reply_to, from, request, .. } => {

@@ -35,7 +35,7 @@ fn leader_epoch(metadata: &Metadata, partition: TopicPartition) -> Option<Leader
 impl LeaderEpochs {
     pub fn on_response(&mut self, response: &Response, metadata: &Metadata) {
         let kept = |partition| Some((partition, Expected::AtLeast(leader_epoch(metadata, partition)?)));
-        match response.parts().0 {
+        match response {
             Response::Metadata(response) if !response.brokers.is_empty() => {
                 for topic in &response.topics {
                     let Some((known_id, id)) = metadata.topic_id(topic.topic).zip(topic.topic_id) else {

@@ -7,11 +7,11 @@ use super::member_protocol::MemberSeen;
 use super::producer_sequences::Sequences;
 use super::producer_transactions::Transactions;
 use super::report::Report;
-use crate::base::nodes::ProcessInput;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::consumer::Consumer;
 use kafka::messages::Request;
 use kafka::node::Effect;
+use kafka::node::Input;
 use kafka::producer::Producer;
 
 /// What a producer has received and sent.
@@ -24,10 +24,10 @@ pub(super) struct ProducerSeen {
 }
 
 impl ProducerSeen {
-    pub fn before_step(&mut self, input: &ProcessInput, producer: &Producer) {
+    pub fn before_step(&mut self, input: &Input, producer: &Producer) {
         match input {
-            ProcessInput::Command(command) => self.transactions.on_command(command),
-            ProcessInput::Other(input) => {
+            Input::Command(command) => self.transactions.on_command(command),
+            input => {
                 let Some((call, response)) = self.in_flight.on_input(input) else { return };
                 self.epochs.on_response(response, producer.metadata());
                 self.sequences.on_response(call.id, response, producer);
@@ -64,13 +64,13 @@ pub(super) struct ConsumerSeen {
 }
 
 impl ConsumerSeen {
-    pub fn before_step(&mut self, input: &ProcessInput, consumer: &Consumer) {
+    pub fn before_step(&mut self, input: &Input, consumer: &Consumer) {
         match input {
-            ProcessInput::Command(command) => {
+            Input::Command(command) => {
                 self.positions.on_command(command, &self.in_flight.0);
                 self.member.on_command();
             }
-            ProcessInput::Other(input) => {
+            input => {
                 let Some((call, response)) = self.in_flight.on_input(input) else { return };
                 self.epochs.on_response(response, consumer.metadata());
                 self.positions.on_response(&call, response, &self.in_flight.0, consumer);

@@ -106,7 +106,7 @@ impl Positions {
         let is_outdated = |partition: &TopicPartition| {
             partitions.get(partition).is_some_and(|it| it.outdated.contains(&call.id))
         };
-        match (&call.request, response.parts().0) {
+        match (&call.request, response) {
             (_, Response::Fetch(response)) => {
                 for fetched in &response.partitions {
                     let asked = partitions

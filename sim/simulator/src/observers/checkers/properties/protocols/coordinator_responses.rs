@@ -150,11 +150,11 @@ fn share_arrival(
 
 /// Returns the error in the part of a response that belongs to the arrival with this index.
 fn error_at(response: &Response, index: usize) -> Option<ErrorCode> {
-    match (response.parts().0, share_state::results(response)) {
+    match (response, share_state::results(response)) {
         (_, Some(results)) => results.get(index)?.as_ref().err().copied(),
         (Response::WriteTxnMarkers(it), _) => {
             let (_, error) = it.markers.iter().flat_map(|(_, results)| results).nth(index)?;
-            error.map(ErrorCode::from)
+            *error
         }
         _ => response.first_error(None),
     }
@@ -215,7 +215,7 @@ pub(super) fn check(
             let success = Success {
                 waiting,
                 arrival,
-                response: response.parts().0,
+                response,
                 broker: step.broker,
                 end_at_arrival,
                 high_watermark: view.high_watermark,

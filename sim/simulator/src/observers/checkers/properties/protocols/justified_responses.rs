@@ -6,7 +6,7 @@
 
 use super::report::Report;
 use crate::base::groups::GroupView;
-use crate::base::nodes::{NodeSlot, Process, ProcessInput};
+use crate::base::nodes::{NodeSlot, Process};
 use crate::observers::checkers::findings::{Part, Property, PropertyIndex, Subject, breach};
 use crate::observers::checkers::observation::steps::FinishedStep;
 use crate::observers::checkers::properties::contracts::exchanges::add_demands;
@@ -70,12 +70,10 @@ pub(super) struct Responses {
 }
 
 impl Responses {
-    pub fn before_step(&mut self, server: NodeId, slot: &NodeSlot, input: &ProcessInput) {
+    pub fn before_step(&mut self, server: NodeId, slot: &NodeSlot, input: &Input) {
         match input {
-            ProcessInput::Other(Input::Start) => self.unanswered.retain(|arrival| arrival.server != server),
-            ProcessInput::Other(Input::Request { reply_to, from, version, request })
-                if is_judged(request) =>
-            {
+            Input::Start => self.unanswered.retain(|arrival| arrival.server != server),
+            Input::Request { reply_to, from, version, request } if is_judged(request) => {
                 if self.unanswered.len() == MOST_UNANSWERED {
                     self.unanswered.remove(0);
                 }
@@ -182,7 +180,7 @@ struct Refusal<'a> {
 impl Arrival {
     fn judge(&self, response: &Response, step: &FinishedStep<'_>, report: &mut Report<'_>) {
         let client = report.context.nodes.name(self.client);
-        for entry in entries(response.parts().0) {
+        for entry in entries(response) {
             let Some((answer, because)) = self.objection(response, entry, step) else { continue };
             let api = self.request.api().name_in(step.era);
             let of = entry.map(|partition| format!(" for {partition}")).unwrap_or_default();
@@ -408,7 +406,7 @@ fn wrong_epoch_end(
     request: &Request,
     response: &Response,
 ) -> Option<(String, &'static str)> {
-    match (request, response.parts().0) {
+    match (request, response) {
         (Request::Fetch(request), Response::Fetch(response)) => {
             response.partitions.iter().find(|it| it.partition == partition)?.diverging_epoch?;
             let asked = request.partitions.iter().find(|it| it.partition == partition)?;

@@ -13,7 +13,7 @@ use kafka::consumer::membership::{Membership, RebalanceEvent};
 use kafka::consumer::protocol::{read_assignment, read_subscription};
 use kafka::consumer::subscription_state::FetchState;
 use kafka::era::Era;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::consumer_group_heartbeat::JOIN;
 use kafka::messages::join_group::JoinedMember;
@@ -88,10 +88,16 @@ impl MemberSeen {
     }
 
     pub fn on_response(&mut self, request: &Request, response: &Response) {
-        match (request, response.parts().0) {
+        match (request, response) {
             (Request::Heartbeat(request), Response::Heartbeat(response)) => {
-                use KafkaError::{FencedInstanceId, IllegalGeneration, UnknownMemberId};
-                if matches!(response.error, Some(UnknownMemberId | IllegalGeneration | FencedInstanceId)) {
+                if matches!(
+                    response.error,
+                    Some(
+                        ErrorCode::UNKNOWN_MEMBER_ID
+                            | ErrorCode::ILLEGAL_GENERATION
+                            | ErrorCode::FENCED_INSTANCE_ID
+                    )
+                ) {
                     self.refused = Some((request.member.clone(), request.generation));
                 }
             }

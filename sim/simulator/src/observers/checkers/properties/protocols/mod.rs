@@ -29,7 +29,7 @@ pub(crate) mod share_sessions;
 pub(crate) mod transaction_log;
 mod transaction_markers;
 
-use crate::base::nodes::{NodeSlot, Nodes, Process, ProcessInput};
+use crate::base::nodes::{NodeSlot, Nodes, Process};
 use crate::observers::checkers::findings::{Context, Property};
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::steps::FinishedStep;
@@ -151,12 +151,12 @@ impl Protocols {
     }
 
     /// Called just before a process handles an input.
-    pub fn before_step(&mut self, node: NodeId, slot: &NodeSlot, input: &ProcessInput, now: Time) {
+    pub fn before_step(&mut self, node: NodeId, slot: &NodeSlot, input: &Input, now: Time) {
         let index = usize::from(node.0);
         if self.processes.len() <= index {
             self.processes.resize(index + 1, None);
         }
-        if matches!(input, ProcessInput::Other(Input::Start)) {
+        if matches!(input, Input::Start) {
             self.processes[index] = None;
         }
         match (self.processes[index].get_or_insert_with(|| ProcessSeen::new(slot)), &*slot.process) {

@@ -4,7 +4,7 @@ use super::in_flight::Call;
 use super::report::Report;
 use crate::observers::checkers::findings::{Breach, Part, Property, PropertyIndex, breach, exceptions};
 use kafka::collections::SortedMap;
-use kafka::error::KafkaError;
+use kafka::error::ErrorCode;
 use kafka::ids::{CallId, ProducerIdAndEpoch, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::messages::produce::ProduceRequest;
@@ -41,7 +41,7 @@ struct Sent {
     call: CallId,
     attempts: u32,
     /// The error in the response to the latest attempt.
-    error: Option<KafkaError>,
+    error: Option<ErrorCode>,
     /// Whether a batch with a higher sequence number is acknowledged, which shows that this one was appended.
     is_overtaken: bool,
 }
@@ -108,7 +108,7 @@ impl Sequences {
     }
 
     pub fn on_response(&mut self, call: CallId, response: &Response, producer: &Producer) {
-        let Response::Produce(response) = response.parts().0 else { return };
+        let Response::Produce(response) = response else { return };
         for outcome in &response.partitions {
             if let Some(numbering) = self.partitions.get_mut(&outcome.partition) {
                 numbering.remove_given_up(outcome.partition, producer);
@@ -186,12 +186,12 @@ impl Numbering {
         self.unacknowledged.iter().any(|sent| precedes(&sent.batch, batch))
     }
 
-    fn on_result(&mut self, call: CallId, error: Option<KafkaError>) {
+    fn on_result(&mut self, call: CallId, error: Option<ErrorCode>) {
         let Some(index) = self.unacknowledged.iter().position(|sent| sent.call == call) else { return };
         let batch = self.unacknowledged[index].batch.clone();
         self.unacknowledged[index].error = error;
         match error {
-            None | Some(KafkaError::DuplicateSequenceNumber) => {
+            None | Some(ErrorCode::DUPLICATE_SEQUENCE_NUMBER) => {
                 self.unacknowledged.remove(index);
                 self.gap_in = None;
                 self.gap_needs_epoch = false;
@@ -199,12 +199,12 @@ impl Numbering {
                     other.is_overtaken |= !precedes(&batch, &other.batch);
                 }
             }
-            Some(KafkaError::UnknownProducerId) => self.may_renumber = true,
-            Some(KafkaError::OutOfOrderSequenceNumber) => {
+            Some(ErrorCode::UNKNOWN_PRODUCER_ID) => self.may_renumber = true,
+            Some(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) => {
                 let explains_gap = |sent: &Sent| precedes(&sent.batch, &batch) && !sent.is_overtaken;
                 self.may_renumber |= !self.unacknowledged.iter().any(explains_gap);
             }
-            Some(KafkaError::MessageTooLarge) if batch.header.records_count > 1 => {
+            Some(ErrorCode::MESSAGE_TOO_LARGE) if batch.header.records_count > 1 => {
                 self.unacknowledged.remove(index);
                 if !self.may_renumber {
                     self.split_at = Some((sender_of(&batch), batch.header.base_sequence));

@@ -91,9 +91,7 @@ impl Transactions {
         }
         let error = response.first_error(None);
         self.is_fenced |= error == Some(ErrorCode::PRODUCER_FENCED);
-        if let (Response::AddPartitionsToTxn(added), Some(open), None) =
-            (response.parts().0, &mut self.open, error)
-        {
+        if let (Response::AddPartitionsToTxn(added), Some(open), None) = (response, &mut self.open, error) {
             open.added.extend(added.partitions.iter().map(|(partition, _)| *partition));
         }
     }

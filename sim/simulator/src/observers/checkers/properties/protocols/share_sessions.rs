@@ -147,7 +147,7 @@ impl ShareSessions {
         report: &mut Report<'_>,
     ) {
         let Some(request) = session_of(request) else { return };
-        let response = match response.parts().0 {
+        let response = match response {
             Response::ShareFetch(it) => &*it.session,
             Response::ShareAcknowledge(it) => it,
             _ => return,

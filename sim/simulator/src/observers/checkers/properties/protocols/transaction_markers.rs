@@ -57,7 +57,7 @@ impl Markers {
     pub fn on_answer(&mut self, call: CallId, response: Option<&Response>, logs: &mut LedLogs) {
         let Some(index) = self.0.iter().position(|(id, _)| *id == call) else { return };
         let (_, markers) = self.0.remove(index);
-        let Some(Response::WriteTxnMarkers(response)) = response.map(|it| it.parts().0) else { return };
+        let Some(Response::WriteTxnMarkers(response)) = response else { return };
         for (marker, (producer_id, results)) in markers.iter().zip(&response.markers) {
             for log in logs.0.values_mut().filter(|log| log.epoch.0 == marker.coordinator_epoch) {
                 if let Contents::Transactions(log) = &mut log.contents {

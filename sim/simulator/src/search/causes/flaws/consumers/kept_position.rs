@@ -183,7 +183,7 @@ fn committed_epoch(world: &World, group: &str, partition: TopicPartition) -> Opt
 /// Returns the leader epoch that a ListOffsets response has for a partition.
 fn listed_epoch(message: &Message, partition: TopicPartition) -> Option<LeaderEpoch> {
     let Content::Response(response) = &message.content else { return None };
-    let Response::ListOffsets(response) = response.parts().0 else { return None };
+    let Response::ListOffsets(response) = &**response else { return None };
     let (_, listed) = response.partitions.iter().find(|(of, _)| *of == partition)?;
     listed.as_ref().ok()?.leader_epoch
 }

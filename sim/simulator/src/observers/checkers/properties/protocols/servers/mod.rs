@@ -15,7 +15,7 @@ pub(crate) mod replication_steps;
 mod step;
 
 use super::report::Report;
-use crate::base::nodes::{Process, ProcessInput};
+use crate::base::nodes::Process;
 use crate::observers::checkers::observation::history::History;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::broker::Broker;
@@ -64,11 +64,9 @@ struct Replica {
 }
 
 impl ServerSeen {
-    pub fn before_step(&mut self, input: &ProcessInput, process: &Process) {
+    pub fn before_step(&mut self, input: &Input, process: &Process) {
         self.received = Received::of(input);
-        if let ProcessInput::Other(Input::Request {
-            reply_to, from, request: Request::Produce(produce), ..
-        }) = input
+        if let Input::Request { reply_to, from, request: Request::Produce(produce), .. } = input
             && produce.acks == Acks::Leader
             && let Process::Broker(broker) = process
             && broker.holds_back_request(*from, reply_to.connection)

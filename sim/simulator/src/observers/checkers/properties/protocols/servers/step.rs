@@ -1,6 +1,5 @@
 //! Describes one step of a server: its input, its effects, and the replicas that it has changed.
 
-use crate::base::nodes::ProcessInput;
 use crate::observers::checkers::observation::steps::FinishedStep;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
@@ -29,9 +28,9 @@ pub(super) enum Received {
 }
 
 impl Received {
-    pub(super) fn of(input: &ProcessInput) -> Received {
+    pub(super) fn of(input: &Input) -> Received {
         match input {
-            ProcessInput::Other(Input::Request { reply_to, request, .. }) => match request {
+            Input::Request { reply_to, request, .. } => match request {
                 Request::Fetch(fetch)
                     if !fetch.partitions.iter().any(|it| it.partition == MetadataLog::partition()) =>
                 {
@@ -43,8 +42,8 @@ impl Received {
                 Request::Produce(_) | Request::Metadata(_) => Received::Other,
                 _ => Received::Request(*reply_to, Box::new(request.clone())),
             },
-            ProcessInput::Other(Input::Answer { call, answer }) => {
-                let is_read = |response: &&Response| match response.parts().0 {
+            Input::Answer { call, answer } => {
+                let is_read = |response: &&Response| match response {
                     Response::Fetch(fetch) => {
                         fetch.partitions.iter().any(|fetched| fetched.diverging_epoch.is_some())
                     }
@@ -52,8 +51,8 @@ impl Received {
                 };
                 Received::Response(*call, answer.as_ref().ok().filter(is_read).cloned().map(Box::new))
             }
-            ProcessInput::Command(_) => Received::Command,
-            ProcessInput::Other(Input::Wake) => Received::Wake,
+            Input::Command(_) => Received::Command,
+            Input::Wake => Received::Wake,
             _ => Received::Other,
         }
     }
@@ -84,7 +83,7 @@ impl ServerStep<'_> {
     /// Returns the response that the server handles, if a checker reads it.
     pub(super) fn response(&self) -> Option<&Response> {
         let Received::Response(_, Some(response)) = self.received else { return None };
-        Some(response.parts().0)
+        Some(response)
     }
 
     /// Returns the broker whose heartbeat or registration a controller handles.
@@ -99,7 +98,7 @@ impl ServerStep<'_> {
     /// Returns the responses that the server sends in this step.
     pub(super) fn responses(&self) -> impl Iterator<Item = (ReplyTo, &Response)> {
         self.effects.iter().filter_map(|effect| match effect {
-            Effect::Reply { to, response } => Some((*to, response.parts().0)),
+            Effect::Reply { to, response } => Some((*to, response)),
             _ => None,
         })
     }
