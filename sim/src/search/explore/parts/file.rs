@@ -162,7 +162,10 @@ macro_rules! fields {
             }
 
             fn load(value: &Value) -> Option<Self> {
-                Some($type { $($field: Stored::load(value.get(stringify!($field))?)?,)* $($apart: Default::default())? })
+                Some($type {
+                    $($field: Stored::load(value.get(stringify!($field))?)?,)*
+                    $($apart: Default::default())?
+                })
             }
         }
     )*};
