@@ -11,6 +11,7 @@ pub use with_cli::*;
 mod with_cli {
     pub use crate::cli::main;
     pub use crate::library::seeds::asked as asked_seeds;
+    pub use crate::scenarios::output::era_table::era_table;
     pub use crate::scenarios::output::{deciding_rule, reference, report, what_if};
     pub use crate::scenarios::text::{parse, schema};
     pub use crate::search::explore::{found, line_reading, parts, report as search_report};

@@ -31,9 +31,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use trial::internal::deciding_rule;
 use trial::internal::deciding_rule::Deciding;
+use trial::internal::era_table;
 use trial::internal::museum::{FLAWS, FixedBy};
 use trial::internal::parse;
-use trial::internal::report::{era_table, story};
+use trial::internal::report::story;
 use trial::internal::what_if;
 
 // The allocator of the `trial` command, which is faster than the system's for a simulation.

@@ -6,6 +6,7 @@
 //!
 //! The result of a part of a search needs nothing here, because only the build that wrote it reads it.
 
+#[cfg(feature = "cli")]
 pub mod corpus;
 pub mod scenario;
 #[cfg(feature = "cli")]

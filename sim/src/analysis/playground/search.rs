@@ -3,8 +3,8 @@
 
 use super::subject::Subject;
 use crate::scenarios::text::parse::parse;
+use crate::search::explore::failing::{failing, failing_json};
 use crate::search::explore::found::titled;
-use crate::search::explore::report::{failing, failing_json};
 use crate::search::shrink::order::Order;
 use crate::search::shrink::shrink;
 use serde_json::{Value, json};

@@ -12,6 +12,7 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::{interrupt, panics};
 use crate::scenarios::text::parse::parse;
+use crate::search::explore::failing;
 use crate::search::explore::found::Found;
 use crate::search::explore::parts::{Finished, SplitSearch, finished_before};
 use crate::search::explore::report;
@@ -208,7 +209,7 @@ fn run_trials(
 /// Returns the output line for a trial that failed, or `None` if the trial passed.
 fn failing(outcome: &trial::Outcome, so_far: &Summary, text: bool) -> Option<String> {
     match text {
-        true => report::failing(outcome),
+        true => failing::failing(outcome),
         false => report::failing_json_in(so_far, outcome).map(|json| json.to_string()),
     }
 }

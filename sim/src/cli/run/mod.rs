@@ -18,6 +18,7 @@ use super::outcome::CommandOutcome;
 use super::run::arguments::{Level, RunArguments};
 use super::run::charts::{check_charts, run_as_asked};
 use super::run::verdicts::{AS_WRITTEN, comparison_with_file, demanded, difference_lines, eras_of, outcome};
+use crate::scenarios::output::era_table::by_verdict;
 use crate::scenarios::output::outline;
 use crate::scenarios::output::report;
 use crate::scenarios::output::simplifications::Notes;
@@ -268,7 +269,7 @@ impl Listing {
         if is_last {
             let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);
             wrapped(&title, PAGE).iter().for_each(|line| out.line(line));
-            out.text(&table(&report::by_verdict(&self.eras), &[0, 1]));
+            out.text(&table(&by_verdict(&self.eras), &[0, 1]));
             out.text(&std::mem::take(&mut self.details));
             out.warnings(&std::mem::take(&mut self.notes).lines());
             self.eras.clear();

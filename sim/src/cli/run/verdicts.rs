@@ -2,7 +2,8 @@
 
 use super::arguments::RunArguments;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::report::{self, ELSEWHERE};
+use crate::scenarios::output::era_table::ELSEWHERE;
+use crate::scenarios::output::report;
 use kafka::era::Era;
 use simulator::scenarios::eras;
 use simulator::scenarios::file::Verdict;

@@ -6,6 +6,8 @@ mod chapters;
 pub mod contrast;
 pub mod course;
 pub mod deciding_rule;
+#[cfg(feature = "cli")]
+pub mod era_table;
 #[cfg(all(test, feature = "cli"))]
 mod experience_tests;
 pub mod find;

@@ -10,6 +10,7 @@
 //! - [`control`] derives the control of a scenario that shows a flaw.
 //! - [`schema`] is the JSON Schema for editors.
 
+#[cfg(feature = "cli")]
 pub mod control;
 pub mod edit;
 pub mod mistakes;

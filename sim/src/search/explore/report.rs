@@ -1,13 +1,12 @@
-//! The output of `trial explore`: one line for each failing trial, and a summary.
+//! The output of `trial explore`: its header, its summary and its coverage.
 
-use super::found::replay_line;
+use super::failing::{cause_json, failing_json};
 use kafka::collections::Collect;
 use kafka::rules::Rules;
 use kafka::safety::SafetyCheck;
 use serde_json::{Value, json};
 use simulator::observers::checkers::accounts::transactions::Count;
 use simulator::observers::trace::layout::{PAGE, table, wrapped};
-use simulator::search::causes::attribution::Explained;
 use simulator::search::causes::fixing_changes::{Cause, NO_CAUSE};
 use simulator::search::causes::known::Known;
 use simulator::search::explore::coverage::{Coverage, Standing};
@@ -32,58 +31,12 @@ pub fn head(question: &Question, which_trials: &str) -> String {
     text
 }
 
-/// Formats the replay line that reproduces a failing trial, with its cause or its violated properties as a comment.
-pub fn failing(outcome: &Outcome) -> Option<String> {
-    let failure = outcome.failure.as_ref()?;
-    let replay_command = replay_line(outcome, failure);
-    Some(match &failure.attribution {
-        Some(failure_causes) => format!("{replay_command}  # {failure_causes}"),
-        None => format!(
-            "{replay_command}  # {violated_properties}",
-            violated_properties = outcome.fails_by.join(", ")
-        ),
-    })
-}
-
-/// Describes a failing trial as JSON.
-pub fn failing_json(outcome: &Outcome) -> Option<Value> {
-    let failure = outcome.failure.as_ref()?;
-    let explained = failure.attribution.iter().flat_map(|attribution| &attribution.0);
-    let explained: Vec<Value> = explained
-        .map(|Explained { fails_by, causes, alike }| {
-            let causes: Vec<Value> = causes.iter().map(cause_json).collect();
-            json!({ "fails_by": fails_by, "causes": causes, "alike": alike })
-        })
-        .collect();
-    Some(json!({
-        "seed": outcome.seed,
-        "line": replay_line(outcome, failure),
-        "hash": format!("{:016x}", outcome.hash),
-        "events": outcome.events,
-        "fails_by": outcome.fails_by,
-        "attributed": explained,
-    }))
-}
-
 /// Describes a failing trial as JSON, together with the work that its search has done so far.
 pub fn failing_json_in(so_far: &Summary, outcome: &Outcome) -> Option<Value> {
     let mut json = failing_json(outcome)?;
     json["search_trials"] = so_far.trials.into();
     json["search_events"] = so_far.events.into();
     Some(json)
-}
-
-/// Describes the cause of a failure as JSON.
-fn cause_json(cause: &Cause) -> Value {
-    match cause {
-        Cause::Rule(change) => {
-            json!({ "rule": change.rule, "value": change.to, "source": change.source, "since": change.since.to_string() })
-        }
-        Cause::Release(release) => json!({ "release": release.to_string() }),
-        Cause::Known(name) => {
-            json!({ "known": name, "source": cause.source(), "see": Known::named(name).map(Known::link) })
-        }
-    }
 }
 
 /// Formats a number of records, such as "1 record" or "2,000 records".
