@@ -485,11 +485,10 @@ fn responses() -> Vec<Response> {
         isr = vec![BrokerId(1)],
     );
     let metadata = |partitions, controller, node| MetadataResponse {
-        details: None,
-        racks: Vec::new(),
         brokers: vec![(BrokerId(1), NodeId(node))],
         controller,
         topics: vec![TopicMetadata { topic: Topic::new("orders"), topic_id: None, partitions }],
+        ..Default::default()
     };
     for described in partitions {
         all.push(metadata(Ok(vec![described]), None, 1).into());
@@ -619,21 +618,18 @@ fn commands() -> Vec<NodeCommand> {
         headers = vec![("h".to_owned(), None)],
         headers = vec![("h".to_owned(), bytes(""))],
     );
-    let produce = |send, number, records| NodeCommand::Produce {
-        timestamp: None,
-        send: SendId(send),
-        partition: partition(number),
-        records,
-    };
-    let mut all: Vec<NodeCommand> = records.into_iter().map(|record| produce(1, 0, vec![record])).collect();
+    let produce =
+        |send, partition, records| NodeCommand::Produce { send, partition, records, timestamp: None };
+    let mut all: Vec<NodeCommand> =
+        records.into_iter().map(|record| produce(SendId(1), partition(0), vec![record])).collect();
     let settings = |value: &str| BTreeMap::from([("a".to_owned(), value.to_owned())]);
     let counted = |partitions, replication_factor| Placement::Counted { partitions, replication_factor };
     let create =
         |placement, settings| NodeCommand::CreateTopic { topic: Topic::new("t"), placement, settings };
     let held = ReplicaAssignment { replicas: vec![BrokerId(1)], ..ReplicaAssignment::default() };
     all.extend([
-        produce(2, 0, Vec::new()),
-        produce(1, 1, Vec::new()),
+        produce(SendId(2), partition(0), Vec::new()),
+        produce(SendId(1), partition(1), Vec::new()),
         NodeCommand::ShutDown,
         NodeCommand::ExpireSession(NodeId(1)),
         NodeCommand::ExpireSession(NodeId(2)),
