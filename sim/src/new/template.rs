@@ -15,10 +15,10 @@ use simulator::scenarios::limits::FILE_BYTES;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::own_applications::longest;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Workload;
 use simulator::scenarios::syntax::json::from_value;
-use simulator::scenarios::validate::validate;
 use simulator::scenarios::words::{Destination, Span, Table};
 use simulator::scenarios::write::write;
 

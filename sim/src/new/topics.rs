@@ -10,8 +10,8 @@ use kafka::config::{ConfigKind, ThrottleSide, ThrottledReplicas};
 use kafka::coordinator::is_internal;
 use serde_json::{Map, Value, json};
 use simulator::observers::trace::layout::counted;
+use simulator::scenarios::check::topics::topic_name;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::topic_name;
 
 const DEFAULT_FACTOR: &str = "default.replication.factor";
 

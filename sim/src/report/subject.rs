@@ -14,10 +14,11 @@ use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::own_applications::{OwnApplications, is_traffic};
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::run::{first_era, started_cluster};
 use simulator::scenarios::step::{Step, Workload};
 use simulator::scenarios::syntax::json::from_value;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Destination, Span, Table};
 use std::collections::{BTreeMap, BTreeSet};
 

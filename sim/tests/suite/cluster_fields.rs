@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 
 /// Validates a scenario with two brokers and two group members. `fields` are further fields of its cluster, and

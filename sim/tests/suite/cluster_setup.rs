@@ -3,8 +3,9 @@
 
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 
 const WAIT: &str = r#"{ "run_for": "1s" }"#;

@@ -1,8 +1,8 @@
 //! Tests controller decisions that no scenario covers. Each case has a cluster and steps that assert the outcome.
 
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 /// A test case for the controller. The fields are a description, the Kafka releases to test, the cluster's JSON without

@@ -5,9 +5,10 @@ use crate::vectors::{VERSIONS, at, covers};
 use kafka::command::ClientError;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
-use simulator::scenarios::run::{exceptions, run};
+use simulator::scenarios::grammar::exceptions;
+use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate_with;
 use trial::internal::parse::parse;
 
 /// The errors that old Kafka releases classified differently, each with the range of those releases. `ErrorCode` uses

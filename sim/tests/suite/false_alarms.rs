@@ -7,8 +7,8 @@
 //! - records that a change of leader has removed, as the settings allow.
 
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 /// Runs a scenario in each release listed in its `verdicts`, and returns the violated properties. Panics if a step or

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 /// Asserts that a property is violated if the steps run while `held` is held, and kept if it is released afterwards.

@@ -5,9 +5,10 @@ mod faults;
 mod shutdowns;
 
 use serde_json::{Value, json};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{RunResult, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 
 /// Validates a scenario with two brokers. Returns the rendered error if it is invalid.

@@ -3,8 +3,9 @@
 
 use simulator::observers::trace::Zoom;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 use trial::internal::report::story;
 

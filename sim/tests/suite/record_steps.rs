@@ -5,10 +5,11 @@ use kafka::ids::TopicPartition;
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::records::Record;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{RunResult, first_era, run};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 
 fn scenario(steps: &str) -> Result<ValidScenario, Problem> {

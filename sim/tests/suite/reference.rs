@@ -4,8 +4,8 @@
 use crate::pages;
 use serde_json::Value;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use std::path::PathBuf;
 use trial::internal::parse::parse;
 use trial::internal::schema::schema;

@@ -10,8 +10,8 @@ use kafka::era::{Era, RELEASES};
 use serde_json::{Value, json};
 use simulator::observers::trace::Zoom;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use std::collections::BTreeSet;
 use trial::internal::parse::parse;
 use trial::internal::report::story;
@@ -216,7 +216,7 @@ fn operator_steps() -> Vec<(Value, Option<bool>)> {
 
 #[test]
 fn every_operator_verb_has_a_step_for_older_controllers() {
-    let table = include_str!("../../simulator/src/scenarios/verbs/mod.rs");
+    let table = include_str!("../../simulator/src/scenarios/grammar/step/mod.rs");
     let words =
         table.lines().filter(|line| line.ends_with(", Operator;")).filter_map(|line| line.rsplit('"').nth(1));
     // These steps send no request of their own to the controller.

@@ -1,8 +1,8 @@
 //! Tests the checks of records that a new leader writes at offsets which another replica has deleted.
 
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 const CUT: &str = r#"{ "cut": { "from": "broker-0", "to": ["zookeeper", "broker-1", "producer-2"] } }"#;

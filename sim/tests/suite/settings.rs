@@ -10,9 +10,9 @@ use kafka::config::{ConfigKind, Definition, Reconfiguration, default_of, has_an_
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use serde_json::{Value, json};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{RunResult, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use std::collections::BTreeMap;
 use trial::internal::parse::parse;
 

@@ -4,8 +4,8 @@ use crate::group_cases::{compare, compare_changed};
 use crate::log_support::vector;
 use crate::request_checks::holds;
 use serde_json::{Value, json};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 const CASE: &str = "share-groups/4.4.0/requests-2.json";

@@ -4,9 +4,10 @@
 use crate::noise::noisy;
 use crate::size;
 use simulator::scenarios::run::compare::differences;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{Going, Keep, go, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::write::write;
 use simulator::search::causes::case::Case;
 use simulator::search::causes::executor::Alone;

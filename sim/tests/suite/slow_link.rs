@@ -1,9 +1,10 @@
 //! Compares consumers on a link of 8,000 bytes per second with measurements of real consumers: how many records arrive
 //! in 25 s, and when the first one arrives. A fetch that is larger than bandwidth times timeout never completes.
 
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{run, run_measured};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use std::path::Path;
 use trial::internal::parse::parse;
 

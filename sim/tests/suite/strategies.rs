@@ -5,9 +5,9 @@
 
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 use trial::strategies::{Plan, plans};
 

@@ -3,9 +3,9 @@
 
 use serde_json::{Value, json};
 use simulator::observers::trace::Zoom;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{first_era, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 use trial::internal::report::story;
 

@@ -5,9 +5,10 @@ use kafka::ids::{Topic, TopicPartition};
 use serde_json::{Value, json};
 use simulator::observers::trace::Zoom;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{RunResult, first_era, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use trial::internal::parse::parse;
 use trial::internal::report::story;
 

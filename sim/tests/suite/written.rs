@@ -6,9 +6,10 @@
 //!   steps must then give the same run hash.
 
 use simulator::scenarios::file::{EventOrder, Scenario};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{Budget, first_era, realise, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::write::write;
 use std::path::{Path, PathBuf};
 use trial::internal::parse::parse;

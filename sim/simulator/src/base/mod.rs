@@ -5,6 +5,7 @@
 //! what the harness and the cluster tell each other about real programs.
 
 pub mod control_plane;
+pub mod damage;
 pub mod facts;
 pub mod groups;
 pub mod histogram;

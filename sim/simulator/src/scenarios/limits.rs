@@ -1,8 +1,6 @@
 //! The size limits of a scenario, each with its reason. A scenario that exceeds a limit is rejected before it runs. The
 //! error gives the location, the value and the limit.
 
-use crate::scenarios::run::Budget;
-use crate::scenarios::words::Span;
 use kafka::time::Micros;
 
 /// A size limit for scenarios, as the documentation lists it.
@@ -20,7 +18,8 @@ macro_rules! limits {
     ($($name:ident: $type:ty = $value:expr, $what:literal, $why:literal;)*) => {
         $(#[doc = concat!("A limit for scenarios: the maximum ", $what, ".")] pub const $name: $type = $value;)*
 
-        fn listed() -> Vec<Limit> {
+        /// Returns the limits that are checked before a scenario runs, and those that stop a run.
+        pub fn all() -> Vec<Limit> {
             vec![$(Limit { what: $what, most: $name.shown(), why: $why }),*]
         }
     };
@@ -72,10 +71,17 @@ limits! {
         "a duration above this limit was probably written with the wrong unit";
     LONGEST_JUMP: Micros = Micros(3650 * 24 * 3600 * 1_000_000), "size of a clock jump or of a timestamp shift",
         "a clock jump takes no simulated time, so it may be larger than the maximum length of a run";
+    RUN_EVENTS: u64 = 200_000_000, "number of simulator events in one run",
+        "a simulation could otherwise process events forever";
+    RUN_TIME: Micros = Micros((30 * 24 + 1) * 3600 * 1_000_000), "simulated time of one run, including cluster startup",
+        "the limit allows 30 days for the scenario, plus the time to start the cluster";
+    RUN_BYTES: u64 = if cfg!(target_family = "wasm") { 1 << 30 } else { 5 << 30 },
+        "memory use of one run, in bytes (Trial counts the bytes itself, so the count is the same on every machine)",
+        "Trial stops the run cleanly before a machine with 8 GB runs out of memory";
 }
 
 /// Formats the maximum value of a scenario size limit, for the table of limits in the documentation.
-trait Shown {
+pub(crate) trait Shown {
     fn shown(&self) -> String;
 }
 
@@ -92,37 +98,6 @@ macro_rules! numbers {
 }
 
 numbers!(u64, u32, usize, i32);
-
-impl Shown for Micros {
-    fn shown(&self) -> String {
-        Span(*self).to_string()
-    }
-}
-
-/// Returns all limits on a scenario: the size limits that are checked before it runs, and the limits on events,
-/// simulated time and memory that stop a run.
-pub fn all() -> Vec<Limit> {
-    let Budget { events, time, bytes } = Budget::default();
-    let (in_all, why) = (
-        "simulated time of one run, including cluster startup",
-        "the limit allows 30 days for the scenario, plus the time to start the cluster",
-    );
-    let ending = [
-        Limit {
-            what: "number of simulator events in one run",
-            most: events.shown(),
-            why: "a simulation could otherwise process events forever",
-        },
-        Limit { what: in_all, most: time.shown(), why },
-        Limit {
-            what: "memory use of one run, in bytes (Trial counts the bytes itself, so the count is the \
-                 same on every machine)",
-            most: bytes.shown(),
-            why: "Trial stops the run cleanly before a machine with 8 GB runs out of memory",
-        },
-    ];
-    listed().into_iter().chain(ending).collect()
-}
 
 /// Returns all limits on scenarios and their runs as a Markdown table, with the maximum value and the reason for each.
 pub fn table() -> String {

@@ -16,7 +16,6 @@ mod damage;
 mod experience;
 mod stuck;
 
-pub use damage::Damage;
 pub use experience::{Experience, RECORDS_PROCESSED_AGAIN};
 pub use stuck::Unfinished;
 

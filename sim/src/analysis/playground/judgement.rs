@@ -2,11 +2,11 @@
 
 use super::session::{AFTERWARDS, Prepared, Session, for_each_missed, wait};
 use serde_json::{Value, json};
+use simulator::base::damage::Damage;
 use simulator::observers::checkers::PROPERTIES;
 use simulator::observers::checkers::findings::Property;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::played::{GoalState, Observe, Played};
-use simulator::simulation::figures::Damage;
 
 /// Returns the violated properties, further kinds of damage, the missed steps, and the state of each goal.
 pub(super) fn judge(session: &Session) -> Result<Value, Problem> {

@@ -24,8 +24,8 @@ use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use simulator::base::facts::{DiskFault, MessageFate, MessageMatch, MessageRuleId, Side};
 use simulator::base::nodes::Status;
+use simulator::scenarios::grammar::exceptions;
 use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::run::exceptions;
 use simulator::simulation::{RunOptions, World};
 
 /// The interval at which the cluster state is polled.

@@ -8,8 +8,8 @@ use kafka::command::{Delivery, NodeCommand, ProducerRecord, SendId, StartAt};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
 use simulator::base::nodes::Process;
+use simulator::scenarios::grammar::exceptions;
 use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::run::exceptions;
 use std::sync::Arc;
 
 impl Player<'_> {

@@ -33,9 +33,9 @@ use kafka::zookeeper::znode::ReplicaAssignment;
 use simulator::base::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
 use simulator::base::nodes::{Process, Status};
 use simulator::engine::packet::Direction;
+use simulator::scenarios::check::internal_topics::{InternalTopic, of_groups, of_transactions};
+use simulator::scenarios::grammar::exceptions;
 use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::run::exceptions;
-use simulator::scenarios::run::internal_topics::{InternalTopic, of_groups, of_transactions};
 use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 

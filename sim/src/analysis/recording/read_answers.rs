@@ -5,7 +5,7 @@ use super::facts::NOTHING;
 use super::operation::Operation;
 use super::reader::At;
 use kafka::ids::Offset;
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::Found;
 
 /// Returns the result that an operation had on the real cluster, if the recording includes it.
 pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> Result<Option<String>, Found> {

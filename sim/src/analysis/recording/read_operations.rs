@@ -9,8 +9,7 @@ use kafka::era::Era;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
 use serde_json::Value;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::{Found, Problem};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 

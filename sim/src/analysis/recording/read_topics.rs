@@ -6,7 +6,8 @@ use super::read_operations::Reader;
 use super::reader::{At, setting};
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
-use simulator::scenarios::source::{Found, Path};
+use simulator::scenarios::problem::Found;
+use simulator::scenarios::source::Path;
 use std::collections::BTreeMap;
 
 impl Reader<'_> {

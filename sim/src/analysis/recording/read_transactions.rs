@@ -7,7 +7,7 @@ use super::reader::{At, setting};
 use kafka::command::TransactionCall;
 use kafka::config::ProducerConfig;
 use kafka::time::Micros;
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::Found;
 
 impl Reader<'_> {
     /// Parses a transaction operation.

@@ -3,8 +3,8 @@
 use kafka::config::{ConfigError, ConfigProblem};
 use kafka::ids::TopicPartition;
 use serde_json::{Map, Value};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::{Found, Path};
+use simulator::scenarios::problem::{Found, Problem};
+use simulator::scenarios::source::Path;
 
 /// A JSON value and its path in the file.
 #[derive(Clone)]

@@ -3,7 +3,8 @@
 use super::facts::{self, About, Facts, NOTHING};
 use super::reader::At;
 use kafka::ids::Topic;
-use simulator::scenarios::source::{Found, Path};
+use simulator::scenarios::problem::Found;
+use simulator::scenarios::source::Path;
 use std::collections::BTreeMap;
 
 /// The state of a real cluster at one observation, and the location of each value in the recording file.

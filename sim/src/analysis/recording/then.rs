@@ -5,7 +5,7 @@ use super::reader::At;
 use super::seen::{Seen, Whole, metadata, sorted};
 use super::then_quorum;
 use kafka::ids::{Topic, TopicPartition};
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::Found;
 
 /// Parses the `then` key of a step: the state of the real cluster after the step. Partitions that are given only by
 /// number belong to `topic`.

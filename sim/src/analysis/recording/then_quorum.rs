@@ -10,7 +10,7 @@ use super::metadata_log::Appended;
 use super::reader::At;
 use super::seen;
 use super::seen::{Kind, Seen, Whole};
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::Found;
 
 /// Parses the KRaft-only fields of `then`, such as the broker registrations. In a recording of a real cluster, `then`
 /// is the cluster state that was observed after a step.

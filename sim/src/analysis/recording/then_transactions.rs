@@ -7,7 +7,7 @@ use super::seen::{Seen, sorted};
 use super::transaction_facts::{
     AbortedShown, Baselines, BatchShown, Holds, PartitionShown, ReaderShown, Shown, StateShown,
 };
-use simulator::scenarios::source::Found;
+use simulator::scenarios::problem::Found;
 use std::collections::BTreeMap;
 
 /// Parses the `then` key of a step in a recording of transactions on a real cluster. That key holds the cluster state

@@ -3,10 +3,11 @@
 use kafka::era::Era;
 use simulator::scenarios::eras::{self, Override};
 use simulator::scenarios::given::{self, Given};
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::first_era;
-use simulator::scenarios::syntax::parsed::Parsed;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::run::validation::validate_with;
+use simulator::scenarios::validate::ValidScenario;
 
 /// Validates a scenario for two runs: the requested run, and a second run for comparison. `beside` gives the only
 /// difference between them: a release such as `2.8.1`, or a setting such as `min.insync.replicas=1`.

@@ -7,7 +7,7 @@ use simulator::base::facts::EventId;
 use simulator::observers::timeline::Timeline;
 use simulator::observers::trace::audit_lines;
 use simulator::observers::trace::recorder::Recorder;
-use simulator::scenarios::run::{Aborted, Budget, RunResult, first_era, run_kept_following, run_within};
+use simulator::scenarios::run::{Aborted, Budget, RunResult, first_era, run_kept, run_within};
 use simulator::scenarios::step::Step;
 use simulator::scenarios::validate::ValidScenario;
 use simulator::search::causes::deciding_event::deciding_event;
@@ -158,7 +158,7 @@ pub(crate) fn run_for_page(ready: &ValidScenario, seed: u64) -> Result<RunResult
         let mut waits = of_failure.into_iter().chain(longest_waits::all(&result));
         waits.find(|wait| wait.lasted >= longest_waits::NOTABLE)
     });
-    run_kept_following(ready, era, seed, None, wait.as_ref())
+    run_kept(ready, era, seed, None, wait.as_ref())
 }
 
 pub(super) fn kept(world: &World) -> &Timeline {

@@ -14,11 +14,11 @@ use simulator::observers::trace::layout::{page, wrapped};
 use simulator::scenarios::builtin;
 use simulator::scenarios::cluster::ControllerKind;
 use simulator::scenarios::eras::{self, has_quorum};
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::run::{RunResult, first_era, run as run_trial, seed_of};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::syntax::parsed::Parsed;
-use simulator::scenarios::validate::validate_with;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

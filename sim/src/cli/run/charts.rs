@@ -3,7 +3,7 @@
 use super::arguments::RunArguments;
 use kafka::era::Era;
 use simulator::observers::metrics::history::{chart_names, default_charts};
-use simulator::scenarios::condition::needs_machines;
+use simulator::scenarios::check::claims::measured::needs_machines;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::{Aborted, RunResult, run as run_trial, run_charted};
 use simulator::scenarios::validate::ValidScenario;

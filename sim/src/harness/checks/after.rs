@@ -8,7 +8,7 @@ use crate::harness::plan::ServicePlan;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
 use simulator::observers::trace::layout::counted;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use simulator::scenarios::words::Span;
 
 /// The first calls of a feed, which show whether its service refuses some ids on purpose. No more than these must be

@@ -8,7 +8,7 @@ use crate::harness::history::{Entry, Position, Positions, ServiceHistory};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use simulator::observers::trace::layout::{abbreviated, counted};
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time within which the outputs that follow from one input are taken to be committed.

@@ -13,7 +13,7 @@ use kafka::time::Time;
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::Caller;
 use simulator::observers::trace::layout::few;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeSet;
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.

@@ -5,7 +5,7 @@ use super::flow::Flow;
 use crate::harness::history::{Check, ServiceHistory};
 use serde::{Serialize, Serializer};
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Guarantee};
 use std::collections::BTreeMap;
 
 /// Why an expectation says nothing about the services, if it does not need them.

@@ -5,7 +5,7 @@ use crate::harness::history::conduct::TopicUse;
 use kafka::coordinator::is_internal;
 use kafka::ids::Topic;
 use simulator::observers::trace::layout::{abbreviated, few};
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 /// The most characters of a printed line in a cause.
 const LONGEST_LINE: usize = 200;

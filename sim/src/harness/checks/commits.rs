@@ -5,7 +5,7 @@ use crate::harness::history::{Entry, ServiceHistory, entries_of};
 use kafka::ids::{Offset, Topic, TopicPartition};
 use simulator::base::part_name::PartName;
 use simulator::observers::trace::layout::counted;
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -6,7 +6,7 @@ use super::records::Records;
 use crate::harness::history::{Entry, Place, ServiceHistory, State};
 use kafka::ids::Topic;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::verbs::expectation::Expectation;
+use simulator::scenarios::step::expectation::Expectation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::trace::layout::counted;
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Guarantee};
 use simulator::scenarios::words::Span;
 
 /// The most ids of one list in the JSON form.

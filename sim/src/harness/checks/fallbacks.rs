@@ -11,7 +11,7 @@ use kafka::collections::SharedSort;
 use kafka::time::{Micros, Time};
 use simulator::base::programs::incident::Incident;
 use simulator::observers::trace::layout::few;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
 use simulator::scenarios::words::Span;
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 
 use crate::harness::history::Position;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Breach {

@@ -14,7 +14,7 @@ use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.

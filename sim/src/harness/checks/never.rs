@@ -5,7 +5,7 @@ use super::records::Records;
 use crate::harness::history::{ServiceHistory, entries_of};
 use simulator::base::programs::system::Caller;
 use simulator::scenarios::problem::near;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation};
+use simulator::scenarios::step::expectation::{Dataset, Expectation};
 use std::collections::BTreeSet;
 
 /// Returns why the absence of ids from the outputs shows nothing, if it does not.

@@ -1,7 +1,7 @@
 //! Checks the guarantee `in-order`, and decides whether Trial could have seen a violation of it.
 
 use crate::harness::history::{Entry, Lane, Position, ServiceHistory};
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation};
+use simulator::scenarios::step::expectation::{Dataset, Expectation};
 use std::collections::BTreeMap;
 
 #[derive(Default)]

@@ -2,7 +2,7 @@
 
 use crate::harness::history::{Entry, Logs, Positions, Removal, State, entries_of};
 use kafka::ids::TopicPartition;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {

@@ -16,7 +16,7 @@ use serde::Serialize;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::{Exit, InstanceId};
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::step::expectation::Guarantee;
 use std::collections::BTreeSet;
 
 /// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default

@@ -19,7 +19,7 @@ use kafka::collections::SharedSort;
 use serde::Serialize;
 use simulator::base::programs::incident::What;
 use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::step::expectation::Guarantee;
 use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.

@@ -7,7 +7,7 @@ use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 /// The longest stall that is not reported.
 pub(crate) const UNREMARKABLE_STALL: Micros = Micros(60_000_000);

@@ -10,7 +10,7 @@ use crate::harness::plan::ServicePlan;
 use kafka::time::Time;
 use serde::Serialize;
 use simulator::base::programs::system::Caller;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Serialize)]

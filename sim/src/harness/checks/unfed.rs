@@ -3,7 +3,7 @@
 use super::records::Records;
 use crate::harness::history::{Entry, ServiceHistory, entries_of};
 use simulator::base::markers::feed_of;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation};
+use simulator::scenarios::step::expectation::{Dataset, Expectation};
 use std::collections::BTreeSet;
 
 fn ids_in(dataset: Dataset, service: &ServiceHistory) -> impl Iterator<Item = &str> {

@@ -9,7 +9,7 @@ use crate::harness::checks::named;
 use crate::harness::history::traffic::{About, Followed};
 use crate::harness::history::{ClusterHistory, Entry, Position, Recording, ServiceHistory, State};
 use kafka::collections::SharedSort;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 /// What has happened to one id.
 pub(crate) struct Life {

@@ -15,7 +15,7 @@ use kafka::time::Time;
 use simulator::base::programs::incident::What;
 use simulator::observers::checkers::accounts::share_account::Entry;
 use simulator::observers::checkers::accounts::share_fates::Fate;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
 const MOST_SHOWN: usize = 3;

@@ -14,7 +14,7 @@ use kafka::time::Time;
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Caller, Hit};
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 
 /// The most requests of one kind that are shown from the beginning, and from the end.
 const AT_EACH_END: usize = 4;

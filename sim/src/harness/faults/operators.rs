@@ -14,8 +14,8 @@ use crate::harness::history::coverage::{Cell, Length, Point, Target};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::messages::ApiKey;
+use simulator::scenarios::step::expectation::Guarantee;
 use simulator::scenarios::step::{AddPartitions, Messages, RollingRestart, Step};
-use simulator::scenarios::verbs::expectation::Guarantee;
 use simulator::scenarios::words::{Role, Span, Table};
 use simulator::search::explore::draw::Draw;
 

@@ -12,10 +12,10 @@ use kafka::time::Micros;
 use simulator::base::nodes::is_feeder;
 use simulator::scenarios::file::{Scenario, Verdict};
 use simulator::scenarios::given::Given;
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::live::USUAL_START_UP;
 use simulator::scenarios::step::{InstanceStep, Kind, Step};
-use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::words::{Span, Table};
 use std::time::Duration;
 

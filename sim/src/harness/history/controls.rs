@@ -4,7 +4,7 @@
 use super::calm::Calm;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeMap;
 
 #[derive(Clone, Default)]

@@ -4,7 +4,7 @@
 use bytes::Bytes;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::Time;
-use simulator::scenarios::verbs::expectation::{Dataset, Selections};
+use simulator::scenarios::step::expectation::{Dataset, Selections};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;

@@ -21,7 +21,7 @@ use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::accounts::external::ApplicationReport;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use simulator::search::causes::failure::Failure;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -4,8 +4,8 @@ use crate::harness::history::traffic::FaultSpan;
 use kafka::ids::NodeId;
 use kafka::time::Time;
 use simulator::base::nodes::is_feeder;
+use simulator::scenarios::grammar::step_words::in_words;
 use simulator::scenarios::step::{Respond, Step};
-use simulator::scenarios::syntax::step_words::in_words;
 use simulator::scenarios::words::{Role, Span};
 use simulator::search::causes::slice::is_fault;
 

@@ -23,7 +23,7 @@ use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::log_change::LogChange;
 use simulator::base::programs::system::{Hit, Round};
 use simulator::observers::checkers::accounts::external::ApplicationReport;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
 use simulator::base::programs::system::{Caller, Direction, Hit, Transfer};
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -12,7 +12,7 @@ use kafka::time::Time;
 use simulator::base::markers::feed_of;
 use simulator::base::programs::log_change::LogChange;
 use simulator::observers::checkers::accounts::external::RecordId;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeMap;
 
 pub(super) struct Tail {

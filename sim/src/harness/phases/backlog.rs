@@ -11,7 +11,7 @@ use crate::harness::history::{Entry, Observations, Place, Positions};
 use crate::harness::plan::ServicePlan;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::BTreeMap;
 
 /// The shortest wait that counts as a stall.

@@ -10,7 +10,7 @@ use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
 use simulator::base::programs::client_timeouts::DEFAULT_SESSION;
 use simulator::base::programs::system::Round;
-use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::step::expectation::Guarantee;
 
 /// How long the output must be unchanged before a service that has finished its input counts as done.
 const SETTLE: Micros = Micros(3_000_000);

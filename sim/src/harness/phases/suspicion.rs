@@ -7,7 +7,7 @@ use crate::harness::checks::flow::Flows;
 use crate::harness::cluster::Cluster;
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::step::expectation::Guarantee;
 
 /// The shortest time between two inspections. Each reads all logs, so they become rarer as those grow.
 const INTERVAL: Micros = Micros(1_000_000);

@@ -13,7 +13,7 @@ use crate::host::Clock;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::programs::system::Round;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tracing::debug;
 

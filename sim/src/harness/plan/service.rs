@@ -10,11 +10,11 @@ use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::accounts::external::RecordId;
 use simulator::scenarios::file::Scenario;
+use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::scenarios::step::id_place::TextPlace;
+use simulator::scenarios::step::outline::Outline;
 use simulator::scenarios::step::{Kind, Step};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::verbs::expectation::{Dataset, Expectation, Guarantee};
-use simulator::scenarios::verbs::id_place::TextPlace;
-use simulator::scenarios::verbs::outline::Outline;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -9,10 +9,11 @@ use kafka::wire::Address;
 use simulator::observers::checkers::accounts::external::{FailOn, RecordId};
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::given::Given;
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::validation::validate_served;
 use simulator::scenarios::step::{Kind, Service, Step};
-use simulator::scenarios::syntax::parsed::Parsed;
-use simulator::scenarios::validate::{ValidScenario, validate_served};
+use simulator::scenarios::validate::ValidScenario;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

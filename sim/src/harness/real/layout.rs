@@ -8,9 +8,9 @@ use simulator::scenarios::cluster::Controllers;
 use simulator::scenarios::eras::{self, has_quorum};
 use simulator::scenarios::names::ClientKind;
 use simulator::scenarios::source::Path;
+use simulator::scenarios::step::program_faults::named_client_ids;
 use simulator::scenarios::step::{Cut, Kind, SlowLink, Step};
 use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::verbs::program_faults::named_client_ids;
 use simulator::scenarios::words::Role;
 use std::collections::BTreeSet;
 

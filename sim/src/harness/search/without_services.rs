@@ -9,7 +9,7 @@ use crate::harness::run::{Calls, Control, Groundwork, run_scope};
 use crate::harness::system::Scope;
 use kafka::time::Micros;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::verbs::expectation::Guarantee;
+use simulator::scenarios::step::expectation::Guarantee;
 use std::sync::Arc;
 
 const SEED: u64 = 1_000_003;

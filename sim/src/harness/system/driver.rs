@@ -20,7 +20,7 @@ use simulator::base::part_name::PartName;
 use simulator::base::programs::instance::InstanceId;
 use simulator::base::programs::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use tracing::debug;

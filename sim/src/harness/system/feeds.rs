@@ -11,8 +11,8 @@ use kafka::time::{Micros, Time, Timestamp};
 use simulator::base::iso_date;
 use simulator::base::programs::system::Round;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::verbs::expectation::{Dataset, Guarantee};
-use simulator::scenarios::verbs::outline::FeedOutline;
+use simulator::scenarios::step::expectation::{Dataset, Guarantee};
+use simulator::scenarios::step::outline::FeedOutline;
 use std::fs::File;
 use std::io::Read;
 

@@ -11,7 +11,7 @@ use crate::host::{Capture, Stream};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Read;
 

@@ -7,8 +7,8 @@ use crate::harness::history::system::{Item, Reading};
 use regex_lite::Regex;
 use simulator::base::markers::occurrences;
 use simulator::base::numeric_markers::NumericMarkers;
+use simulator::scenarios::step::id_place::TextPlace;
 use simulator::scenarios::syntax::encoding::decode;
-use simulator::scenarios::verbs::id_place::TextPlace;
 use std::sync::LazyLock;
 
 /// The most bytes and lines that a store may print.

@@ -10,7 +10,7 @@ use simulator::base::part_name::PartName;
 use simulator::observers::checkers::accounts::external::{RecordId, field_of};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::verbs::outline::{
+use simulator::scenarios::step::outline::{
     FedRecords, FeedOutline, HIGHEST_RATE, ID_IN_4_BYTES, ID_IN_8_BYTES, LONGEST_VALUE, LOWEST_RATE,
 };
 use simulator::scenarios::words::Table;

@@ -6,10 +6,10 @@ use kafka::ids::BrokerId;
 use kafka::messages::Response;
 use simulator::scenarios::cluster::TopicSpec;
 use simulator::scenarios::run::own_clients::Value;
+use simulator::scenarios::step::calls::{IsrRequest, Method};
 use simulator::scenarios::step::{
     AddPartitions, CreateTopic, DeleteRecords, DeleteTopic, SetBroker, SetGroup, SetTopic, Step,
 };
-use simulator::scenarios::verbs::calls::{IsrRequest, Method};
 use simulator::scenarios::words::{Many, Role, Setting, Table};
 use std::convert::identity;
 use std::fmt::{self, Display};

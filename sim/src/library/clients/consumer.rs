@@ -7,7 +7,7 @@ use kafka::consumer::calls::Returned;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::ids::Offset;
 use simulator::scenarios::step::StartWord;
-use simulator::scenarios::verbs::calls::{Method, Subscription};
+use simulator::scenarios::step::calls::{Method, Subscription};
 use simulator::scenarios::words::Partition;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};

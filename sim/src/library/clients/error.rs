@@ -5,8 +5,8 @@ use kafka::consumer::calls::Thrown;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
 use simulator::observers::trace::layout::harmless;
+use simulator::scenarios::grammar::exceptions;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::exceptions;
 use simulator::scenarios::run::own_clients::Failure;
 use std::fmt;
 

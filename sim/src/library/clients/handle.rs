@@ -8,7 +8,7 @@ use kafka::time::Micros;
 use simulator::scenarios::check::settings::check_own_client;
 use simulator::scenarios::run::driven::callers::Membership;
 use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::verbs::calls::{ADMIN, Method, NewClient, OwnKind};
+use simulator::scenarios::step::calls::{ADMIN, Method, NewClient, OwnKind};
 use simulator::scenarios::words::{LONGEST_SPAN, Partition, Span};
 use std::cell::{Cell, RefCell};
 use std::fmt;

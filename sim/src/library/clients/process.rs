@@ -10,7 +10,7 @@ use kafka::time::Time;
 use simulator::scenarios::file::Scenario;
 use simulator::scenarios::given::Given;
 use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::verbs::calls::{Method, NewClient};
+use simulator::scenarios::step::calls::{Method, NewClient};
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};

@@ -3,7 +3,7 @@
 use super::handle::{Client, Pending, offsets};
 use super::{ClientBuilder, Error, GroupMetadata, ProducerRecord, RecordMetadata};
 use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::verbs::calls::{GroupOffsets, Method};
+use simulator::scenarios::step::calls::{GroupOffsets, Method};
 use std::fmt;
 use std::rc::Rc;
 

@@ -4,7 +4,7 @@ use super::consumer::{poll_within, records_in, subscription};
 use super::handle::{Client, Pending, returned};
 use super::{ClientBuilder, ConsumerRecord, Error};
 use kafka::consumer::calls::Returned;
-use simulator::scenarios::verbs::calls::{AcknowledgeWord, Method};
+use simulator::scenarios::step::calls::{AcknowledgeWord, Method};
 use simulator::scenarios::words::Partition;
 use std::cell::RefCell;
 use std::fmt;

@@ -11,7 +11,7 @@ use kafka::time::Micros;
 use simulator::base::nodes::Status;
 use simulator::scenarios::check::client_kinds::check_application_name;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::verbs::calls::OwnKind;
+use simulator::scenarios::step::calls::OwnKind;
 use simulator::scenarios::words::{Role, Span};
 use std::cell::{Cell, RefCell};
 use std::pin::pin;

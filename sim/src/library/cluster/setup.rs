@@ -12,9 +12,10 @@ use simulator::scenarios::given::{Given, belongs_to_somebody, of_all_clients};
 use simulator::scenarios::names::ClientKind;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::driven::READER;
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::source::Source;
 use simulator::scenarios::syntax::format;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::{Setting, Table};
 use std::sync::Arc;
 

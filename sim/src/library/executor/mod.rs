@@ -19,7 +19,7 @@ use kafka::consumer::calls::CallNumber;
 use kafka::time::{Micros, Time};
 use moments::CallKind;
 use simulator::scenarios::run::driven::callers::{Callers, Turn};
-use simulator::scenarios::verbs::calls::Method;
+use simulator::scenarios::step::calls::Method;
 use simulator::search::explore::draw::{Draws, Random};
 use std::any::Any;
 use std::cell::{RefCell, RefMut};

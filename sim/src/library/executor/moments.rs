@@ -3,7 +3,7 @@
 use crate::library::clients::Error;
 use kafka::consumer::calls::Returned;
 use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::verbs::calls::Method;
+use simulator::scenarios::step::calls::Method;
 use std::fmt;
 
 /// A moment at which a fault stops an application. Those of a consumer follow a `poll` that has returned records.

@@ -5,9 +5,9 @@
 use super::replacements::Replacements;
 use serde_json::Value;
 use simulator::scenarios::file::strict_schema;
+use simulator::scenarios::grammar::numbers::{forms, forms_of_part};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::{Positions, Segment, Source, ValueSpan};
-use simulator::scenarios::syntax::numbers::{forms, forms_of_part};
 use std::sync::{Arc, LazyLock};
 
 /// Each old key with its new name.

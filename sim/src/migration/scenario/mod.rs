@@ -13,10 +13,10 @@ mod replacements;
 
 use replacements::Replacements;
 use simulator::scenarios::file::Scenario;
+use simulator::scenarios::grammar::parsed::{Parsed, Remarks};
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::source::{Positions, Segment, Source};
 use simulator::scenarios::syntax::format::{CURRENT, KEY};
-use simulator::scenarios::syntax::parsed::{Parsed, Remarks};
 use std::ops::Range;
 use std::sync::Arc;
 

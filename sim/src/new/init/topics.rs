@@ -8,7 +8,7 @@ use super::roles::Role;
 use crate::formats::budget::Budget;
 use crate::formats::shell::{values_of_option, words_of};
 use crate::new::compose::is_secret_in_file;
-use simulator::scenarios::verbs::expectation::topic_named;
+use simulator::scenarios::step::expectation::topic_named;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Words in the name of a setting that is about topics, but has no topic's name.

@@ -478,8 +478,8 @@ mod tests {
     use super::*;
     use crate::scenarios::text::parse::parse;
     use simulator::scenarios::run::run;
+    use simulator::scenarios::run::validation::validate;
     use simulator::scenarios::source::Source;
-    use simulator::scenarios::validate::validate;
 
     /// A test scenario in which the leader is killed just after an `acks=1` producer has sent a record. The seed
     /// decides whether a follower has replicated the record by then.

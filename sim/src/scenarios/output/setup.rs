@@ -190,8 +190,8 @@ fn format_entries(mut entries: Vec<Entry>, noun: &str) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::scenarios::text::parse::parse;
+    use simulator::scenarios::run::validation::validate;
     use simulator::scenarios::source::Source;
-    use simulator::scenarios::validate::validate;
 
     #[test]
     fn lists_the_cluster_the_topics_and_each_clients_settings() {

@@ -5,9 +5,10 @@ use crate::scenarios::output::sweep::{Row, Sample, Spread, example, text as tabl
 use crate::scenarios::output::{report, what_if};
 use crate::scenarios::text::parse::parse;
 use serde_json::{Value, json};
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::run::{RunResult, run_measured};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 
 fn ready(cluster: &str, steps: &str, more: &str, set: &[(&str, &str)]) -> ValidScenario {
     let text = format!(

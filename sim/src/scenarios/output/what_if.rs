@@ -6,8 +6,8 @@
 //! settings (see [`simulator::scenarios::given`]).
 
 use simulator::observers::trace::layout::table;
-use simulator::scenarios::check::variations::changed;
 use simulator::scenarios::file::{NOTHING_BROKEN, Verdict};
+use simulator::scenarios::run::validation::changed;
 use simulator::scenarios::run::{RunResult, run_regardless};
 use simulator::scenarios::validate::ValidScenario;
 use simulator::simulation::figures::Unfinished;

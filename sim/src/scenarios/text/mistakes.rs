@@ -50,8 +50,8 @@ pub fn in_grammar(
 #[cfg(test)]
 mod tests {
     use crate::scenarios::text::parse::parse;
+    use simulator::scenarios::run::validation::validate;
     use simulator::scenarios::source::Source;
-    use simulator::scenarios::validate::validate;
 
     fn errors(steps: &str) -> Vec<String> {
         let text = format!(

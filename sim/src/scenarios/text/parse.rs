@@ -9,11 +9,11 @@
 use super::{mistakes, spelling, suggestions};
 use crate::migration::scenario::StoredScenario;
 use simulator::scenarios::file::Scenario;
+use simulator::scenarios::grammar::numbers::in_json_terms;
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::order;
 use simulator::scenarios::problem::{Problem, either, near};
 use simulator::scenarios::source::{Path, Positions, Source};
-use simulator::scenarios::syntax::numbers::in_json_terms;
-use simulator::scenarios::syntax::parsed::Parsed;
 use simulator::scenarios::syntax::{format, json, slips};
 use std::ops::Range;
 use std::sync::Arc;
@@ -149,7 +149,7 @@ pub fn read_text(
     overrides: &[simulator::scenarios::eras::Override],
     given: &[simulator::scenarios::given::Given],
 ) -> Result<simulator::scenarios::validate::ValidScenario, Problem> {
-    simulator::scenarios::validate::validate_with(to_run(source)?, asked, overrides, given)
+    simulator::scenarios::run::validation::validate_with(to_run(source)?, asked, overrides, given)
 }
 
 /// Parses the text of a scenario that is about to be run. Unlike [`parse`], this rejects a scenario without steps.

@@ -15,9 +15,9 @@ use serde_json::Value;
 use simulator::observers::checkers::PROPERTIES;
 use simulator::scenarios::eras::respell_override;
 use simulator::scenarios::file::{Scenario, strict_schema};
+use simulator::scenarios::grammar::numbers::{forms, forms_of_part};
 use simulator::scenarios::source::{Positions, Segment, ValueSpan};
 use simulator::scenarios::step::{Step, each_step};
-use simulator::scenarios::syntax::numbers::{forms, forms_of_part};
 use simulator::scenarios::syntax::strict::any_case;
 use std::ops::Range;
 

@@ -2,11 +2,11 @@
 
 use super::parse::{not_json, parse};
 use simulator::scenarios::condition::Condition;
+use simulator::scenarios::grammar::parsed::Parsed;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::live::{BEFORE, in_list};
 use simulator::scenarios::source::Source;
 use simulator::scenarios::step::Step;
-use simulator::scenarios::syntax::parsed::Parsed;
 use std::sync::Arc;
 
 /// Parses a list of steps as the steps of a scenario file that begins with [`BEFORE`].

@@ -3,6 +3,7 @@
 //! Those failures are easy to get for another reason: almost any expectation is false in a scenario that does nothing.
 //! So a candidate must fail in the same manner, and because of its faults if the original does.
 
+use simulator::base::damage::Damage;
 use simulator::observers::waits::CauseKind;
 use simulator::scenarios::run::{Budget, RunResult};
 use simulator::scenarios::step::Step;
@@ -11,7 +12,6 @@ use simulator::search::causes::failure::Failure;
 use simulator::search::causes::harm::Harm;
 use simulator::search::causes::longest_waits;
 use simulator::search::causes::slice::is_fault;
-use simulator::simulation::figures::Damage;
 
 /// What a candidate must have in common with the original scenario, beyond the name of the failure.
 #[derive(Clone, Debug)]

@@ -6,8 +6,7 @@ use simulator::base::nodes::{Nodes, Process};
 use simulator::observers::trace::duration::brief;
 use simulator::observers::waits::{CauseKind, Setting, Wait, WaitPart};
 use simulator::scenarios::condition::Condition;
-use simulator::scenarios::step::Step;
-use simulator::scenarios::verbs::{RunUntil, Shutdown};
+use simulator::scenarios::step::{RunUntil, Shutdown, Step};
 use simulator::scenarios::words::{Many, Role, Span};
 use simulator::search::causes::scenario_causes::adjustment::Adjustment;
 

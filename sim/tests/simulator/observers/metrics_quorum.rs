@@ -1,8 +1,8 @@
 //! Tests of `simulator::observers::metrics::quorum`.
 
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 /// Returns a scenario step (`expect`) that checks a metric, given its node, name, minimum and maximum.

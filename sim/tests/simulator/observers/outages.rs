@@ -3,9 +3,9 @@
 use kafka::broker::replica::view::Role;
 use kafka::ids::{LeaderEpoch, TopicPartition};
 use simulator::base::nodes::Status;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{RunResult, run, run_watched};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 use trial::internal::parse::parse;

@@ -3,8 +3,8 @@
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::layout::PAGE;
 use simulator::scenarios::run::run;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 use trial::internal::report::story;
 

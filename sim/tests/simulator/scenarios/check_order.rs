@@ -3,9 +3,10 @@
 use serde_json::Value;
 use simulator::scenarios::file::Verdict;
 use simulator::scenarios::plan::plan;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{first_era, run, seed_of};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use std::path::{Path, PathBuf};
 use trial::internal::parse::parse;
 

@@ -1,7 +1,7 @@
 //! Tests of `simulator::scenarios::check::size`.
 
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 fn refused(cluster: &str, steps: &str) -> String {

@@ -1,6 +1,6 @@
 //! Tests of `simulator::scenarios::condition::replicas`.
 
-use simulator::scenarios::condition::replicas::same_log;
+use simulator::scenarios::run::conditions::replicas::same_log;
 
 #[test]
 fn a_log_is_compared_record_by_record() {

@@ -1,9 +1,9 @@
 //! Tests of `simulator::scenarios::run::budget`.
 
 use simulator::scenarios::run::budget::Budget;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{first_era, run_within};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 #[test]

@@ -1,9 +1,9 @@
-//! Tests of `simulator::scenarios::run::exceptions`.
+//! Tests of `simulator::scenarios::grammar::exceptions`.
 
 use kafka::command::ClientError;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
-use simulator::scenarios::run::exceptions::class;
+use simulator::scenarios::grammar::exceptions::class;
 
 #[test]
 fn exceptions_have_the_names_that_a_caller_sees() {

@@ -2,8 +2,8 @@
 
 use simulator::scenarios::run::Budget;
 use simulator::scenarios::run::stepper::Stepper;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use std::sync::Arc;
 use trial::internal::parse::parse;
 

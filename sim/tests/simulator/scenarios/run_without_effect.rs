@@ -3,9 +3,10 @@
 use kafka::ids::TopicPartition;
 use simulator::scenarios::observe::ClusterView;
 use simulator::scenarios::problem::Problem;
+use simulator::scenarios::run::validation::{validate, validate_with};
 use simulator::scenarios::run::{RunResult, run, run_regardless};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate, validate_with};
+use simulator::scenarios::validate::ValidScenario;
 use simulator::scenarios::words::Role;
 use simulator::scenarios::write::write;
 use trial::internal::parse::parse;

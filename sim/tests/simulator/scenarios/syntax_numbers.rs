@@ -1,7 +1,7 @@
-//! Tests of `simulator::scenarios::syntax::numbers`.
+//! Tests of `simulator::scenarios::grammar::numbers`.
 
+use simulator::scenarios::grammar::numbers::expected;
 use simulator::scenarios::source::Path;
-use simulator::scenarios::syntax::numbers::expected;
 
 #[test]
 fn a_number_is_expected_within_its_bounds() {

@@ -1,6 +1,6 @@
-//! Tests of `simulator::scenarios::verbs::expectation`.
+//! Tests of `simulator::scenarios::step::expectation`.
 
-use simulator::scenarios::verbs::expectation::Expectation;
+use simulator::scenarios::step::expectation::Expectation;
 
 #[test]
 fn an_expectation_is_written_as_it_is_read() {

@@ -1,7 +1,7 @@
-//! Tests of `simulator::scenarios::verbs::transactions`.
+//! Tests of `simulator::scenarios::step::transactions`.
 
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use trial::internal::parse::parse;
 
 /// Validates a test scenario that has the given steps and a transactional producer. Returns the error message, or

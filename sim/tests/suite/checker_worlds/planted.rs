@@ -1,9 +1,9 @@
 //! Simulated clusters with a specific fault that a property checker must either report or allow.
 
 use simulator::scenarios::eras;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{Budget, run_prepared};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use simulator::simulation::World;
 use trial::internal::parse::parse;
 

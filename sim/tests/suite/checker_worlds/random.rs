@@ -16,9 +16,9 @@ use simulator::observers::checkers::accounts::audit::Audit;
 use simulator::observers::trace::Zoom;
 use simulator::observers::trace::story::{StoryInput, render};
 use simulator::scenarios::eras;
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::run::{Budget, run_prepared};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate;
 use simulator::simulation::World;
 use trial::internal::parse::parse;
 

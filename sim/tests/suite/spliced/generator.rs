@@ -6,8 +6,9 @@
 use crate::json_files;
 use crate::random::Random;
 use serde_json::{Map, Value, json};
+use simulator::scenarios::run::validation::validate;
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::{ValidScenario, validate};
+use simulator::scenarios::validate::ValidScenario;
 use std::collections::{BTreeMap, VecDeque};
 use trial::internal::parse::parse;
 

@@ -1,11 +1,14 @@
 //! The settings that a scenario gives to each of its brokers and controllers.
 
-use super::worlds::is_of_others;
-use crate::scenarios::cluster::Controllers;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::words::{Setting, Table};
-use kafka::config::{self, ConfigKind};
-use kafka::era::Era;
+use super::eras;
+use crate::scenarios::grammar::cluster::Controllers;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::words::{Setting, Table};
+use kafka::config::{self, BrokerConfig, ConfigKind, LogDirsConfig};
+use kafka::era::{Era, Release};
+use kafka::ids::BrokerId;
+use kafka::log::log_manager::LOG_DIRECTORY;
+use std::sync::Arc;
 
 /// Converts settings to the name-value pairs that the config constructors take.
 pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
@@ -64,4 +67,35 @@ pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)>
     settings.retain(|(name, _)| own.iter().all(|(other, _)| other != name));
     settings.extend(own);
     settings
+}
+
+/// Returns the log directories of a broker, including a separate `metadata.log.dir`. If the broker's directory settings
+/// are invalid, returns an empty list; the error is reported when all settings are validated.
+pub(in crate::scenarios) fn log_directories(scenario: &Scenario, broker: &str) -> Vec<Arc<str>> {
+    let mut settings = all_of_broker(scenario, broker);
+    settings.retain(|(name, _)| LogDirsConfig::SETTINGS.contains(&name.as_str()));
+    if settings.is_empty() {
+        return vec![LOG_DIRECTORY.into()];
+    }
+    let config = BrokerConfig::new(&Era::of(Release::new(4, 3, 0)), BrokerId(0), &settings);
+    config.map_or(Vec::new(), |config| with_metadata(&config.log_dirs))
+}
+
+/// Returns the paths in `log.dirs`, and `metadata.log.dir` if it is not one of them.
+pub(crate) fn with_metadata(config: &LogDirsConfig) -> Vec<Arc<str>> {
+    let separate = Some(&config.metadata).filter(|path| config.position(path).is_none());
+    config.paths.iter().chain(separate).cloned().collect()
+}
+
+/// Returns whether a run in the Kafka release `era` should ignore the broker setting `name` instead of rejecting it as
+/// unknown. This lets one scenario file run with both ZooKeeper and KRaft. All of the following must be true:
+///
+/// - The setting is ZooKeeper-only or KRaft-only.
+/// - The setting does not exist in `era`.
+/// - The setting exists in another release for which the file gives an expected result.
+pub fn is_of_others(scenario: &Scenario, era: &Era, name: &str) -> bool {
+    let is_known = |era: &Era| config::default_of(ConfigKind::Broker, era, name).is_some();
+    config::counterpart(name).is_some()
+        && !is_known(era)
+        && scenario.verdicts.names().filter_map(|verdict| eras::read(verdict).ok()).any(|era| is_known(&era))
 }

@@ -1,26 +1,31 @@
 //! Validates the challenge of a scenario, and tells whether it allows what a learner has done.
 
-use super::given::CAUSED_BY_SET;
+use super::eras;
+use super::given::{CAUSED_BY_SET, Given};
+use super::names::Names;
 use super::several::targets;
-use super::variations::{self, WhatIf};
+use super::valid::ValidScenario;
+use crate::base::damage::Damage;
 use crate::observers::checkers::PROPERTIES;
 use crate::observers::checkers::findings::PropertyKind;
-use crate::scenarios::eras;
-use crate::scenarios::file::{DeclaredLoss, Scenario};
-use crate::scenarios::given::Given;
 use crate::scenarios::grammar::challenge::{Challenge, FaultKind, Goal, LOST_RECORDS, Solution};
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::{Problem, either};
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{Cut, Link, Step};
-use crate::scenarios::syntax::parsed::Parsed;
-use crate::scenarios::words::{Many, Role, Setting, Table};
-use crate::simulation::figures::Damage;
+use crate::scenarios::grammar::file::{DeclaredLoss, Scenario};
+use crate::scenarios::grammar::parsed::Parsed;
+use crate::scenarios::grammar::step::{Cut, Link, Step};
+use crate::scenarios::grammar::variations::WhatIf;
+use crate::scenarios::grammar::words::{Many, Role, Setting, Table};
+use crate::scenarios::syntax::problem::{Found, Problem, either};
+use crate::scenarios::syntax::source::Path;
 use kafka::era::Release;
 use std::sync::Arc;
 
-/// Checks that each goal can be judged, and that the scenario is valid with each value of each switch.
-pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
+/// Checks that each goal can be judged, and that the scenario is valid with each value of each switch. `changed`
+/// validates a variation of the scenario.
+pub(super) fn check(
+    parsed: &Parsed,
+    names: &Names,
+    changed: &dyn Fn(&Parsed, &WhatIf) -> Result<ValidScenario, Problem>,
+) -> Result<(), Found> {
     let Some(challenge) = &parsed.scenario.challenge else { return Ok(()) };
     let path = Path::default().key("challenge");
     if challenge.goals.is_empty() {
@@ -48,14 +53,13 @@ pub(super) fn check(parsed: &Parsed, names: &Names) -> Result<(), Found> {
     for (name, Many(values)) in &challenge.switches.0 {
         for value in values {
             let change = WhatIf { set: Table(vec![(name.clone(), value.clone())]), ..unchanged.clone() };
-            variations::changed(&plain, &change)
+            changed(&plain, &change)
                 .map_err(|problem| (path.key("switches").key(name), of_switch(problem)))?;
         }
     }
     for (index, release) in challenge.releases.iter().enumerate() {
         let change = WhatIf { era: Some(release.clone()), ..unchanged.clone() };
-        variations::changed(&plain, &change)
-            .map_err(|problem| (path.key("releases").index(index), problem))?;
+        changed(&plain, &change).map_err(|problem| (path.key("releases").index(index), problem))?;
     }
     match &challenge.solution {
         Some(solution) => check_solution(challenge, solution, names, &path.key("solution")),

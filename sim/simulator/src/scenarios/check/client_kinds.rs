@@ -3,9 +3,9 @@
 //! The names `producer-1` and `consumer-1` say so. For any other name, a key that only one kind has decides, and
 //! otherwise the word `producer` or `consumer` in the name.
 
-use crate::scenarios::cluster::ClientSpec;
+use crate::scenarios::grammar::cluster::ClientSpec;
 use crate::scenarios::grammar::words::role::is_node_name;
-use crate::scenarios::problem::Problem;
+use crate::scenarios::syntax::problem::Problem;
 use kafka::config::{ConfigKind, Definition};
 
 /// The words that refer to other nodes, or to all nodes of one kind.
@@ -14,9 +14,6 @@ const RESERVED: [&str; 8] =
 
 impl ClientKind {
     /// Returns the kind of a client in `cluster.clients`, or `None` if the entry is invalid.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn of_client(name: &str, spec: &ClientSpec) -> Option<ClientKind> {
         kind_of_client(name, spec).ok()
     }

@@ -1,9 +1,8 @@
 //! Reports client quotas and quota settings that have no effect in a scenario.
 
-use super::validate::ValidScenario;
-use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::Step;
-use crate::scenarios::step::each_step;
+use super::names::ClientKind;
+use super::valid::ValidScenario;
+use crate::scenarios::grammar::step::{Step, each_step};
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {

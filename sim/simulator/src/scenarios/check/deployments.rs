@@ -2,14 +2,14 @@
 //! code validates those steps before the run, and builds the node during the run.
 
 use super::broker_settings::{of_broker, pairs};
+use super::eras::{self, has_quorum, of_node};
+use super::names::{Client, ClientKind, Names};
 use crate::base::spec::NodeKind;
-use crate::scenarios::cluster::{Controllers, broker_id};
-use crate::scenarios::eras::{self, has_quorum, of_node};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::{Client, ClientKind, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::grammar::cluster::{Controllers, broker_id};
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::words::{Setting, Table};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::SortedMap;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;

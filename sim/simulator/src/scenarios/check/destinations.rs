@@ -4,11 +4,11 @@
 //! topic.
 
 use super::effects::collect;
+use super::names::Names;
 use super::valid::ValidScenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Destination, Partition};
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Destination, Partition};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::Collect;
 use kafka::ids::TopicPartition;
 use std::collections::BTreeSet;

@@ -13,16 +13,14 @@
 //! exempt. Even then, a consumer cannot combine subscription and manual partition assignment, because Kafka rejects
 //! that.
 
-use crate::scenarios::condition::Condition;
-use crate::scenarios::eras::of_node;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::{is_violated_as_written, seed_of};
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Partition, Setting};
+use crate::scenarios::check::eras::of_node;
+use crate::scenarios::check::names::Names;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::{Kind, Step};
+use crate::scenarios::grammar::words::{Partition, Setting};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::Collect;
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
@@ -30,19 +28,22 @@ use std::collections::BTreeSet;
 /// The hint in an error message that tells the user how to allow a scenario step to have no effect.
 pub const ALLOW: &str = "if the step is meant to have no effect, add `\"allow_no_effect\": true` to the step";
 
+/// Returns whether a scenario has the violation that its file expects. The runner provides this function.
+pub type Reproduces = fn(&Scenario) -> bool;
+
 /// Rejects a scenario that has a step which cannot affect the cluster. Considers only the Kafka releases for which the
 /// scenario file gives an expected result.
 ///
 /// Exception: the scenario is accepted if its file expects a correctness violation, and running the scenario produces
 /// that violation despite the ineffective step.
-pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
+pub fn check(scenario: &Scenario, names: &Names, eras: &[Era], reproduces: Reproduces) -> Result<(), Found> {
     let whole = EffectContext::of(scenario, names, eras);
     check_subscribe_or_assign(&whole)?;
     for (index, step) in scenario.steps.iter().enumerate() {
         check_result_names(step, names, &Path::default().key("steps").index(index))?;
     }
     match first_step_without_effect(scenario, names, eras) {
-        Some(found) if !gets_its_violation(scenario) => Err(found),
+        Some(found) if !reproduces(scenario) => Err(found),
         _ => Ok(()),
     }
 }
@@ -59,14 +60,6 @@ pub fn first_step_without_effect(scenario: &Scenario, names: &Names, eras: &[Era
         .try_for_each(|(step, path)| step.effect(&whole, path))
         .and_then(|()| time_passes(&scenario.steps))
         .err()
-}
-
-fn gets_its_violation(scenario: &Scenario) -> bool {
-    // Validation calls this function, and `ValidScenario::of` validates the copied scenario again. This does not
-    // recurse forever: the copy has no JSON source text, and validation calls this function only for scenarios that
-    // have source text.
-    let ready = ValidScenario::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
-    ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
 
 /// The information needed to check that each step of a scenario can have an effect: all steps, including those nested
@@ -222,3 +215,8 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
          condition that you expect";
     Err((Path::default().key("steps").index(index), problem.help(help)))
 }
+
+/// The explanation that is added to a warning about a scenario step that had no effect (in `Unmet::instead`). It
+/// tells the user why the step did not fail the run, as it normally would.
+pub(crate) const ONLY_A_WARNING: &str =
+    "the scenario still reproduces its expected property violation or data loss";

@@ -4,11 +4,12 @@
 //! This module also applies the file's `rules` key, which overrides individual behaviours that differ between Kafka
 //! versions.
 
-use crate::scenarios::cluster::ControllerKind;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::words::Table;
+use crate::scenarios::grammar::cluster::ControllerKind;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::forms::Sentence;
+use crate::scenarios::grammar::words::Table;
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::era::{Era, RELEASES, Release, WhyUnknown};
 use kafka::rules::{MISSING_CHECK, Rules, UnknownRule, original_name, plain_name};
 use kafka::safety::SafetyCheck;
@@ -253,4 +254,14 @@ pub fn of_node(scenario: &Scenario, base: &Era, node: &str) -> Era {
     let mut era = read(own).expect("the releases of nodes were validated");
     apply(&mut era, &scenario.rules).expect("the rule overrides were validated");
     era
+}
+
+impl Sentence {
+    /// Returns the text that the scenario file gives for the Kafka release `era`, if there is one.
+    pub fn text(&self, era: &Era) -> Option<&str> {
+        match self {
+            Sentence::Always(text) => Some(text),
+            Sentence::InEra(table) => own(table, era).map(String::as_str),
+        }
+    }
 }

@@ -11,14 +11,14 @@
 
 use super::given_fields::{self, Entry};
 use super::members::check_client;
-use crate::scenarios::cluster::OF_APPLICATIONS;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::{Client, ClientKind, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::{Application, Machines, Produce, Step};
+use super::names::{Client, ClientKind, Names};
+use crate::scenarios::grammar::cluster::OF_APPLICATIONS;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::{Application, Machines, Produce, Step};
+use crate::scenarios::grammar::words::{Setting, Table};
+use crate::scenarios::syntax::problem::Problem;
 use crate::scenarios::syntax::slips;
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::syntax::source::Path;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;

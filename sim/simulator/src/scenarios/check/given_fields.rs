@@ -4,15 +4,14 @@
 //! A file may describe its machines or applications with steps instead. The value therefore also overrides the steps
 //! that run before any time passes. Later steps are changes during the run, and keep their effect.
 
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::{Application, Kind, Machines, Step};
+use crate::scenarios::check::names::Names;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::numbers::in_json_terms;
+use crate::scenarios::grammar::step::{AfterExceptionWord, Application, Kind, Machines, Step};
+use crate::scenarios::grammar::words::{Many, Role};
 use crate::scenarios::syntax::json;
-use crate::scenarios::syntax::numbers::in_json_terms;
-use crate::scenarios::verbs::AfterExceptionWord;
-use crate::scenarios::words::{Many, Role};
+use crate::scenarios::syntax::problem::Problem;
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::Collect;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

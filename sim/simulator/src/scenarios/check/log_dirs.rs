@@ -1,35 +1,11 @@
 //! Checks that a step or condition names one of its broker's log directories.
 
-use super::broker_settings::all_of_broker;
 use super::mentions::{NodeKinds, role};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::words::Role;
-use kafka::config::{BrokerConfig, LogDirsConfig};
-use kafka::era::{Era, Release};
-use kafka::ids::BrokerId;
-use kafka::log::log_manager::LOG_DIRECTORY;
+use super::names::Names;
+use crate::scenarios::grammar::words::Role;
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use std::sync::Arc;
-
-/// Returns the log directories of a broker, including a separate `metadata.log.dir`. If the broker's directory settings
-/// are invalid, returns an empty list; the error is reported when all settings are validated.
-pub(in crate::scenarios) fn of_broker(scenario: &Scenario, broker: &str) -> Vec<Arc<str>> {
-    let mut settings = all_of_broker(scenario, broker);
-    settings.retain(|(name, _)| LogDirsConfig::SETTINGS.contains(&name.as_str()));
-    if settings.is_empty() {
-        return vec![LOG_DIRECTORY.into()];
-    }
-    let config = BrokerConfig::new(&Era::of(Release::new(4, 3, 0)), BrokerId(0), &settings);
-    config.map_or(Vec::new(), |config| with_metadata(&config.log_dirs))
-}
-
-/// Returns the paths in `log.dirs`, and `metadata.log.dir` if it is not one of them.
-pub(in crate::scenarios) fn with_metadata(config: &LogDirsConfig) -> Vec<Arc<str>> {
-    let separate = Some(&config.metadata).filter(|path| config.position(path).is_none());
-    config.paths.iter().chain(separate).cloned().collect()
-}
 
 /// Checks that the broker `at`, named by a scenario step or condition, has the log directory `directory`. If `at` is a
 /// role such as `leader of orders-0`, it is enough that any broker has the directory.
@@ -57,11 +33,7 @@ pub(in crate::scenarios) fn directory_at(
 
 /// Returns the log directory that a scenario step names, out of the broker's directories in `known`. The step may omit
 /// the name if the broker has only one log directory.
-pub(in crate::scenarios) fn choose(
-    known: &[Arc<str>],
-    named: Option<&str>,
-    broker: &str,
-) -> Result<Arc<str>, Problem> {
+pub(crate) fn choose(known: &[Arc<str>], named: Option<&str>, broker: &str) -> Result<Arc<str>, Problem> {
     let what = match (named, known) {
         (None, [only]) => return Ok(Arc::clone(only)),
         (None, _) => format!("{broker} has several log directories, so `dir` must name one of them"),

@@ -1,14 +1,13 @@
 //! Validates the references to consumer groups and their members in steps and client entries.
 
-use super::mentions::any_group;
-use super::mentions::{self, partition_at};
-use crate::scenarios::cluster::ClientSpec;
+use super::mentions::{self, any_group, partition_at};
+use super::names::{ClientKind, Names};
+use crate::scenarios::grammar::cluster::ClientSpec;
+use crate::scenarios::grammar::own_assignor::OwnAssignor;
+use crate::scenarios::grammar::words::{Many, Partition};
 use crate::scenarios::limits::THREADS;
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::own_assignor::OwnAssignor;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::words::{Many, Partition};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 
 /// Checks that a name is that of a consumer with a `group.id`, and not of a share consumer.
 pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {

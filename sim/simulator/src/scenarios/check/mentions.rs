@@ -1,14 +1,13 @@
 //! Checks that the nodes, topics, partitions, records and releases which steps and conditions refer to exist.
 
-use super::undeclared::INTERNAL_TOPICS;
+use super::eras;
+use super::names::{ClientKind, INTERNAL_TOPICS, Names};
 use crate::base::nodes::is_external_name;
-use crate::scenarios::eras;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::{Problem, list, near};
-use crate::scenarios::run::transforms::RESULT;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::Sentence;
-use crate::scenarios::words::{Destination, Many, Partition, Role};
+use crate::scenarios::grammar::step::Sentence;
+use crate::scenarios::grammar::step::transactions::RESULT;
+use crate::scenarios::grammar::words::{Destination, Many, Partition, Role};
+use crate::scenarios::syntax::problem::{Found, Problem, list, near};
+use crate::scenarios::syntax::source::Path;
 use kafka::ids::{Topic, TopicPartition};
 
 /// The kinds of nodes that are valid targets for a step or condition in a scenario file.
@@ -76,7 +75,7 @@ pub fn topic(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
 }
 
 /// Checks that a producer has this `transactional.id`.
-fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
+pub(super) fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
     let settings = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
     let ids: Vec<&str> = settings.map(|setting| setting.0.as_str()).collect();
     if names.has_real_clients || ids.contains(&id) {
@@ -282,4 +281,23 @@ pub fn any_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
         false => problem.near_or_list(name, groups),
     };
     Err((path.clone(), problem))
+}
+
+/// Returns whether the client with this name has a `transactional.id`.
+pub(super) fn is_transactional(names: &Names, name: &str) -> bool {
+    let mut clients = names.clients.iter();
+    clients.any(|client| client.name == name && client.spec.settings.get("transactional.id").is_some())
+}
+
+/// Checks that the producer exists and has a `transactional.id`.
+pub(crate) fn transactional(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
+    names.declared(name, ClientKind::Producer, path)?;
+    if is_transactional(names, name) {
+        return Ok(());
+    }
+    let problem = Problem::new(format!("{name} has no `transactional.id`, so it cannot use transactions"));
+    let help = format!(
+        "set a transactional id in `cluster`: {{\"clients\": {{\"{name}\": {{\"transactional.id\": \"a\"}}}}}}"
+    );
+    Err((path.clone(), problem.help(help)))
 }

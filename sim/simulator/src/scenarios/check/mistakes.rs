@@ -2,10 +2,11 @@
 //!
 //! After each error, the invalid step is removed from a copy of the scenario, and the copy is checked again.
 
-use crate::scenarios::file::Scenario;
-use crate::scenarios::source::{Found, Path, Segment};
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Span;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Span;
+use crate::scenarios::syntax::problem::Found;
+use crate::scenarios::syntax::source::{Path, Segment};
 use kafka::time::Micros;
 
 /// The maximum number of errors that are reported for one file.

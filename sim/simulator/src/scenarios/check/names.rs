@@ -9,17 +9,21 @@
 //! - A `workload` step uses `producer-1`.
 
 pub use super::client_kinds::ClientKind;
+
+use super::broker_settings::log_directories;
 use super::client_kinds::kind_of_client;
-use super::undeclared::INTERNAL_TOPICS;
 use crate::base::record_name;
-use crate::scenarios::cluster::{ClientSpec, TopicSpec, broker_id};
-use crate::scenarios::file::{Batches, Scenario};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::record_styles::is_generated_key;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{AcksWord, Step};
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::grammar::cluster::{ClientSpec, TopicSpec, broker_id};
+use crate::scenarios::grammar::file::{Batches, Scenario};
+use crate::scenarios::grammar::step::records::is_generated_key;
+use crate::scenarios::grammar::step::{AcksWord, Step};
+use crate::scenarios::grammar::words::{Setting, Table};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::SortedMap;
+use kafka::group::OFFSETS_TOPIC;
+use kafka::share::SHARE_STATE_TOPIC;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A broker of the scenario.
@@ -95,9 +99,6 @@ pub struct Names {
     /// steps of the scenario.
     pub(in crate::scenarios) generated_keys: u32,
     /// The consumers that a step makes share consumers.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub share_consumers: BTreeSet<String>,
     /// The users that steps give to clients when they restart them.
     pub(in crate::scenarios) later_users: BTreeSet<String>,
@@ -117,7 +118,7 @@ pub struct Names {
     /// Whether a `service` step starts instances that faults can hit.
     pub(crate) has_instances: bool,
     /// The parts of the system that a `service` step starts.
-    pub(crate) system: Option<crate::scenarios::verbs::outline::Outline>,
+    pub(crate) system: Option<crate::scenarios::grammar::step::outline::Outline>,
     /// Whether steps may name topics that are not in `topics`, because a real client can create them in time.
     pub(in crate::scenarios) allows_later_topics: bool,
     /// The name of each broker, with the paths of its log directories.
@@ -135,9 +136,6 @@ pub struct Names {
     /// Whether `__share_group_state` is missing at the start, although a `share_subscribe` step needs it.
     pub(in crate::scenarios) has_late_state_topic: bool,
     /// The name and the `broker.rack` of each broker that has one.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub racks: Vec<(String, String)>,
     /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,
@@ -190,7 +188,7 @@ impl Names {
         };
         for name in scenario.cluster.brokers.0.names() {
             let id = broker_id(name).expect("broker names were validated during parsing");
-            names.log_dirs.push((name.to_owned(), super::log_dirs::of_broker(scenario, name)));
+            names.log_dirs.push((name.to_owned(), log_directories(scenario, name)));
             names.brokers.push(BrokerName { name: name.to_owned(), id });
             if scenario.cluster.is_combined(name) {
                 names.combined_brokers.push(name.to_owned());
@@ -218,17 +216,11 @@ impl Names {
     }
 
     /// Returns whether the scenario has `machines`.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn has_machines(&self) -> bool {
         !self.with_machine.is_empty()
     }
 
     /// Returns the topic with the brokers' defaults filled in for a missing partition count or replication factor.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn with_defaults(&self, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if spec.assignment.is_none() {
@@ -240,9 +232,6 @@ impl Names {
 
     /// Returns a topic of `cluster.topics` with its defaults. An internal topic takes them from the broker settings for
     /// it. Without those it has three replicas, as in Kafka, but never more than there are brokers.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn declared_topic(&self, name: &str, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if let Some((partitions, factor)) =
@@ -448,34 +437,29 @@ impl Names {
     }
 
     /// Returns the clients that start with the cluster, and have a simulated application.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn simulated_clients(&self) -> impl Iterator<Item = &Client> {
         self.clients.iter().filter(|client| !self.own_clients.contains(&client.name))
     }
 
     /// Returns the client with this name.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn client(&self, name: &str) -> Option<&Client> {
         self.clients.iter().find(|client| client.name == name)
     }
 
     /// Returns the `group.id` of a consumer.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn group_of(&self, consumer: &str) -> Option<&str> {
         Some(&self.client(consumer)?.spec.settings.get("group.id")?.0)
     }
 
     /// Returns whether the client with this name is a producer.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_producer(&self, name: &str) -> bool {
         self.client(name).is_some_and(|client| client.kind == ClientKind::Producer)
     }
 }
+
+/// Each internal topic, with the prefix of the broker settings for it.
+pub(super) const INTERNAL_TOPICS: [(&str, &str); 3] = [
+    (OFFSETS_TOPIC, "offsets.topic"),
+    (TRANSACTION_STATE_TOPIC, "transaction.state.log"),
+    (SHARE_STATE_TOPIC, "share.coordinator.state.topic"),
+];

@@ -4,17 +4,17 @@
 
 use super::deployments::Start;
 use super::effects::{check_result_names, collect};
+use super::eras::has_quorum;
+use super::internal_topics::has_groups;
+use super::names::{ClientKind, Names};
 use super::settings::LaterSettings;
 use super::size::{self, Size};
-use super::{destinations, order, steps, worlds};
-use crate::scenarios::eras::has_quorum;
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::internal_topics::has_groups;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{Sentence, Step};
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::verbs::{author, picture};
+use super::steps::{self, picture, questions};
+use super::valid::ValidScenario;
+use super::{destinations, order, worlds};
+use crate::scenarios::grammar::step::{Sentence, Step};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::SortedMap;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::share::SHARE_STATE_TOPIC;
@@ -152,8 +152,8 @@ fn check_narration(step: &Step, earlier: &[Step]) -> Result<(), Found> {
         return Ok(());
     }
     let all = with_closed_narration([earlier, std::slice::from_ref(step)].concat());
-    picture::picture(&all, &Path::default())?;
-    author::questions(&all, &Path::default())
+    picture(&all, &Path::default())?;
+    questions(&all, &Path::default())
 }
 
 /// Adds the text that a file needs after its last `ask` or `introduce` step, if the test has not reached it yet.

@@ -1,13 +1,13 @@
 //! The words for all nodes of one kind, such as `controllers`, and the keys that take a list of clients or replicas. In
 //! such a list, validation replaces a word or a rack with the names of its nodes.
 
-use crate::scenarios::condition::Condition;
-use crate::scenarios::file::Scenario;
+use crate::scenarios::check::names::{ClientKind, Names};
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Role;
 use crate::scenarios::grammar::words::role::{ALL_BROKERS, ALL_CONSUMERS, ALL_CONTROLLERS, ALL_PRODUCERS};
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Role;
+use crate::scenarios::syntax::problem::Problem;
 
 /// Returns the error for the word `controllers` in a cluster with ZooKeeper.
 pub(in crate::scenarios) fn no_controllers() -> Problem {

@@ -5,16 +5,16 @@
 //! scenarios.
 
 use super::broker_settings::all_of_broker;
+use super::eras::{has_quorum, of_node, why_impossible};
 use super::given::changed_later;
+use super::internal_topics;
+use super::plan::formatted_features;
 use super::settings::of_others;
 use super::threads::{UNLIMITED, without_machine};
-use super::validate::ValidScenario;
-use crate::scenarios::cluster::Controllers;
-use crate::scenarios::eras::{has_quorum, of_node, why_impossible};
-use crate::scenarios::run::internal_topics;
-use crate::scenarios::run::plan::formatted_features;
+use super::valid::ValidScenario;
+use crate::scenarios::grammar::cluster::Controllers;
+use crate::scenarios::grammar::words::Setting;
 use crate::scenarios::syntax::slips::MACHINES;
-use crate::scenarios::words::Setting;
 use kafka::collections::{Collect, SortedSet};
 use kafka::config::{ConfigKind, LogDirsConfig, ThreadConfig, ThrottleSide, is_passed_on};
 use kafka::era::Era;
@@ -310,9 +310,6 @@ impl ValidScenario {
     /// This happens with eligible leader replicas (KIP-966). The first active controller stores its own
     /// `min.insync.replicas` as the cluster-wide dynamic default, which takes precedence over each broker's static
     /// config.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn cluster_wide_min_isr(&self, era: &Era) -> Option<usize> {
         let scenario = self.scenario();
         if !has_quorum(scenario, era) {

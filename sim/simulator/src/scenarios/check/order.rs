@@ -14,11 +14,11 @@
 //!
 //! All other objects are only used for lookups, so their order does not matter.
 
-use crate::scenarios::cluster::{ClientSpec, OF_APPLICATIONS, TopicSpec};
-use crate::scenarios::file::{Scenario, Verdict};
-use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::check::names::ClientKind;
+use crate::scenarios::grammar::cluster::{ClientSpec, OF_APPLICATIONS, TopicSpec};
+use crate::scenarios::grammar::file::{Scenario, default_release};
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Setting, Table};
 use kafka::collections::SharedSort;
 use kafka::config::{ConfigKind, Definition};
 use kafka::era::Release;
@@ -38,24 +38,6 @@ pub fn normalize(scenario: &mut Scenario) {
     for change in &mut scenario.what_if {
         settings(&mut change.set);
     }
-}
-
-/// Returns the scenario's default Kafka release: the release whose run Trial prints by default. The result is one of
-/// the keys of `verdicts`, the file's map from release to expected result.
-///
-/// The file can name the default release in its `story_release` key, or else as the first entry of its `trace` key.
-/// Otherwise, the default is the newest release that is expected to violate a correctness property or lose records. If
-/// there is none, the default is the newest release in `verdicts`.
-pub fn default_release(scenario: &Scenario) -> Option<&str> {
-    let verdicts = &scenario.verdicts.0;
-    let named = scenario.story_release.iter().chain(scenario.trace.iter().flatten()).next();
-    let named = named
-        .and_then(|named| verdicts.iter().find(|(name, _)| Release::parse(name) == Release::parse(named)));
-    let newest = |breaks: bool| {
-        let all = verdicts.iter().filter(|(_, verdict): &&(String, Verdict)| !breaks || !verdict.holds());
-        all.max_by_key(|(name, _)| Release::parse(name))
-    };
-    named.or_else(|| newest(true)).or_else(|| newest(false)).map(|(name, _)| name.as_str())
 }
 
 /// Moves the scenario's default Kafka release ([`default_release`]) to the start of `verdicts`. In memory, the first

@@ -1,16 +1,16 @@
 //! Validates a list of steps that is sent to a running cluster of `trial serve`.
 
+use super::names::Names;
 use super::{destinations, node_lists, settings, size, steps, worlds};
 use crate::base::control_plane::ControlPlane;
-use crate::scenarios::cluster::TopicSpec;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path, Source};
-use crate::scenarios::step::Step;
+use crate::scenarios::grammar::cluster::TopicSpec;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::parsed::Parsed;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Table;
 use crate::scenarios::syntax::encoding::decode;
-use crate::scenarios::syntax::parsed::Parsed;
-use crate::scenarios::words::Table;
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::{Path, Source};
 use kafka::collections::Collect;
 use kafka::era::Era;
 use std::borrow::Cow;

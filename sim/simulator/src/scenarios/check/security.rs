@@ -1,12 +1,12 @@
 //! Checks the users that a scenario names, and reports the settings for SASL, TLS and ACLs that have no effect.
 
-use super::validate::ValidScenario;
+use super::names::{Client, Names};
+use super::plan::plan;
+use super::valid::ValidScenario;
 use crate::base::nodes::{Nodes, Process};
 use crate::base::spec::NodeKind;
-use crate::scenarios::cluster::Cluster;
-use crate::scenarios::names::{Client, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::plan::plan;
+use crate::scenarios::grammar::cluster::Cluster;
+use crate::scenarios::syntax::problem::Problem;
 use kafka::collections::{Collect, SortedMap};
 use kafka::config::{ClientCertificates, SecurityConfig, USER_SETTING};
 use kafka::era::Era;

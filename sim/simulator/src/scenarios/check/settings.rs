@@ -4,20 +4,20 @@
 //! file and the Kafka release to each error. A valid Kafka setting that Trial does not model is accepted, and the user
 //! is informed.
 
-use super::broker_settings::{all_of_broker, of_broker, pairs};
+use super::broker_settings::{all_of_broker, is_of_others, of_broker, pairs};
 use super::deployments::{Change, Deployments, Refused, Start};
-use super::worlds::{controller_entry, is_of_others};
-use crate::scenarios::cluster::Controllers;
-use crate::scenarios::eras::{has_quorum, of_node};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::Step;
+use super::eras::{has_quorum, of_node};
+use super::names::{ClientKind, Names};
+use super::valid::ValidScenario;
+use super::worlds::controller_entry;
+use crate::scenarios::grammar::cluster::Controllers;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::step::calls::{NewClient, OwnKind};
+use crate::scenarios::grammar::words::{Setting, Table};
+use crate::scenarios::syntax::problem::{Found, Problem};
 use crate::scenarios::syntax::slips;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::verbs::calls::{NewClient, OwnKind};
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::syntax::source::Path;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConfigProblem};
 use kafka::config::{ConsumerConfig, LogDirsConfig, ProducerConfig, TopicConfig};
 use kafka::era::Era;
@@ -274,7 +274,7 @@ impl Check<'_> {
 
 /// Validates the settings in a scenario file. A topic's settings are applied on top of the topic defaults of the
 /// cluster's first broker.
-pub(in crate::scenarios) struct SettingsCheck<'a> {
+pub(crate) struct SettingsCheck<'a> {
     check: Check<'a>,
     /// The Kafka release that the cluster's first broker runs. Topic settings are validated against this release.
     pub era: Era,

@@ -1,12 +1,12 @@
 //! Faults that name several nodes, by rack, in a list, or with a word such as `controllers`. Such a step stands for one
 //! step for each node, all at the same instant.
 
+use super::names::Names;
 use super::node_lists::no_controllers;
+use crate::scenarios::grammar::step::{Kind, Step};
+use crate::scenarios::grammar::words::Role;
 use crate::scenarios::grammar::words::role::ALL_CONTROLLERS;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::words::Role;
+use crate::scenarios::syntax::problem::Problem;
 use kafka::collections::Collect;
 use std::collections::BTreeSet;
 
@@ -16,9 +16,6 @@ impl Names {
     ///
     /// # Errors
     /// If no broker is in the rack, or no node is of the kind.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn each_node(&self, role: &Role) -> Result<Vec<Role>, Problem> {
         if let Role::List(entries) = role {
             let mut all = Vec::new();

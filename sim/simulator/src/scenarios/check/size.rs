@@ -3,15 +3,15 @@
 //! Each step or entry checks its own numbers. This module checks the totals of partitions, replicas, records and bytes.
 
 use super::broker_settings::all_of_broker;
-use crate::scenarios::cluster::TopicSpec;
-use crate::scenarios::file::Scenario;
+use super::internal_topics::{has_groups, has_transactions};
+use super::names::Names;
+use crate::scenarios::grammar::cluster::TopicSpec;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Setting, Table};
 use crate::scenarios::limits::{BYTES, CLIENTS, PARTITIONS, RECORDS, REPLICAS};
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::run::internal_topics::{has_groups, has_transactions};
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Setting, Table};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 

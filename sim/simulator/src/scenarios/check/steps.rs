@@ -1,12 +1,11 @@
 //! Validates the steps of a scenario one by one. Each kind of step has its own check.
 
+use super::names::Names;
 use super::several::one_for_each_node;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{Kind, Step};
-use crate::scenarios::verbs::{author, picture};
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::{Kind, Step};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 
 /// Validates all steps of the scenario.
 pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
@@ -22,8 +21,8 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     if first_wait.is_some() {
         steps(&Names { allows_later_topics: true, ..names.clone() }, &scenario.steps, &path, false)?;
     }
-    picture::picture(&scenario.steps, &path)?;
-    author::questions(&scenario.steps, &path)
+    picture(&scenario.steps, &path)?;
+    questions(&scenario.steps, &path)
 }
 
 /// Validates a list of scenario steps.
@@ -74,4 +73,64 @@ pub(super) fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), 
         Some(each) => each.iter().try_for_each(|step| step.check(names, path)),
         None => step.check(names, path),
     }
+}
+
+/// Checks that every question (`ask` step) in a scenario has an `answer` step before the next question.
+pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
+    let mut open = None;
+    for (index, step) in steps.iter().enumerate() {
+        let path = path.index(index);
+        match (step, &open) {
+            (Step::Ask(_), None) => open = Some(path.key("ask")),
+            (Step::Ask(_), Some(_)) => {
+                let problem = Problem::new("the previous `ask` step has no `answer` step yet");
+                let help = "add an `answer` step for the previous question before this `ask` step";
+                return Err((path.key("ask"), problem.help(help)));
+            }
+            (Step::Answer(_), None) => {
+                let problem = Problem::new("this `answer` step has no `ask` step before it");
+                return Err((path.key("answer"), problem));
+            }
+            (Step::Answer(_), Some(_)) => open = None,
+            _ => {}
+        }
+    }
+    match open {
+        None => Ok(()),
+        Some(path) => {
+            let problem = Problem::new("the question in this `ask` step has no `answer` step after it");
+            let help = "after the steps that show what happens, add a step that answers the question, \
+                        such as {\"answer\": \"No, because ...\"}";
+            Err((path, problem.help(help)))
+        }
+    }
+}
+
+/// Checks that a scenario has at most one `show` step, and that text follows each `introduce` step.
+pub fn picture(steps: &[Step], path: &Path) -> Result<(), Found> {
+    let shows = |step: &Step| match step.bare() {
+        Step::When(when) => when.steps.iter().filter(|step| matches!(step, Step::Show(_))).count(),
+        step => usize::from(matches!(step, Step::Show(_))),
+    };
+    let last_text =
+        steps.iter().rposition(|step| matches!(step, Step::Say(_) | Step::Ask(_) | Step::Answer(_)));
+    let mut shown = 0;
+    for (index, step) in steps.iter().enumerate() {
+        shown += shows(step);
+        if shown > 1 {
+            let problem = Problem::new("the scenario has more than one `show` step");
+            return Err((
+                path.index(index),
+                problem.help("keep the one at the moment that shows the story's point"),
+            ));
+        }
+        if matches!(step, Step::Introduce(_)) && Some(index) > last_text {
+            let problem = Problem::new("no text follows this `introduce` step, so it has no effect");
+            return Err((
+                path.index(index),
+                problem.help("put it before the `say` step that explains these parts"),
+            ));
+        }
+    }
+    Ok(())
 }

@@ -2,10 +2,10 @@
 //! broker's hardware with `machines`.
 
 use super::broker_settings::all_of_broker;
-use crate::scenarios::file::Scenario;
+use super::names::Names;
+use crate::scenarios::grammar::file::Scenario;
 use crate::scenarios::limits::BROKER_THREADS;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
+use crate::scenarios::syntax::problem::Problem;
 use kafka::config::ThreadConfig;
 use std::collections::BTreeSet;
 

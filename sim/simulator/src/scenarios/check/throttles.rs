@@ -5,11 +5,11 @@
 
 use super::broker_settings::all_of_broker;
 use super::effects::collect;
-use crate::scenarios::eras::of_node;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Role, Setting};
+use super::eras::of_node;
+use super::valid::ValidScenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Role, Setting};
+use crate::scenarios::syntax::source::Path;
 use kafka::config::{ThrottleSide, ThrottledReplicas};
 use kafka::era::Era;
 use kafka::ids::BrokerId;

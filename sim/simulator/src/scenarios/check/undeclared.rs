@@ -7,30 +7,20 @@
 
 use super::broker_settings::all_of_broker;
 use super::effects::collect;
+use super::eras::of_node;
+use super::names::{INTERNAL_TOPICS, Names};
 use super::valid::ValidScenario;
-use crate::scenarios::eras::of_node;
-use crate::scenarios::file::Scenario;
+use crate::scenarios::grammar::file::Scenario;
 use crate::scenarios::grammar::missing_topics::AUTO_CREATE_TOPICS;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::{Problem, near};
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::Step;
-use crate::scenarios::words::{Destination, Partition};
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Destination, Partition};
+use crate::scenarios::syntax::problem::{Found, Problem, near};
+use crate::scenarios::syntax::source::Path;
 use kafka::config::{ConfigKind, Definition, is_missing_from};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
-use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::log_manager::METADATA_TOPIC;
-use kafka::share::SHARE_STATE_TOPIC;
-use kafka::transaction::TRANSACTION_STATE_TOPIC;
-
-/// Each internal topic, with the prefix of the broker settings for it.
-pub(super) const INTERNAL_TOPICS: [(&str, &str); 3] = [
-    (OFFSETS_TOPIC, "offsets.topic"),
-    (TRANSACTION_STATE_TOPIC, "transaction.state.log"),
-    (SHARE_STATE_TOPIC, "share.coordinator.state.topic"),
-];
 
 /// The default partition count of each internal topic, in every release.
 const INTERNAL_PARTITIONS: i32 = 50;

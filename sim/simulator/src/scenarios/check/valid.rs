@@ -1,7 +1,7 @@
 //! A scenario that has passed validation.
 
-use crate::scenarios::names::Names;
-use crate::scenarios::syntax::parsed::Parsed;
+use crate::scenarios::check::names::Names;
+use crate::scenarios::grammar::parsed::Parsed;
 use kafka::era::Era;
 
 /// A validated scenario that is ready to run.
@@ -16,7 +16,7 @@ pub struct ValidScenario {
     pub eras: Vec<Era>,
     /// The Kafka release that was requested for the run, if any. The `Era` value describes how that release behaves. It
     /// already includes the behaviour overrides from the scenario file and from the `overrides` argument of
-    /// [`validate`].
+    /// `validate`.
     pub asked: Option<Era>,
     /// The settings that were overridden on the command line with `--set`, each as `name=value`. If any setting is
     /// overridden, the expected results in the scenario file do not apply to the run.

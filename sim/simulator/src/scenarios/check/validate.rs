@@ -6,30 +6,31 @@
 //! 3. The cluster: Kafka would accept the replica assignments.
 //! 4. Steps (`steps`): the arguments of each step are valid.
 //! 5. Settings: they are valid in the requested release, and in every release for which the file gives an expected
-//!    result ([`crate::scenarios::settings`]).
+//!    result ([`settings`]).
 //!
 //! Two errors can be detected only during the run: a role such as `leader of orders-0` that no node has when it is
 //! used, and a condition that is never met.
 
-use super::given::CAUSED_BY_SET;
+pub use super::valid::ValidScenario;
+
+use super::effects::{self, Reproduces};
+use super::eras::{self, Override};
+use super::given::{self, CAUSED_BY_SET, Given};
 use super::members::check_client;
 use super::mentions::{broker_at, partition_at, value as produced};
-pub use super::valid::ValidScenario;
-use super::{
-    destinations, effects, mistakes, node_lists, settings, size, steps, undeclared, variations, worlds,
-};
+use super::names::{ClientKind, Names};
+use super::topics::{check_topic, topic_name};
+use super::{destinations, mistakes, node_lists, order, settings, size, steps, undeclared, worlds};
 use crate::observers::checkers::PROPERTIES;
-use crate::scenarios::cluster::{Controllers, TopicSpec};
-use crate::scenarios::eras::{self, Override};
-use crate::scenarios::file::{Batches, Scenario, Verdict};
-use crate::scenarios::given::{self, Given};
-use crate::scenarios::limits::{BROKER_ID, CLIENT_NUMBER, PARTITIONS};
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::order;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path, Positions, Source};
-use crate::scenarios::step::Step;
-use crate::scenarios::syntax::parsed::{Parsed, Remarks};
+use crate::scenarios::grammar::cluster::Controllers;
+use crate::scenarios::grammar::file::{Batches, Scenario, Verdict};
+use crate::scenarios::grammar::parsed::{Parsed, Remarks};
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::variations::WhatIf;
+use crate::scenarios::grammar::words::Setting;
+use crate::scenarios::limits::CLIENT_NUMBER;
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::{Path, Positions, Source};
 use kafka::collections::{Collect, SortedSet};
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
@@ -47,11 +48,9 @@ impl ValidScenario {
     /// The first problem in the scenario.
     pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
         let (source, positions) = (Source::of(name, ""), Arc::new(Positions::of("")));
-        validate(
-            Parsed { scenario: Arc::new(scenario), source, positions, remarks: Remarks::default() },
-            None,
-            &[],
-        )
+        let parsed = Parsed { scenario: Arc::new(scenario), source, positions, remarks: Remarks::default() };
+        // Without source text, no step is rejected for having no effect, so no run is needed to excuse one.
+        validate_for(parsed, None, &[], &[], false, |_| false)
     }
 
     /// Returns the parsed contents of the scenario file that was validated.
@@ -75,53 +74,14 @@ fn place(parsed: &Parsed, (path, problem): Found) -> Problem {
     problem.at(&parsed.source, parsed.positions.find(&path))
 }
 
-/// Validates a scenario for several Kafka releases: the requested release (`asked`), and every release that has an
-/// expected result in the scenario file. `overrides` replaces Kafka behaviours that differ between releases. It applies
-/// to every release that is validated.
-///
-/// # Errors
-/// Returns the first problem found in the scenario.
-pub fn validate(
-    parsed: Parsed,
-    asked: Option<&Era>,
-    overrides: &[Override],
-) -> Result<ValidScenario, Problem> {
-    validate_with(parsed, asked, overrides, &[])
-}
-
-/// Validates a scenario as [`validate`] does. In addition, the Kafka settings in `given` override the settings in the
-/// scenario file.
-///
-/// # Errors
-/// Returns the first problem found in the scenario or in the overriding settings.
-pub fn validate_with(
-    parsed: Parsed,
-    asked: Option<&Era>,
-    overrides: &[Override],
-    given: &[Given],
-) -> Result<ValidScenario, Problem> {
-    validate_for(parsed, asked, overrides, given, false)
-}
-
-/// Validates a scenario for `trial serve`, whose conditions can name the groups and transactions of real clients.
-pub fn validate_served(
-    parsed: Parsed,
-    asked: Option<&Era>,
-    given: &[Given],
-) -> Result<ValidScenario, Problem> {
-    let mut ready = validate_for(parsed, asked, &[], given, true)?;
-    ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
-    // With `is_changed`, a step that has no effect is not an error, because `--set` may be the cause. In `trial serve`,
-    // `--set` only configures the user's cluster, so such a step remains an error.
-    Ok(ValidScenario { is_changed: false, ..ready })
-}
-
-fn validate_for(
+/// Runs all checks. The callers that read a file are in `run::validation`, because they must provide `reproduces`.
+pub(crate) fn validate_for(
     mut parsed: Parsed,
     asked: Option<&Era>,
     overrides: &[Override],
     given: &[Given],
     has_real_clients: bool,
+    reproduces: Reproduces,
 ) -> Result<ValidScenario, Problem> {
     let mut scenario = Arc::unwrap_or_clone(parsed.scenario);
     scenario.declare_service(asked);
@@ -151,7 +111,8 @@ fn validate_for(
     // Reject a scenario file with a step that cannot have an effect on the cluster. Skip this check for scenarios that
     // a program generated, which are recognised by their empty source text.
     if !parsed.source.text.is_empty() {
-        effects::check(&scenario, &names, &known).map_err(|found| parsed.with_possible_cause(fail(found)))?;
+        effects::check(&scenario, &names, &known, reproduces)
+            .map_err(|found| parsed.with_possible_cause(fail(found)))?;
     }
     let mut unused = BTreeSet::new();
     for era in known.iter().chain(&asked) {
@@ -162,9 +123,12 @@ fn validate_for(
     }
     for (index, change) in scenario.what_if.iter().enumerate() {
         let path = Path::default().key("what_if").index(index);
-        variations::changed(&parsed, change).map_err(|problem| place(&parsed, (path, problem)))?;
+        validate_variation(&parsed, change, reproduces).map_err(|problem| place(&parsed, (path, problem)))?;
     }
-    super::challenge::check(&parsed, &names).map_err(fail)?;
+    super::challenge::check(&parsed, &names, &|parsed, change| {
+        validate_variation(parsed, change, reproduces)
+    })
+    .map_err(fail)?;
     if !given.is_empty() {
         let mut changed = (*scenario).clone();
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);
@@ -492,98 +456,28 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that Kafka accepts this topic name (`Topic.validate`).
-pub fn topic_name(name: &str) -> Result<(), Problem> {
-    let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    if name.is_empty() || name.len() > 249 || name == "." || name == ".." || !name.chars().all(legal) {
-        return Err(Problem::new(format!("`{name}` is not a valid topic name")).help(
-            "expected 1 to 249 letters, digits, `.`, `_` or `-`; the names `.` and `..` are not allowed",
-        ));
-    }
-    Ok(())
-}
-
-/// Checks that Kafka accepts the topic's partition count and replica assignment (`AdminUtils`).
-pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), Found> {
-    if let Some(assignment) = &spec.assignment {
-        for (key, given) in [
-            ("partitions", spec.partitions.is_some()),
-            ("replication-factor", spec.replication_factor.is_some()),
-        ] {
-            if given {
-                let problem = Problem::new(format!("`{key}` cannot be combined with `assignment`"));
-                return Err((path.name(key), problem));
-            }
-        }
-        let path = path.key("assignment");
-        if assignment.is_empty() || assignment.len() as i32 > PARTITIONS {
-            let problem = Problem::new(format!("a topic must have 1 to {PARTITIONS} partitions"));
-            return Err((path, problem.help("give a list of broker ids for each partition: [[0, 1, 2]]")));
-        }
-        for (index, replicas) in assignment.iter().enumerate() {
-            replica_list(names, replicas, &path.index(index))?;
-            if replicas.len() != assignment[0].len() {
-                let problem = Problem::new(
-                    "all partitions of a new topic must have the same number of replicas",
-                )
-                .help(format!(
-                    "the number of replicas is {expected} for partition 0, but {actual} for this partition",
-                    expected = assignment[0].len(),
-                    actual = replicas.len()
-                ));
-                return Err((path.index(index), problem));
-            }
-        }
-        return Ok(());
-    }
-    let with_defaults = names.with_defaults(spec);
-    // A topic that omits its partition count or replication factor gets the default from `cluster.settings`. If that
-    // default is invalid, add the name of the broker setting to the error message.
-    let explained = |problem: Problem, is_own: bool, setting: &str| match is_own {
-        true => problem,
-        false => problem.help(format!(
-            "the topic inherits this invalid value from the broker setting `{setting}` in `cluster.settings`"
-        )),
-    };
-    let partitions = with_defaults.partition_count();
-    if !(1..=PARTITIONS).contains(&partitions) {
-        let problem =
-            Problem::new(format!("a topic must have 1 to {PARTITIONS} partitions, not {partitions}"));
-        return Err((
-            path.key("partitions"),
-            explained(problem, spec.partitions.is_some(), "num.partitions"),
-        ));
-    }
-    let factor = with_defaults.replication_factor.unwrap_or(1);
-    let brokers = names.all_brokers().count();
-    if factor < 1 || factor as usize > brokers {
-        let problem = Problem::new(format!(
-            "the replication factor must be between 1 and the number of brokers ({brokers}), not {factor}"
-        ));
-        let problem = explained(problem, spec.replication_factor.is_some(), "default.replication.factor");
-        return Err((path.key("replication-factor"), problem));
-    }
-    Ok(())
-}
-
-/// Checks that a replica list is not empty, and has only existing brokers, each once.
-pub fn replica_list(names: &Names, replicas: &[i32], path: &Path) -> Result<(), Found> {
-    if replicas.is_empty() {
-        return Err((path.clone(), Problem::new("a partition must have at least one replica")));
-    }
-    for (index, id) in replicas.iter().enumerate() {
-        if !names.all_brokers().any(|broker| broker.id == *id) {
-            let ids: Vec<String> = names.brokers.iter().map(|broker| broker.id.to_string()).collect();
-            let problem = Problem::new(format!("there is no broker {id}")).help(format!(
-                "expected a broker id (0 to {BROKER_ID}); the broker ids in this cluster are {ids}",
-                ids = ids.join(", ")
-            ));
-            return Err((path.index(index), problem));
-        }
-        if replicas[..index].contains(id) {
-            let problem = Problem::new(format!("broker {id} cannot hold two replicas of one partition"));
-            return Err((path.index(index), problem));
-        }
-    }
-    Ok(())
+/// Validates a copy of the scenario with one variation, for that variation's Kafka release.
+pub(crate) fn validate_variation(
+    parsed: &Parsed,
+    change: &WhatIf,
+    reproduces: Reproduces,
+) -> Result<ValidScenario, Problem> {
+    let first = parsed
+        .scenario
+        .verdicts
+        .names()
+        .next()
+        .expect("a valid scenario lists at least one release in `verdicts`");
+    let era = eras::read(change.era.as_deref().unwrap_or(first))?;
+    let given: Vec<(String, String)> =
+        change.set.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect();
+    let scenario = Arc::new(Scenario { what_if: Vec::new(), challenge: None, ..(*parsed.scenario).clone() });
+    validate_for(
+        Parsed { scenario, ..parsed.clone() },
+        Some(&era),
+        &change.rules.0,
+        &given,
+        false,
+        reproduces,
+    )
 }

@@ -1,9 +1,8 @@
 //! Warnings about a scenario file that is valid and can run, but that its author should update.
 
-use super::effects::first_step_without_effect;
-use crate::scenarios::eras::has_quorum;
-use crate::scenarios::run::ONLY_A_WARNING;
-use crate::scenarios::validate::ValidScenario;
+use super::effects::{ONLY_A_WARNING, first_step_without_effect};
+use super::eras::has_quorum;
+use super::valid::ValidScenario;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
 

@@ -5,18 +5,17 @@
 //! 2. KRaft requires brokers of 3.3.1 or later, and ZooKeeper requires brokers before 4.0.
 //! 3. Clients and brokers must have protocol versions in common.
 //! 4. A scenario file may run with both cluster types. A ZooKeeper setting is then ignored in a KRaft run, and the
-//!    reverse ([`is_of_others`]). The setting must exist in some release that has an expected result in the file.
+//!    reverse (`is_of_others`). The setting must exist in some release that has an expected result in the file.
 //!    Otherwise it is rejected as an unknown setting.
 
-use crate::scenarios::cluster::Controllers;
-use crate::scenarios::eras::{self, has_quorum, of_node};
-use crate::scenarios::file::Scenario;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Setting;
-use kafka::config::{self, ConfigKind};
+use crate::scenarios::check::eras::{self, has_quorum, of_node};
+use crate::scenarios::check::names::Names;
+use crate::scenarios::grammar::cluster::Controllers;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Setting;
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use kafka::metadata::features::{self, KRAFT_FEATURE};
@@ -283,17 +282,4 @@ pub(super) fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> R
         }
     }
     Ok(())
-}
-
-/// Returns whether a run in the Kafka release `era` should ignore the broker setting `name` instead of rejecting it as
-/// unknown. This lets one scenario file run with both ZooKeeper and KRaft. All of the following must be true:
-///
-/// - The setting is ZooKeeper-only or KRaft-only.
-/// - The setting does not exist in `era`.
-/// - The setting exists in another release for which the file gives an expected result.
-pub fn is_of_others(scenario: &Scenario, era: &Era, name: &str) -> bool {
-    let is_known = |era: &Era| config::default_of(ConfigKind::Broker, era, name).is_some();
-    config::counterpart(name).is_some()
-        && !is_known(era)
-        && scenario.verdicts.names().filter_map(|verdict| eras::read(verdict).ok()).any(|era| is_known(&era))
 }

@@ -2,11 +2,11 @@
 //!
 //! The doc comment of each field is shown to users in the schema and in the reference pages.
 
+use super::condition::Condition;
 use super::short_forms::{As, List};
 use super::step::Step;
 use super::words::{Many, Setting, Table};
-use crate::scenarios::condition::Condition;
-use crate::scenarios::strict::{objects, words};
+use crate::scenarios::syntax::strict::{objects, words};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -5,16 +5,18 @@
 //! `min.insync.replicas`. Keys that Trial defines have no dots, such as `assignment` or `from`, and use Kafka's term
 //! where one exists (`partitions`, `replication-factor`).
 
-use super::controllers::ControllerSettings;
-use crate::scenarios::grammar::short_forms::{As, List};
-use crate::scenarios::groups::CommitsWord;
+use super::acls::AclStep;
+use super::application_options::Application;
+use super::capacity::Machines;
+use super::controller_settings::ControllerSettings;
+use super::forms::StartWord;
+use super::groups::CommitsWord;
+use super::own_assignor::OwnAssignor;
+use super::short_forms::{As, List};
+use super::words::{Bandwidth, Many, Partition, Setting, Span, Table, WrittenBack};
 use crate::scenarios::limits::{BROKER_ID, BROKERS, CONTROLLERS, PARTITIONS};
-use crate::scenarios::own_assignor::OwnAssignor;
-use crate::scenarios::step::{AclStep, Application, Machines, StartWord};
-use crate::scenarios::strict::{is_default, objects, words};
-use crate::scenarios::syntax::json;
-use crate::scenarios::syntax::tagged;
-use crate::scenarios::words::{Bandwidth, Many, Partition, Setting, Span, Table, WrittenBack};
+use crate::scenarios::syntax::strict::{is_default, objects, words};
+use crate::scenarios::syntax::{json, tagged};
 use kafka::collections::SharedSort;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, SeqAccess, Visitor};

@@ -5,7 +5,7 @@
 use super::short_forms::{As, List};
 use super::step::Step;
 use super::words::{Setting, Table};
-use crate::scenarios::strict::objects;
+use crate::scenarios::syntax::strict::objects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::num::NonZeroUsize;

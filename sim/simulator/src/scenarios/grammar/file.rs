@@ -6,20 +6,24 @@
 //!
 //! The doc comment of each field is shown to users in the schema and in the reference pages.
 
+use super::challenge::Challenge;
+use super::cluster::Cluster;
+use super::control::Control;
+use super::short_forms::{As, List};
+use super::step::Step;
+use super::step::service::Service;
+use super::variations::WhatIf;
+use super::words::Table;
 use crate::observers::checkers::PROPERTIES;
-use crate::scenarios::check::variations::WhatIf;
-use crate::scenarios::cluster::Cluster;
-use crate::scenarios::grammar::challenge::Challenge;
-use crate::scenarios::grammar::control::Control;
-use crate::scenarios::grammar::short_forms::{As, List};
-use crate::scenarios::problem::near;
-use crate::scenarios::step::Step;
-use crate::scenarios::strict::{is_default, objects, words};
-use crate::scenarios::syntax::format;
-use crate::scenarios::words::Table;
+use crate::scenarios::syntax::format::{self, CURRENT, KEY};
+use crate::scenarios::syntax::problem::near;
+use crate::scenarios::syntax::strict::{is_default, objects, words};
+use crate::scenarios::syntax::tagged;
+use kafka::era::Release;
 use kafka::rules::original_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, DeserializeSeed, Deserializer, Error, IntoDeserializer, MapAccess, Visitor};
 use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
@@ -285,7 +289,6 @@ impl Verdict {
 
     /// Formats the lost records for output, as in `loses m1 by acks=1`. The `by` part is present only if Kafka allows
     /// the loss, and names the setting or fault that caused it. Returns `None` if no record is lost.
-    #[doc(hidden)]
     pub fn losses(&self) -> Option<String> {
         let by = self.by.map_or(String::new(), |by| format!(" by {}", by.name()));
         (!self.loses.is_empty()).then(|| format!("loses {}{by}", self.loses.join(", ")))
@@ -293,7 +296,6 @@ impl Verdict {
 
     /// Formats the violated correctness properties for output: `VIOLATES` followed by their names. Returns `None` if no
     /// property is violated.
-    #[doc(hidden)]
     pub fn violations(&self) -> Option<String> {
         (!self.violates.is_empty()).then(|| format!("VIOLATES {}", self.violates.join(", ")))
     }
@@ -435,4 +437,88 @@ pub fn executed_steps(scenario: &Scenario) -> usize {
         }
     }
     scenario.steps.iter().map(count).sum()
+}
+
+impl Scenario {
+    /// Returns the argument of the scenario's `service` step, if it has one.
+    pub fn service(&self) -> Option<&Service> {
+        self.steps
+            .iter()
+            .find_map(|step| if let Step::Service(service) = step.bare() { Some(&**service) } else { None })
+    }
+}
+
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(serde::Serialize)]
+        struct File<'a> {
+            format: u64,
+            #[serde(flatten, serialize_with = "Scenario::serialize")]
+            scenario: &'a Scenario,
+        }
+        File { format: CURRENT, scenario: self }.serialize(serializer)
+    }
+}
+
+impl<'de> de::Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct File;
+        impl<'de> Visitor<'de> for File {
+            type Value = Scenario;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object")
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Scenario, A::Error> {
+                Scenario::deserialize(MapAccessDeserializer::new(WithoutNumber { map, number: None }))
+            }
+        }
+        deserializer.deserialize_map(File)
+    }
+}
+
+/// A serde adapter that reads the outermost object of a scenario file. It checks the `format` key, and skips it.
+struct WithoutNumber<A> {
+    map: A,
+    number: Option<u64>,
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutNumber<A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.map.next_key::<String>()? {
+            if key != KEY {
+                return seed.deserialize(key.into_deserializer()).map(Some);
+            }
+            tagged::once(&mut self.number, KEY, &mut self.map)?;
+            if let Some(number) = self.number.filter(|number| *number != CURRENT) {
+                return Err(A::Error::custom(format!(
+                    "expected scenario format {CURRENT}, but found {number}"
+                )));
+            }
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}
+
+/// Returns the scenario's default Kafka release: the release whose run Trial prints by default. The result is one of
+/// the keys of `verdicts`, the file's map from release to expected result.
+///
+/// The file can name the default release in its `story_release` key, or else as the first entry of its `trace` key.
+/// Otherwise, the default is the newest release that is expected to violate a correctness property or lose records. If
+/// there is none, the default is the newest release in `verdicts`.
+pub fn default_release(scenario: &Scenario) -> Option<&str> {
+    let verdicts = &scenario.verdicts.0;
+    let named = scenario.story_release.iter().chain(scenario.trace.iter().flatten()).next();
+    let named = named
+        .and_then(|named| verdicts.iter().find(|(name, _)| Release::parse(name) == Release::parse(named)));
+    let newest = |breaks: bool| {
+        let all = verdicts.iter().filter(|(_, verdict): &&(String, Verdict)| !breaks || !verdict.holds());
+        all.max_by_key(|(name, _)| Release::parse(name))
+    };
+    named.or_else(|| newest(true)).or_else(|| newest(false)).map(|(name, _)| name.as_str())
 }

@@ -1,8 +1,7 @@
 //! The arguments of scenario steps that have several JSON forms. For example, `acks` can be a number or a string. These
 //! types have hand-written deserializers and JSON Schemas.
 
-use crate::scenarios::words::{Setting, Span, Table};
-use kafka::era::Era;
+use crate::scenarios::grammar::words::{Setting, Span, Table};
 use kafka::messages::produce::Acks;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -22,14 +21,6 @@ pub enum Sentence {
 }
 
 impl Sentence {
-    /// Returns the text that the scenario file gives for the Kafka release `era`, if there is one.
-    pub fn text(&self, era: &Era) -> Option<&str> {
-        match self {
-            Sentence::Always(text) => Some(text),
-            Sentence::InEra(table) => crate::scenarios::eras::own(table, era).map(String::as_str),
-        }
-    }
-
     /// Returns all the strings that the scenario file gives for this argument, regardless of the Kafka release.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let (always, in_era) = match self {

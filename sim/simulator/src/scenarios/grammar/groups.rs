@@ -1,12 +1,10 @@
 //! The parts of the scenario file format that concern consumer groups: how a consumer application processes records,
 //! and the group state that a scenario can check or wait for.
 
-pub use crate::scenarios::verbs::groups::{PartitionsOf, Process, Seek, Subscribe};
-
 use crate::observers::trace::layout::counted;
 use crate::scenarios::grammar::short_forms::{As, ManyOrNone};
-use crate::scenarios::strict::{objects, words};
-use crate::scenarios::words::{Many, Partition, Span};
+use crate::scenarios::grammar::words::{Many, Partition, Span};
+use crate::scenarios::syntax::strict::{objects, words};
 use kafka::consumer::application::{Commits, Processing};
 use kafka::group::metadata::GroupState;
 use kafka::time::Micros;

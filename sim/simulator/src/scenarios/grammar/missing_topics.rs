@@ -1,7 +1,7 @@
 //! Whether a topic of a scenario can be missing, and whether the brokers then create it.
 
-use crate::scenarios::file::Scenario;
-use crate::scenarios::step::{Step, has_step};
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::{Step, has_step};
 
 pub(crate) const AUTO_CREATE_TOPICS: &str = "auto.create.topics.enable";
 

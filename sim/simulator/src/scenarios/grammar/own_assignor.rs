@@ -1,7 +1,7 @@
 //! A custom partition assignor that a scenario describes as data. It models an application's own
 //! `ConsumerPartitionAssignor`.
 
-use crate::scenarios::words::{Many, Partition, Table};
+use crate::scenarios::grammar::words::{Many, Partition, Table};
 use kafka::collections::Collect;
 use kafka::consumer::assignor::{Assignor, CustomAssignment, CustomAssignor};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

@@ -7,7 +7,11 @@
 pub mod quantities;
 pub mod role;
 
-use crate::scenarios::limits::LONGEST_JUMP;
+pub use crate::scenarios::limits::LONGEST_SPAN;
+pub use quantities::{Bandwidth, ByteSize, CpuTime};
+pub use role::Role;
+
+use crate::scenarios::limits::{LONGEST_JUMP, Shown};
 use crate::scenarios::syntax::strict::any_case;
 use kafka::collections::SortedSet;
 use kafka::ids::TopicPartition;
@@ -53,10 +57,6 @@ pub(in crate::scenarios) use from_text;
 /// A duration of virtual time: `"10s"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Span(pub Micros);
-
-pub use crate::scenarios::limits::LONGEST_SPAN;
-pub use quantities::{Bandwidth, ByteSize, CpuTime};
-pub use role::Role;
 
 from_text!(Span, "a duration such as \"500ms\", \"10s\" or \"2m\"", {
     "type": "string",
@@ -404,9 +404,6 @@ impl Table<Setting> {
 
 impl<T> Table<T> {
     /// Appends `name` and its `value` to this map, and removes any earlier entry with that name.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn put(&mut self, name: &str, value: T) {
         self.0.retain(|(known, _)| known != name);
         self.0.push((name.to_owned(), value));
@@ -474,5 +471,11 @@ impl<T: JsonSchema> JsonSchema for Table<T> {
     }
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({ "type": "object", "additionalProperties": generator.subschema_for::<T>() })
+    }
+}
+
+impl Shown for Micros {
+    fn shown(&self) -> String {
+        Span(*self).to_string()
     }
 }

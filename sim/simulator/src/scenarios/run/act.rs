@@ -9,13 +9,13 @@ use super::{Runner, Stop};
 use crate::base::nodes::Status;
 use crate::engine::kernel::machine::Machine;
 use crate::observers::trace::outline::Headings;
+use crate::scenarios::check::names::Names;
 use crate::scenarios::check::node_lists::no_controllers;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Role;
 use crate::scenarios::grammar::words::role::ALL_CONTROLLERS;
-use crate::scenarios::names::Names;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Role;
+use crate::scenarios::syntax::problem::Problem;
+use crate::scenarios::syntax::source::Path;
 use kafka::ids::NodeId;
 
 /// Identifies the scenario step that is being executed: its keyword and its location in the scenario file.

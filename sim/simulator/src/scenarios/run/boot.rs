@@ -6,13 +6,14 @@
 //! 4. Wait one more second for messages in flight, then until the next multiple of 5 s, when the first step runs.
 //! 5. Start the clients that have a user. They would have been denied before.
 
+use super::observe::ClusterView;
 use super::topic_creation::create_topic;
-use super::{Runner, Stop, Unmet, internal_topics};
+use super::{Runner, Stop, Unmet};
 use crate::engine::kernel::changes::LooksAt;
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::Path;
-use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::check::internal_topics;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::syntax::problem::Problem;
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
 use kafka::command::StartAt;

@@ -13,7 +13,8 @@
 use super::{Runner, Stop, Unmet};
 use crate::base::nodes::Process;
 use crate::observers::checkers::observation::committed_log::CommittedLog;
-use crate::scenarios::source::Path;
+use crate::scenarios::limits::{RUN_BYTES, RUN_EVENTS, RUN_TIME};
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::World;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
@@ -32,12 +33,12 @@ pub struct Budget {
 
 impl Budget {
     /// The default memory limit: 5 GiB, which fits a shared machine with 8 GB, or 1 GiB in a browser.
-    pub const MEMORY: u64 = if cfg!(target_family = "wasm") { 1 << 30 } else { 5 << 30 };
+    pub const MEMORY: u64 = RUN_BYTES;
 }
 
 impl Default for Budget {
     fn default() -> Self {
-        Budget { events: 200_000_000, time: Micros((30 * 24 + 1) * 3600 * 1_000_000), bytes: Budget::MEMORY }
+        Budget { events: RUN_EVENTS, time: RUN_TIME, bytes: Budget::MEMORY }
     }
 }
 

@@ -3,15 +3,16 @@
 
 use super::Runner;
 use super::groups::Intended;
+use crate::base::damage::Damage;
 use crate::observers::checkers::accounts::audit::{Audit, RecordFate};
 use crate::observers::checkers::accounts::consumed::Reader;
 use crate::observers::checkers::accounts::ledger::Outcome;
 use crate::observers::consumption::ReaderFigures;
 use crate::observers::trace::layout::{counted, few};
-use crate::scenarios::condition::Condition;
-use crate::scenarios::names::ClientKind;
-use crate::scenarios::words::Setting;
-use crate::simulation::figures::{Damage, Experience, Figures, kinds};
+use crate::scenarios::check::names::ClientKind;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::words::Setting;
+use crate::simulation::figures::{Experience, Figures, kinds};
 use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
 

@@ -1,9 +1,9 @@
 //! Compares the result of a run with the result that its scenario file expects. Missing and unexpected violations and
 //! losses both count as differences.
 
-use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenarios::run::RunResult;
-use crate::scenarios::validate::ValidScenario;
 use kafka::collections::SharedSort;
 
 /// Compares the result of a run with the result that its scenario file expects. Returns one line of text for each

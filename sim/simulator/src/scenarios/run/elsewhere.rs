@@ -1,15 +1,11 @@
 //! Decides whether a run may pass although a scenario step had no effect, or an expected event did not occur. A step or
 //! an event may matter only in some Kafka releases, so the scenario is rerun in the other releases that its file lists.
 
+use super::compare::fits;
 use super::{Budget, RunResult, Unmet, run_within};
-use crate::scenarios::run::compare::fits;
-use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::check::effects::ONLY_A_WARNING;
+use crate::scenarios::check::validate::ValidScenario;
 use kafka::era::Era;
-
-/// The explanation that is added to a warning about a scenario step that had no effect (in [`Unmet::instead`]). It
-/// tells the user why the step did not fail the run, as it normally would.
-pub(in crate::scenarios) const ONLY_A_WARNING: &str =
-    "the scenario still reproduces its expected property violation or data loss";
 
 /// Removes from `result` the failures that are acceptable, rerunning the scenario in other Kafka releases where
 /// necessary. These failures are acceptable:

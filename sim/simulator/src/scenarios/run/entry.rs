@@ -6,8 +6,8 @@ use crate::engine::kernel::host::host;
 use crate::engine::kernel::probe::{Category, Probe};
 use crate::observers::metrics::history::default_charts;
 use crate::observers::waits::Wait;
-use crate::scenarios::file::{Phases, Scenario};
-use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::file::{Phases, Scenario};
 use crate::simulation::World;
 use kafka::era::Era;
 use std::sync::Arc;
@@ -70,24 +70,11 @@ pub fn run_probed(
 }
 
 /// Runs a scenario, and keeps both a history of its events for printing and a timeline of the cluster state. An
-/// optional callback observes every event.
+/// optional callback observes every event. The run also finds the parts of a `wait` that it is known to have.
 ///
 /// # Errors
 /// If a scenario step cannot be executed when the run reaches it.
 pub fn run_kept<'a>(
-    ready: &'a ValidScenario,
-    era: &'a Era,
-    seed: u64,
-    onlooker: Option<Onlooker<'a>>,
-) -> Result<RunResult, Box<Aborted>> {
-    run_kept_following(ready, era, seed, onlooker, None)
-}
-
-/// Runs a scenario as [`run_kept`] does, and also finds the parts of a `wait` that the run is known to have.
-///
-/// # Errors
-/// If a scenario step cannot be executed when the run reaches it.
-pub fn run_kept_following<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
@@ -139,9 +126,6 @@ pub fn run_prepared(
 }
 
 /// Runs a randomly generated scenario as [`realise`] does, after `prepare` was called on the new simulated cluster.
-///
-/// Internal: not covered by the compatibility promise.
-#[doc(hidden)]
 pub fn realise_prepared(
     ready: &ValidScenario,
     seed: u64,

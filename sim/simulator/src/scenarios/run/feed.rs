@@ -8,7 +8,7 @@ use super::feed_records::Series;
 use crate::base::nodes::{ABORTING_FEEDER, FEEDER};
 use crate::base::programs::system::Round;
 use crate::programs::Programs;
-use crate::scenarios::step::Service;
+use crate::scenarios::grammar::step::Service;
 use kafka::command::{Delivery, NodeCommand, ProducerRecord, TransactionCall, TransactionCommand};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time, Timestamp};

@@ -3,9 +3,9 @@
 use crate::base::iso_date;
 use crate::base::numeric_markers::encodings;
 use crate::observers::checkers::accounts::external::RecordId;
-use crate::scenarios::step::Service;
-use crate::scenarios::verbs::outline::{FeedOutline, ID_IN_4_BYTES, ID_IN_8_BYTES, Rate};
-use crate::scenarios::verbs::service::fill_in;
+use crate::scenarios::grammar::step::Service;
+use crate::scenarios::grammar::step::outline::{FeedOutline, ID_IN_4_BYTES, ID_IN_8_BYTES, Rate};
+use crate::scenarios::grammar::step::service::fill_in;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::ids::Topic;

@@ -21,11 +21,11 @@ use super::watch::{Watch, asks_for_quiet, asks_for_reads};
 use super::{Budget, Onlooker, RunResult, Runner, Stop, Triggers, any_condition};
 use crate::base::facts::MessageRuleId;
 use crate::engine::kernel::host::host;
-use crate::scenarios::file::Scenario;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::verbs::time::PATIENCE;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::file::Scenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::step::time::PATIENCE;
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::command::OperatorError;
@@ -209,9 +209,6 @@ impl Fork {
     /// - If one has a condition on consumed records or on a transactional call's result, the other must have one too.
     ///
     /// The last two points matter because a run tracks the state for those conditions only if its scenario uses them.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -228,9 +225,6 @@ impl Fork {
     }
 
     /// Returns whether a scenario's `condition` is true of the simulation state saved in this snapshot.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)

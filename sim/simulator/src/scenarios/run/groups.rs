@@ -5,15 +5,14 @@
 //! 2. The state of a group is read from its coordinator: the leader of the group's partition of `__consumer_offsets`.
 
 use super::observe::ClusterView;
-use super::transforms::Transform;
+use super::transforms::{Transform, to_topics};
 use super::{Runner, Stop};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
-use crate::scenarios::cluster::ClientSpec;
-use crate::scenarios::groups::{CommittedIs, GroupIs, OwnsIs, processing};
-use crate::scenarios::source::Path;
-use crate::scenarios::verbs::groups::to_topics;
-use crate::scenarios::words::Partition;
+use crate::scenarios::grammar::cluster::ClientSpec;
+use crate::scenarios::grammar::groups::{CommittedIs, GroupIs, OwnsIs, processing};
+use crate::scenarios::grammar::words::Partition;
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand, StartAt};
 use kafka::consumer::application::{ApplicationBehaviour, Processing};

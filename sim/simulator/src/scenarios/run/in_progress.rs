@@ -1,11 +1,11 @@
 //! Remembers which generated run each thread is executing, so that a panic can be reported with its scenario.
 
 use super::{rest_of, without};
-use crate::scenarios::file::{Scenario, Verdict};
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::{Span, Table};
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::file::{Scenario, Verdict};
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::{Span, Table};
+use crate::scenarios::syntax::source::Path;
 use kafka::era::Era;
 use kafka::rules::Rules;
 use kafka::time::Micros;

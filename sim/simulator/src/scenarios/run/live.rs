@@ -5,7 +5,6 @@
 //! the stages of a step, the others continue.
 
 use super::feed::Feed;
-use super::plan::plan;
 use super::stages::Task;
 use super::step_effects::{StepEffects, StepPlace};
 use super::{At, Budget, RunResult, Runner, Stop, Unmet, any_condition, watch};
@@ -13,12 +12,13 @@ use crate::base::programs::system::Round;
 use crate::engine::net::link::LOOPBACK_LATENCY;
 use crate::observers::trace::entry::Voice;
 use crate::observers::trace::layout::abbreviated;
+use crate::scenarios::check::plan::plan;
 use crate::scenarios::check::posted;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::source::{Path, Segment};
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::verbs::program_faults::named_client_ids;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::step::program_faults::named_client_ids;
+use crate::scenarios::syntax::problem::Problem;
+use crate::scenarios::syntax::source::{Path, Segment};
 use crate::simulation::World;
 use kafka::collections::Collect;
 use kafka::ids::{ConnectionId, NodeId};

@@ -2,7 +2,7 @@
 //!
 //! 1. The module `boot` starts the cluster and creates the topics. Startup is not printed. The printed timeline of the
 //!    run starts afterwards, at a virtual time that is a multiple of 5 s.
-//! 2. The module `verbs` executes the steps in order. Virtual time passes only in steps that wait.
+//! 2. The module `steps` executes the steps in order. Virtual time passes only in steps that wait.
 //! 3. After every event, the runner stores the results that clients delivered to applications, and sends the records
 //!    that are due. It fires the `when` steps whose condition holds. It adds new violations of correctness properties
 //!    to the timeline.
@@ -25,16 +25,15 @@ pub mod budget;
 pub mod calls;
 pub(in crate::scenarios) mod client_outcome;
 pub mod compare;
+pub mod conditions;
 pub mod driven;
 mod elsewhere;
 mod entry;
-pub mod exceptions;
 pub mod feed;
 mod feed_records;
 mod fork;
 mod groups;
 pub mod in_progress;
-pub mod internal_topics;
 pub(in crate::scenarios) mod key_readers;
 pub mod live;
 pub mod observe;
@@ -42,7 +41,6 @@ mod operate;
 mod outcome;
 pub mod own_applications;
 pub mod own_clients;
-pub mod plan;
 pub mod played;
 mod quiet;
 pub mod record_styles;
@@ -54,11 +52,13 @@ pub mod simplifications;
 mod stages;
 pub mod step_effects;
 pub mod stepper;
+pub mod steps;
 pub mod topic_creation;
 pub mod traffic;
 pub(in crate::scenarios) mod transforms;
 mod triggers;
 mod unmet_steps;
+pub mod validation;
 pub(in crate::scenarios) mod watch;
 mod without_effect;
 
@@ -66,10 +66,9 @@ pub(in crate::scenarios) use act::At;
 #[cfg(feature = "cli")]
 pub use boot::started_cluster;
 pub use budget::Budget;
-pub(in crate::scenarios) use elsewhere::{ONLY_A_WARNING, is_violated_as_written};
 pub use entry::{
-    realise, run, run_kept, run_kept_following, run_measured, run_prepared, run_probed, run_regardless,
-    run_regardless_within, run_watched, run_within,
+    realise, run, run_kept, run_measured, run_prepared, run_probed, run_regardless, run_regardless_within,
+    run_watched, run_within,
 };
 #[cfg(feature = "cli")]
 pub use entry::{realise_prepared, run_charted};
@@ -87,14 +86,16 @@ use crate::observers::trace::entry::Voice;
 use crate::observers::trace::outline::Headings;
 use crate::observers::unmet_steps::StepProblem;
 use crate::scenarios::check::deployments::Deployments;
+use crate::scenarios::check::names::Names;
+use crate::scenarios::check::plan::{ClusterPlan, plan};
 use crate::scenarios::check::several::{one_for_each_node, targets};
-use crate::scenarios::condition::Condition;
-use crate::scenarios::file::{EventOrder, Phases, Scenario};
-use crate::scenarios::names::Names;
-use crate::scenarios::plan::plan;
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::step::{Kind, Step, When};
-use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::file::{EventOrder, Phases, Scenario};
+use crate::scenarios::grammar::step::time::When;
+use crate::scenarios::grammar::step::{Kind, Step};
+use crate::scenarios::syntax::problem::Found;
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::{RunOptions, World};
 use groups::Applications;
 use kafka::collections::SortedMap;
@@ -205,7 +206,7 @@ impl<'a> Runner<'a> {
         era: &'a Era,
         seed: u64,
         record: bool,
-        plan: &plan::ClusterPlan,
+        plan: &ClusterPlan,
     ) -> Runner<'a> {
         let options = RunOptions { seed, record, check: true };
         let mut world = World::new(&plan.spec, &options);

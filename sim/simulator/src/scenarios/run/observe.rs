@@ -5,8 +5,8 @@
 
 use crate::base::nodes::{Process, Status};
 use crate::base::record_name;
-use crate::scenarios::problem::Problem;
-use crate::scenarios::words::Role;
+use crate::scenarios::grammar::words::Role;
+use crate::scenarios::syntax::problem::Problem;
 use crate::simulation::World;
 use crate::simulation::external::MOST_CLIENT_IDS;
 use kafka::broker::replica::view::{ReplicaView, Role as ReplicaRole};

@@ -5,12 +5,11 @@
 //! An operator's node runs one command at a time. `trial serve` adds further such nodes when all are busy, so that the
 //! command of one list of steps does not wait for that of another.
 
-use super::stages::Stage;
-use super::stages::{AdminCommand, Awaited, Listing};
+use super::stages::{AdminCommand, Awaited, Listing, Stage};
 use super::{At, Runner, Stop, Unmet};
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Span;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Span;
+use crate::scenarios::syntax::source::Path;
 use kafka::command::{NodeCommand, OperatorError};
 use kafka::consumer::calls::CallNumber;
 use kafka::ids::{NodeId, Topic, TopicPartition};

@@ -1,11 +1,11 @@
 //! The end of a run: determines what happened to every record, and which properties were violated.
 
+use super::observe::ClusterView;
 use super::{RunResult, Runner, Stop};
 use crate::base::facts::EventId;
 use crate::engine::kernel::probe::Category;
 use crate::observers::checkers::accounts::audit::{Audit, NeverSent};
-use crate::scenarios::file::{Batches, DeclaredLoss, Verdict};
-use crate::scenarios::observe::ClusterView;
+use crate::scenarios::grammar::file::{Batches, DeclaredLoss, Verdict};
 use crate::simulation::World;
 use crate::simulation::figures::{Experience, Figures};
 use kafka::collections::SortedSet;

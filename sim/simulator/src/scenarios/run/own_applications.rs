@@ -5,13 +5,13 @@
 //! only before the file's first fault, because later ones belong to the file's own incident. All kept steps run in
 //! their order at one instant. Transactions that the file scripts step by step depend on its waits, and are left out.
 
-use crate::scenarios::cluster::{ClientSpec, Cluster};
+use crate::scenarios::check::names::ClientKind;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::cluster::{ClientSpec, Cluster};
+use crate::scenarios::grammar::step::{Application, Kind, Step, Workload};
+use crate::scenarios::grammar::words::Span;
 use crate::scenarios::limits::{STEP_BYTES, STEP_RECORDS};
-use crate::scenarios::names::ClientKind;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::{Application, Kind, Step, Workload};
-use crate::scenarios::validate::ValidScenario;
-use crate::scenarios::words::Span;
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::Collect;
 use kafka::time::Micros;
 use serde::{Deserialize, Serialize};

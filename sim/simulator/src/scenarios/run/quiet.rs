@@ -11,12 +11,12 @@
 //!
 //! Offset commits do not count as changes, because groups commit all the time.
 
+use super::observe::ClusterView;
 use super::watch::Watch;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::changes::LooksAt;
 use crate::observers::trace::majority::{QuorumState, is_cut};
-use crate::scenarios::observe::ClusterView;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::group::OFFSETS_TOPIC;

@@ -7,7 +7,7 @@
 //! simulation therefore do not change the generated records.
 
 use crate::engine::schedule::entropy::{Entropy, RecordPart, up_to};
-use crate::scenarios::step::{KeyDistribution, Keys, RecordTimestamp, Records};
+use crate::scenarios::grammar::step::records::{KEY_PREFIX, KeyDistribution, Keys, RecordTimestamp, Records};
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
 use kafka::ids::NodeId;
@@ -16,16 +16,6 @@ use std::sync::Arc;
 
 /// The weight of the most frequent key in a Zipf distribution. The key with rank `n` has this weight divided by `n`.
 const ZIPF_SCALE: u64 = 1 << 40;
-
-/// The prefix of the record keys that the simulator generates: `key-0`, `key-1` and so on.
-const KEY_PREFIX: &str = "key-";
-
-/// Returns whether `key` is among the first `count` record keys that the simulator generates: `key-0`, `key-1` and so
-/// on.
-pub fn is_generated_key(key: &str, count: u32) -> bool {
-    let number = key.strip_prefix(KEY_PREFIX).and_then(|number| number.parse::<u32>().ok());
-    number.is_some_and(|number| number < count && key == format!("{KEY_PREFIX}{number}"))
-}
 
 /// A producer's settings for the timestamps, keys and tombstones of its records.
 #[derive(Clone, Debug)]

@@ -3,7 +3,7 @@
 
 use super::quiet::fingerprint;
 use super::{RunResult, Runner, Stop};
-use crate::scenarios::source::Path;
+use crate::scenarios::syntax::source::Path;
 use kafka::time::{Micros, Time};
 
 /// The time between two looks at the cluster.

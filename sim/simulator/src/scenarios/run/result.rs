@@ -1,12 +1,13 @@
 //! The result of a run, and the reasons why a run can end early or be aborted.
 
-use super::ONLY_A_WARNING;
+use crate::base::damage::Damage;
 use crate::observers::checkers::Violation;
 use crate::observers::checkers::accounts::audit::Audit;
-use crate::scenarios::file::Verdict;
-use crate::scenarios::problem::Problem;
+use crate::scenarios::check::effects::ONLY_A_WARNING;
+use crate::scenarios::grammar::file::Verdict;
+use crate::scenarios::syntax::problem::Problem;
 use crate::simulation::World;
-use crate::simulation::figures::{Damage, Experience, Figures};
+use crate::simulation::figures::{Experience, Figures};
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
@@ -28,15 +29,12 @@ pub struct RunResult {
     pub verdict: Verdict,
     /// The number of lost batches whose record values the simulator generated. `verdict.loses` lists only the lost
     /// values that are written in the scenario file, followed by this count.
-    #[doc(hidden)]
     pub nameless_losses: u64,
     /// All violations of correctness properties in the run.
     pub violations: Vec<Violation>,
     /// The final state of every record that was sent.
-    #[doc(hidden)]
     pub audit: Audit,
     /// Statistics of the run's producers and consumers, such as the numbers of records written, failed, lost and read.
-    #[doc(hidden)]
     pub figures: Figures,
     /// The longest time that a producer waited for an acknowledgement, and the partition that it waited for.
     pub longest_wait: Option<(TopicPartition, Micros)>,
@@ -45,28 +43,23 @@ pub struct RunResult {
     pub unmet: Option<Unmet>,
     /// The failures of the scenario's steps. If the run ended early, this is the one unmet condition that ended it.
     /// Otherwise these are the steps that had no effect on the cluster.
-    #[doc(hidden)]
     pub not_reached: Vec<Unmet>,
     /// Whether the run reached the end of the scenario, but failed because some steps had no effect on the cluster. The
     /// field `not_reached` lists those steps.
-    #[doc(hidden)]
     pub in_vain: bool,
     /// The scenario steps that had no effect in this run, but are tolerated. Normally such a step makes the run fail.
     /// It is tolerated in two cases:
     ///
     /// - The step has an effect in another Kafka release that the scenario file lists.
     /// - The run still produced the property violation that the file expects ([`RunResult::warnings`]).
-    #[doc(hidden)]
     pub only_elsewhere: Vec<Unmet>,
     /// The problems that were reported but did not fail the run: unmet scenario conditions, and steps without effect.
     /// Both are tolerated if the scenario's settings are overridden, for example with `--set`. Unmet conditions are
     /// also tolerated by `run_regardless`.
-    #[doc(hidden)]
     pub missed: Vec<Unmet>,
     /// The names of the events, such as `Truncated`, that the scenario file expects (in its `expect_notes` list) but
     /// that did not occur. They are checked only in the scenario's default Kafka release, and only if the run keeps a
     /// history of its events.
-    #[doc(hidden)]
     pub unseen: Vec<String>,
     /// The simulated cluster at the end of the run, with the recorded events.
     pub world: World,
@@ -74,31 +67,21 @@ pub struct RunResult {
 
 impl RunResult {
     /// Returns the virtual time at the end of the run, in milliseconds. The time includes cluster startup.
-    #[doc(hidden)]
     pub fn virtual_millis(&self) -> u64 {
         self.ended.millis()
     }
 
     /// Computes the latency of the run's producers, and the latency, lag and progress of its consumers.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn experience(&self) -> Experience {
         Experience::of(&self.world, &self.audit)
     }
 
     /// Returns the kinds of damage that the run has, the most severe first.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn damage(&self) -> Vec<Damage> {
         Damage::of(&self.world, &self.audit, &self.figures, &self.experience())
     }
 
     /// Returns one line with the client statistics and the failures of sends, polls and commits.
-    ///
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn clients_in_words(&self) -> String {
         self.figures.in_words_with(self.figures.damage_with(self.experience().stuck))
     }

@@ -9,9 +9,9 @@
 //! `expect` sees only the present state.
 
 use super::watch::Watch;
-use crate::scenarios::condition::Condition;
-use crate::scenarios::eras::own;
-use crate::scenarios::groups::{GroupIs, StateWord};
+use crate::scenarios::check::eras::own;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::groups::{GroupIs, StateWord};
 use crate::simulation::World;
 use kafka::time::Time;
 use std::sync::Arc;

@@ -1,12 +1,12 @@
 //! Executes the steps that take virtual time to do their work, such as admin commands and `rolling_restart`.
 //!
-//! Such a step never runs the simulation itself. Its `Verb::act` lists [`Stage`]s, which a [`Task`] works through. A
+//! Such a step never runs the simulation itself. Its `Act::act` lists [`Stage`]s, which a [`Task`] works through. A
 //! run of a scenario waits for the task before its next step. `trial serve` has a task for each list of steps, so that
 //! no list waits for another.
 
 use super::{At, Runner, Stop};
-use crate::scenarios::source::Path;
-use crate::scenarios::words::Span;
+use crate::scenarios::grammar::words::Span;
+use crate::scenarios::syntax::source::Path;
 use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};

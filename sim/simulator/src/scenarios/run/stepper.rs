@@ -6,10 +6,10 @@
 use super::in_progress::{self, Executed, Steps, with_waits};
 use super::{Budget, RunResult, Runner};
 use crate::engine::signals::Signal;
-use crate::scenarios::names::Names;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::validate::ValidScenario;
+use crate::scenarios::check::names::Names;
+use crate::scenarios::check::validate::ValidScenario;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::World;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;

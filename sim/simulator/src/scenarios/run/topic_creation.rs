@@ -1,10 +1,14 @@
-//! The command that creates a declared topic.
+//! Creates the topics that a scenario declares, and the internal topics that its clients need.
 
+use super::operate::Order;
+use super::{Runner, Stop};
 use crate::scenarios::check::broker_settings::pairs;
-use crate::scenarios::cluster::TopicSpec;
+use crate::scenarios::check::internal_topics::{Setup, Uses};
+use crate::scenarios::grammar::cluster::TopicSpec;
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::Collect;
 use kafka::command::{NodeCommand, Placement};
-use kafka::ids::{BrokerId, Topic};
+use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::zookeeper::znode::ReplicaAssignment;
 
 /// Returns the admin command that creates a topic listed in the scenario file.
@@ -26,4 +30,34 @@ pub fn create_topic(name: &str, spec: &TopicSpec) -> NodeCommand {
     };
     let settings = pairs(&spec.settings).into_iter().collect_btree_map();
     NodeCommand::CreateTopic { topic: Topic::new(name), placement, settings }
+}
+
+impl Runner<'_> {
+    /// Starts to create the missing internal topics of a client that appears during the run, in a cluster with fewer
+    /// brokers than their default replication factor. In a larger cluster, the brokers create them.
+    pub(in crate::scenarios) fn create_small_internal_topics(&mut self, uses: Uses) {
+        const DEFAULT_FACTOR: usize = 3;
+        if self.ready.names.brokers.len() >= DEFAULT_FACTOR {
+            return;
+        }
+        for topic in Setup::of(self.ready, self.era, uses).topics {
+            if self.observed().assigned(TopicPartition::new(topic.name, 0)).is_empty() {
+                self.submit_order(Order::Ignored, create_topic(topic.name, &topic.spec()));
+            }
+        }
+    }
+
+    /// Creates the internal topics that clients need and that the scenario file does not list. Returns their
+    /// partitions.
+    pub(in crate::scenarios) fn make_internal_topics(
+        &mut self,
+        path: &Path,
+    ) -> Result<Vec<TopicPartition>, Stop> {
+        let mut partitions = Vec::new();
+        for topic in Setup::of(self.ready, self.era, Uses::at_start(&self.ready.names)).topics {
+            self.operate(create_topic(topic.name, &topic.spec()), path)?;
+            partitions.extend((0..topic.partitions).map(|number| TopicPartition::new(topic.name, number)));
+        }
+        Ok(partitions)
+    }
 }

@@ -27,19 +27,16 @@ use super::sends::Payload;
 use crate::base::nodes::Status;
 use crate::base::record_name;
 use crate::observers::checkers::accounts::transactions::Input;
-use crate::scenarios::verbs::groups::to_topics;
-use crate::scenarios::verbs::transactions::next_to_read;
-use crate::scenarios::words::Many;
+use crate::scenarios::check::verbs::transactions::Guarantee;
+use crate::scenarios::grammar::step::transactions::RESULT;
+use crate::scenarios::grammar::words::Many;
 use kafka::collections::{Collect, SortedMap};
 use kafka::command::{ClientError, Delivery, MemberCommand, NodeCommand, StartAt, TransactionCommand};
 use kafka::consumer::work::RecordRange;
-use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
-
-/// The suffix that is appended to the value of an input record to form the value of its output record.
-pub(in crate::scenarios) const RESULT: char = '\'';
 
 /// One instance of a consume-transform-produce application.
 #[derive(Clone, Debug)]
@@ -105,17 +102,6 @@ enum Stage {
     Commits,
     Aborts,
     Ended,
-}
-
-/// How an instance relates its offset commits to its output records, from the weakest way to the strongest.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Guarantee {
-    /// The consumer commits as its settings say, whether or not the output records are acknowledged.
-    Nothing,
-    /// The instance commits after the output records of a `poll` are acknowledged.
-    Flushes,
-    /// One transaction has both.
-    Transactions,
 }
 
 impl Transform {
@@ -396,4 +382,17 @@ impl Runner<'_> {
             self.call(index, Stage::Begins, TransactionCommand::Begin);
         }
     }
+}
+
+/// Builds one partition's entry in an offset commit request. `offset` is the next offset that the consumer will read.
+/// The entry has no leader epoch and no metadata.
+pub(in crate::scenarios) fn next_to_read(
+    (partition, offset): (TopicPartition, Offset),
+) -> OffsetCommitPartition {
+    OffsetCommitPartition { partition, offset, leader_epoch: None, metadata: "".into() }
+}
+
+/// Builds the simulator command that tells a consumer to subscribe to `topics`.
+pub(in crate::scenarios) fn to_topics(topics: &Many<String>) -> MemberCommand {
+    MemberCommand::Subscribe(topics.0.iter().map(|topic| Topic::new(topic)).collect())
 }

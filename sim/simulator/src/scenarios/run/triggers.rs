@@ -11,9 +11,9 @@
 
 use super::{Runner, Stop};
 use crate::engine::kernel::changes::LooksAt;
-use crate::scenarios::condition::Condition;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::{Kind, When};
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::step::{Kind, When};
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::SharedSort;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;

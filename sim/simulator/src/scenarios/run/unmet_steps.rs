@@ -1,13 +1,14 @@
 //! Records the steps that did not go as written, for the analysis of the run.
 
 use super::{Runner, Unmet};
+use crate::base::damage::Damage;
 use crate::observers::unmet_steps::{Awaited, StepProblem, UnmetStep};
-use crate::scenarios::condition::{Condition, Reading};
-use crate::scenarios::source::{Path, Segment};
-use crate::scenarios::step::Step;
-use crate::scenarios::syntax::step_words::in_words;
-use crate::scenarios::words::Many;
-use crate::simulation::figures::Damage;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::condition::records::Reading;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::step_words::in_words;
+use crate::scenarios::grammar::words::Many;
+use crate::scenarios::syntax::source::{Path, Segment};
 
 impl<'a> Runner<'a> {
     /// Records that the step at `path` has not met its condition.

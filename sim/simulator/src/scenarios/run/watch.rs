@@ -1,12 +1,13 @@
 //! The state of a simulation run against which the conditions of a scenario are evaluated. Scenario steps wait for
-//! these conditions or assert them. The logic of each condition is in `condition/`.
+//! these conditions or assert them. The logic of each condition is in `conditions/`.
 
+use super::observe::ClusterView;
 use super::sends::{SendResult, Sends};
 use crate::observers::metrics::Value;
 use crate::observers::metrics::load::of_machines;
-use crate::scenarios::condition::{Condition, MetricIs};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::words::Role;
+use crate::scenarios::grammar::condition::Condition;
+use crate::scenarios::grammar::condition::measured::MetricIs;
+use crate::scenarios::grammar::words::Role;
 use crate::simulation::World;
 use kafka::command::SendId;
 use kafka::era::Era;

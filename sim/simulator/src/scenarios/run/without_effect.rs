@@ -1,6 +1,6 @@
 //! Detects scenario steps that had no effect, so that a test cannot pass without doing what its file describes.
 //!
-//! 1. Before a step is executed, `Verb::no_effect` checks whether the step would change anything at that time.
+//! 1. Before a step is executed, `Act::no_effect` checks whether the step would change anything at that time.
 //! 2. Some effects can only be checked later ([`Needs`]):
 //!    - Virtual time must pass before another step undoes the step. If the step gives a command to a process or changes
 //!      its machine, that process must run during that time.
@@ -19,9 +19,9 @@ use crate::base::facts::MessageRuleId;
 use crate::base::nodes::Status;
 use crate::observers::trace::entry::Voice;
 use crate::observers::unmet_steps::StepProblem;
-use crate::scenarios::source::Path;
-use crate::scenarios::step::Step;
-use crate::scenarios::words::Span;
+use crate::scenarios::grammar::step::Step;
+use crate::scenarios::grammar::words::Span;
+use crate::scenarios::syntax::source::Path;
 use kafka::collections::SharedSort;
 use kafka::command::{ClientError, Delivery, TransactionCall};
 use kafka::ids::NodeId;

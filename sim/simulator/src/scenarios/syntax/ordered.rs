@@ -33,7 +33,7 @@ impl Ordered {
     }
 
     /// Calls `change` for each element of a list, or for a value that stands for a list of one.
-    pub(super) fn each(&mut self, change: &dyn Fn(&mut Ordered)) {
+    pub(crate) fn each(&mut self, change: &dyn Fn(&mut Ordered)) {
         match self {
             Ordered::Array(all) => all.iter_mut().for_each(change),
             one => change(one),
@@ -41,21 +41,21 @@ impl Ordered {
     }
 
     /// Replaces each key of an object with what `rename` returns for it.
-    pub(super) fn rename_keys(&mut self, rename: &dyn Fn(&str) -> &str) {
+    pub(crate) fn rename_keys(&mut self, rename: &dyn Fn(&str) -> &str) {
         if let Ordered::Object(entries) = self {
             entries.iter_mut().for_each(|(key, _)| *key = rename(key).to_owned());
         }
     }
 
     /// Replaces a string with what `rename` returns for it.
-    pub(super) fn rename_word(&mut self, rename: &dyn Fn(&str) -> &str) {
+    pub(crate) fn rename_word(&mut self, rename: &dyn Fn(&str) -> &str) {
         if let Ordered::Scalar(Value::String(word)) = self {
             *word = rename(word).to_owned();
         }
     }
 
     /// Returns the entries of an object, and none for any other value.
-    pub(super) fn entries_mut(&mut self) -> &mut [(String, Ordered)] {
+    pub(crate) fn entries_mut(&mut self) -> &mut [(String, Ordered)] {
         match self {
             Ordered::Object(entries) => entries,
             _ => &mut [],

@@ -3,8 +3,8 @@
 //! Invalid input never causes a panic: the program prints exactly one [`Problem`] and exits with code 2. The message
 //! shows and marks the offending line, unless that line is too long.
 
+use super::source::{Path, Source};
 use crate::observers::trace::layout::wrapped;
-use crate::scenarios::source::Source;
 use std::cmp::Reverse;
 use std::fmt;
 use std::ops::Range;
@@ -231,3 +231,6 @@ pub fn either(names: &[&str]) -> String {
         _ => names.concat(),
     }
 }
+
+/// An error in an input file, with the JSON path to the value that caused it.
+pub type Found = (Path, Problem);

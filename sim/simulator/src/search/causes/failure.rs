@@ -11,6 +11,7 @@
 //! replica then becomes the leader, and the record's last copy is removed. These violations count as one failure, which
 //! is named after the most severe violation.
 
+use crate::base::damage::Damage;
 use crate::observers::checkers::accounts::audit::AuditedRecord;
 use crate::observers::checkers::findings::PropertyKind;
 use crate::observers::checkers::{PROPERTIES, Violation};
@@ -18,7 +19,6 @@ use crate::observers::unmet_steps::{StepProblem, UnmetStep};
 use crate::scenarios::file::DeclaredLoss;
 use crate::scenarios::problem::Problem;
 use crate::scenarios::run::{Budget, RunResult};
-use crate::simulation::figures::Damage;
 use kafka::collections::SharedSort;
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Micros;

@@ -2,6 +2,7 @@
 
 use super::failure::Failure;
 use super::longest_waits::longest_of_readers;
+use crate::base::damage::Damage;
 use crate::base::facts::EventId;
 use crate::observers::checkers::accounts::audit::RecordFate;
 use crate::observers::checkers::accounts::consumed::Reader;
@@ -10,7 +11,6 @@ use crate::observers::consumption::{Call, ReaderFigures};
 use crate::observers::unmet_steps::{Awaited, UnmetStep};
 use crate::observers::waits::{Wait, Waiter};
 use crate::scenarios::run::RunResult;
-use crate::simulation::figures::Damage;
 use kafka::command::SendId;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::Time;

@@ -6,10 +6,10 @@
 //! same partition or consumer group as the violation.
 
 use super::scope::Scope;
+use crate::base::damage::Damage;
 use crate::observers::trace::Zoom;
 use crate::observers::trace::entry::{Entry, Line};
 use crate::observers::trace::kept::Kept;
-use crate::simulation::figures::Damage;
 use kafka::command::TransactionCall;
 use kafka::ids::TopicPartition;
 use kafka::note::value::Value;

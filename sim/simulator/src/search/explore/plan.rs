@@ -29,9 +29,9 @@ use super::{
 };
 use crate::scenarios::cluster::Cluster;
 use crate::scenarios::file::{EventOrder, Scenario, Verdict};
+use crate::scenarios::grammar::fingerprint;
 use crate::scenarios::run::own_applications::OwnApplications;
 use crate::scenarios::step::Step;
-use crate::scenarios::syntax::fingerprint;
 use crate::scenarios::words::{Span, Table};
 use kafka::collections::SharedSort;
 use kafka::time::Micros;

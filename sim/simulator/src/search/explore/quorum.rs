@@ -2,7 +2,7 @@
 //! their KRaft counterparts. The rest of the cluster and the faults stay the same.
 //!
 //! The ZooKeeper session timeout becomes `broker.session.timeout.ms`. A network fault between a node and ZooKeeper
-//! instead affects that node's links to all KRaft controllers ([`crate::scenarios::verbs`]). Faults of the controllers
+//! instead affects that node's links to all KRaft controllers ([`crate::scenarios::step`]). Faults of the controllers
 //! themselves are generated separately ([`super::controllers`]).
 
 use super::profile::Profile;

@@ -12,8 +12,8 @@ use crate::harness::history::{Ending, State};
 use crate::harness::plan::RemarkKind;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::Micros;
-use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::scenarios::verbs::outline::ServiceOutline;
+use simulator::scenarios::step::expectation::Dataset;
+use simulator::scenarios::step::outline::ServiceOutline;
 use std::sync::Arc;
 
 const WITH_REJECTS: &str = "invoices,rejects:at-least-once";

@@ -16,7 +16,7 @@ use kafka::time::{Micros, Time};
 use simulator::base::programs::incident::{Incident, What};
 use simulator::base::programs::instance::InstanceId;
 use simulator::observers::checkers::accounts::external::RecordId;
-use simulator::scenarios::verbs::expectation::Dataset;
+use simulator::scenarios::step::expectation::Dataset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

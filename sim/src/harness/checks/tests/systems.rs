@@ -7,8 +7,8 @@ use crate::harness::history::{Ending, Entry, Lane, Log, Position, State};
 use simulator::base::programs::incident::What;
 use simulator::base::programs::instance::Exit;
 use simulator::base::programs::system::{Caller, Direction, ExchangeFault};
-use simulator::scenarios::verbs::expectation::Dataset;
-use simulator::scenarios::verbs::outline::{FeedOutline, Outline};
+use simulator::scenarios::step::expectation::Dataset;
+use simulator::scenarios::step::outline::{FeedOutline, Outline};
 use std::sync::Arc;
 
 pub fn posts() -> Dataset {

@@ -11,10 +11,10 @@ use simulator::scenarios::condition::CallWord;
 use simulator::scenarios::groups::CommitsWord;
 use simulator::scenarios::run::record_styles::Style;
 use simulator::scenarios::source::Path;
+use simulator::scenarios::step::share::RESTART_DELAY;
 use simulator::scenarios::step::{
     self, Produce, SIZE, SendOffsets, ShareSubscribe, StartWord, Step, Workload,
 };
-use simulator::scenarios::verbs::share::RESTART_DELAY;
 use simulator::scenarios::words::{Many, Partition, Role, Span};
 use std::collections::VecDeque;
 

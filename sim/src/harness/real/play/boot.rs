@@ -7,8 +7,8 @@ use crate::harness::real::running::network::{Fate, Rule};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
+use simulator::scenarios::check::internal_topics::initial_topics;
 use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::internal_topics::initial_topics;
 use simulator::scenarios::source::Path;
 
 const PATIENCE: Micros = Micros(120_000_000);

@@ -9,10 +9,10 @@ use simulator::scenarios::condition::Condition;
 use simulator::scenarios::problem::Problem;
 use simulator::scenarios::run::Unmet;
 use simulator::scenarios::run::step_effects::StepPlace;
+use simulator::scenarios::run::steps::program_faults::ProgramFault;
 use simulator::scenarios::several::one_for_each_node;
 use simulator::scenarios::source::Path;
 use simulator::scenarios::step::{Kind, PATIENCE, Step};
-use simulator::scenarios::verbs::program_faults::ProgramFault;
 use simulator::scenarios::words::Role;
 use std::collections::VecDeque;
 

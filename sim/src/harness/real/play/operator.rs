@@ -10,10 +10,9 @@ use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::metadata::features;
 use serde_json::{Map, Value, json};
 use simulator::scenarios::cluster::TopicSpec;
-use simulator::scenarios::step::{
-    AddPartitions, DRAIN_TIMEOUT, DeleteRecords, Sentence, SetTopic, Step, assignments_without,
-};
-use simulator::scenarios::verbs::leaders::{LONGEST_REASSIGNMENT, NO_TARGET, rotated};
+use simulator::scenarios::run::steps::leaders::{LONGEST_REASSIGNMENT, NO_TARGET, rotated};
+use simulator::scenarios::run::steps::membership::assignments_without;
+use simulator::scenarios::step::{AddPartitions, DRAIN_TIMEOUT, DeleteRecords, Sentence, SetTopic, Step};
 use simulator::scenarios::words::{Many, Partition, Role, Setting, Table};
 use std::collections::BTreeSet;
 use std::ops::Range;

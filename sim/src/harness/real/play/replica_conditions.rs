@@ -8,8 +8,9 @@ use crate::harness::real::running::log_files::LogFiles;
 use crate::harness::real::running::probes::Offsets;
 use kafka::ids::{LeaderEpoch, TopicPartition};
 use simulator::scenarios::condition::{
-    LatestIs, LeaderIs, OpenTransactionsAre, ReplicaIs, SegmentsAre, TransactionIs, same_log,
+    LatestIs, LeaderIs, OpenTransactionsAre, ReplicaIs, SegmentsAre, TransactionIs,
 };
+use simulator::scenarios::run::conditions::replicas::same_log;
 use simulator::scenarios::words::Role;
 use std::collections::BTreeSet;
 

@@ -9,7 +9,7 @@ use kafka::messages::ApiKey;
 use kafka::time::Time;
 use simulator::scenarios::eras;
 use simulator::scenarios::step::RollingRestart;
-use simulator::scenarios::verbs::restarts::{DOWN_FOR, WITHIN};
+use simulator::scenarios::step::restarts::{DOWN_FOR, WITHIN};
 use simulator::scenarios::words::{Role, Setting, Span, Table};
 
 const WAITS_FOR_SESSION: &str = "Trial ends a broker's session at once; on real Kafka, its heartbeats were held \

@@ -14,8 +14,8 @@ use simulator::base::facts::MessageRuleId;
 use simulator::base::programs::system::{Round, Stage, SystemOrder};
 use simulator::programs::ServesPrograms;
 use simulator::scenarios::run::feed::{Feed, Producers};
+use simulator::scenarios::run::steps::program_faults::ProgramFault;
 use simulator::scenarios::step::Service;
-use simulator::scenarios::verbs::program_faults::ProgramFault;
 
 /// The harness ends a run whose service never starts.
 const WITHOUT_LIMIT: Micros = Micros(u64::MAX / 4);

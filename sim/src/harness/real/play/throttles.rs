@@ -5,8 +5,9 @@ use super::player::{Player, Stop, not_reached};
 use kafka::config::ThrottleSide;
 use kafka::ids::{BrokerId, Topic};
 use serde_json::{Map, json};
+use simulator::scenarios::run::steps::throttles::{Assignment, Moves};
 use simulator::scenarios::step::Step;
-use simulator::scenarios::verbs::throttles::{Assignment, Moves, Throttle};
+use simulator::scenarios::step::throttles::Throttle;
 use simulator::scenarios::words::{Many, Partition};
 use std::collections::BTreeSet;
 

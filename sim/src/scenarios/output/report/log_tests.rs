@@ -5,9 +5,9 @@ use crate::scenarios::text::parse::parse;
 use kafka::era::Era;
 use serde_json::{Value, json};
 use simulator::observers::trace::{Zoom, audit_lines};
+use simulator::scenarios::run::validation::validate_with;
 use simulator::scenarios::run::{RunResult, run};
 use simulator::scenarios::source::Source;
-use simulator::scenarios::validate::validate_with;
 
 fn scenario(name: &str) -> Value {
     let path = format!("{}/../scenarios/log/{name}.json", env!("CARGO_MANIFEST_DIR"));

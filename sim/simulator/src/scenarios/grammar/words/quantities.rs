@@ -98,8 +98,6 @@ from_number_or_text!(
 );
 
 impl ByteSize {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(bytes: u64) -> ByteSize {
         ByteSize(bytes)
     }
@@ -134,8 +132,6 @@ from_number_or_text!(
 );
 
 impl Bandwidth {
-    /// Internal: not covered by the compatibility promise.
-    #[doc(hidden)]
     pub fn new(bytes_per_second: u64) -> Bandwidth {
         Bandwidth(bytes_per_second)
     }

@@ -2,7 +2,7 @@
 
 use super::{Many, Partition};
 use crate::base::nodes::{CLIENT_PREFIX, client_node_name};
-use crate::scenarios::problem::near;
+use crate::scenarios::syntax::problem::near;
 use crate::scenarios::syntax::strict::any_case;
 use kafka::ids::TopicPartition;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};

@@ -3,9 +3,9 @@
 use super::{DrivenRun, DrivenView, StepError};
 use crate::base::nodes::{Process, Status};
 use crate::observers::checkers::accounts::transactions::End;
+use crate::scenarios::grammar::step::{Consume, PATIENCE, StartWord, Step};
+use crate::scenarios::grammar::words::{Many, Partition, Role, Span};
 use crate::scenarios::run::Unmet;
-use crate::scenarios::step::{Consume, PATIENCE, StartWord, Step};
-use crate::scenarios::words::{Many, Partition, Role, Span};
 use kafka::command::StartAt;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};

@@ -1,7 +1,7 @@
 //! The records that `poll` has returned to each consumer, in order, for the assertions of a Rust test.
 
 use crate::base::nodes::Process;
-use crate::scenarios::observe::record_label;
+use crate::scenarios::run::observe::record_label;
 use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;

@@ -2,15 +2,16 @@
 
 use super::callers::Applications;
 use super::received::Received;
-use crate::scenarios::check::{members, mentions};
-use crate::scenarios::names::{ClientKind, Names};
-use crate::scenarios::observe::ClusterView;
-use crate::scenarios::problem::Problem;
+use crate::scenarios::check::members;
+use crate::scenarios::check::mentions::{self, transactional};
+use crate::scenarios::check::names::{ClientKind, Names};
+use crate::scenarios::grammar::exceptions;
+use crate::scenarios::grammar::words::{Partition, Role};
+use crate::scenarios::run::Runner;
+use crate::scenarios::run::observe::ClusterView;
 use crate::scenarios::run::sends::{SendResult, Sends};
-use crate::scenarios::run::{Runner, exceptions};
-use crate::scenarios::source::{Found, Path};
-use crate::scenarios::verbs::transactions::transactional;
-use crate::scenarios::words::{Partition, Role};
+use crate::scenarios::syntax::problem::{Found, Problem};
+use crate::scenarios::syntax::source::Path;
 use crate::simulation::World;
 use kafka::ids::{NodeId, TopicPartition};
 

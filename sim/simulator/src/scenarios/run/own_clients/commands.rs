@@ -4,18 +4,18 @@ use super::{Failure, HAS_ENDED, NOTHING, OpenCalls};
 use crate::base::facts::EventId;
 use crate::base::nodes::Status;
 use crate::observers::trace::layout::few;
-use crate::scenarios::run::groups::Intended;
-use crate::scenarios::run::internal_topics::Uses;
-use crate::scenarios::run::operate::Order;
-use crate::scenarios::run::{At, Runner};
-use crate::scenarios::source::Path;
-use crate::scenarios::step::{Call, StartWord, Step};
-use crate::scenarios::verbs::calls::{
+use crate::scenarios::check::internal_topics::Uses;
+use crate::scenarios::grammar::step::calls::{
     ADMIN, AcknowledgeWord, Data, GroupOffsets, IsrRequest, Method, NewClient, OwnKind, SentRecord,
     Subscription,
 };
-use crate::scenarios::verbs::transactions::next_to_read;
-use crate::scenarios::words::Partition;
+use crate::scenarios::grammar::step::{Call, StartWord, Step};
+use crate::scenarios::grammar::words::Partition;
+use crate::scenarios::run::groups::Intended;
+use crate::scenarios::run::operate::Order;
+use crate::scenarios::run::transforms::next_to_read;
+use crate::scenarios::run::{At, Runner};
+use crate::scenarios::syntax::source::Path;
 use kafka::client::topic_pattern::TopicPattern;
 use kafka::command::{
     MemberCommand, NodeCommand, OperatorError, ProducerRecord, StartAt, TransactionCommand,

@@ -7,7 +7,7 @@ mod commands;
 
 use super::Runner;
 use crate::base::nodes::{Process, Status};
-use crate::scenarios::step::Call;
+use crate::scenarios::grammar::step::Call;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{Delivery, NodeCommand, OperatorError, SendId, TransactionCall};
 use kafka::consumer::calls::{CallNumber, ConsumerCall, Returned, Thrown};

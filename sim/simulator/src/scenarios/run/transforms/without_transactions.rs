@@ -7,11 +7,11 @@
 //! - Otherwise the instance flushes the producer after each `poll`, and then calls `commitSync`. A crash can repeat
 //!   output records, but loses none. If a record fails, the instance stops without committing.
 
-use super::{Guarantee, Poll, Stage, ToSend, Transform};
+use super::{Poll, Stage, ToSend, Transform, to_topics};
+use crate::scenarios::check::verbs::transactions::Guarantee;
+use crate::scenarios::grammar::words::Many;
 use crate::scenarios::run::Runner;
 use crate::scenarios::run::sends::Payload;
-use crate::scenarios::verbs::groups::to_topics;
-use crate::scenarios::words::Many;
 use kafka::collections::SortedSet;
 use kafka::command::{Delivery, MemberCommand, NodeCommand, SendId};
 use kafka::consumer::application::Commits;

@@ -1,8 +1,7 @@
 //! The changes to a scenario that may prevent its failure.
 
 use crate::scenarios::given::Given;
-use crate::scenarios::step::{Application, Step};
-use crate::scenarios::verbs::AfterExceptionWord;
+use crate::scenarios::step::{AfterExceptionWord, Application, Step};
 use crate::scenarios::words::Table;
 use crate::search::causes::case::Case;
 use crate::search::causes::prevention::{replace_steps, without_steps};

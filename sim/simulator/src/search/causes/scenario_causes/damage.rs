@@ -4,16 +4,15 @@
 use super::adjustment::Adjustment;
 use super::suspect::Suspect;
 use super::{consumers, producers};
+use crate::base::damage::Damage;
 use crate::base::nodes::Process;
 use crate::observers::checkers::accounts::ledger::Outcome;
 use crate::observers::consumption::SkipCause;
 use crate::observers::trace::entry::Line;
 use crate::scenarios::names::ClientKind;
-use crate::scenarios::step::{DiskStep, Fault, Step};
-use crate::scenarios::verbs::{LogDirFault, LogDirStep};
+use crate::scenarios::step::{DiskStep, Fault, LogDirFault, LogDirStep, Step};
 use crate::search::causes::failing_run::FailingRun;
 use crate::search::causes::prevention::all_steps;
-use crate::simulation::figures::Damage;
 use kafka::command::ClientError;
 use kafka::coordinator::is_internal;
 use kafka::error::ErrorCode;

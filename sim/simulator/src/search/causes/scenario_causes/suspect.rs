@@ -2,11 +2,11 @@
 
 use super::adjustment::{Adjustment, adjusted};
 use super::defaults::ChangedDefault;
+use crate::base::damage::Damage;
 use crate::scenarios::run::RunResult;
 use crate::search::causes::failing_run::FailingRun;
 use crate::search::causes::failure::Failure;
 use crate::search::causes::rerun::Reruns;
-use crate::simulation::figures::Damage;
 use kafka::time::Micros;
 
 /// A `send()` that has waited for less than this at the end of a run may merely be on its way.
