@@ -1,6 +1,6 @@
 //! Lets a file write a plain list without brackets, and a plain number of bytes with a unit.
 //!
-//! Released types have fields such as `Vec<String>` and `Option<u64>`, which cannot change. The attribute
+//! The types of the grammar have plain fields, such as `Vec<String>` and `Option<u64>`. The attribute
 //! `#[serde(with = "As::<FORM>")]` reads such a field in another [`Form`], and gives it that form's JSON Schema. The
 //! field is still written as it is, so the text of a generated plan keeps its hash.
 
