@@ -29,7 +29,7 @@
 // 1. `node` is the contract between a node and its driver. `command`, `disk`, `time`, `ids` and `error`
 //    define the types that it uses.
 // 2. `era` and `rules` describe the differences between releases. `messages` has the requests and responses,
-//    `note` the events that nodes report, and `config` their settings. The private module `common` has the types
+//    `note` the events that nodes report, and `config` their settings. The module `common` has the types
 //    that this base layer shares with the processes.
 //    `safety` lists the safety checks of the processes, and notices when they decide.
 // 3. `log` is a partition's log on disk. `broker` hosts partitions, `controller` elects their leaders, and
@@ -44,7 +44,7 @@ pub mod broker;
 pub mod client;
 pub mod collections;
 pub mod command;
-mod common;
+pub mod common;
 pub mod config;
 pub mod consumer;
 pub mod controller;

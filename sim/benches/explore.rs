@@ -9,17 +9,17 @@
 //!
 //! Criterion then times a batch of runs.
 //!
-//! Peak memory does not grow with the number of runs, because [`simulator::search::explore::trial::BUDGET`] limits the size of each
-//! run. Peak memory is the operating system's `VmHWM`. It includes the program's code and the memory that the allocator
-//! holds in reserve.
+//! Peak memory does not grow with the number of runs, because [`simulator::trials::trial::BUDGET`] limits the size of
+//! each run. Peak memory is the operating system's `VmHWM`. It includes the program's code and the memory that the
+//! allocator holds in reserve.
 
 mod timing;
 
 use criterion::{Criterion, Throughput};
 use kafka::era::Era;
-use simulator::search::explore::plan;
-use simulator::search::explore::profile::Profile;
-use simulator::search::explore::trial::Question;
+use simulator::trials::plan;
+use simulator::trials::profile::Profile;
+use simulator::trials::trial::Question;
 use std::hint::black_box;
 use timing::shortest;
 

@@ -5,16 +5,16 @@
 //! work should take at most twelve times the CPU time. The axes whose names start with `serve` measure the server's
 //! process instead, with hand-built requests and a call of each route that reports on the session.
 
-#[path = "../tests/suite/serve/support.rs"]
+#[path = "../tests/suite/harness/serve/support.rs"]
 #[allow(dead_code, reason = "the tests use more of this module")]
 mod support;
 mod timing;
 
 use bytes::Buf;
-use simulator::scenarios::run::{first_era, run};
-use simulator::scenarios::source::Source;
-use simulator::scenarios::run::validation::validate;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::source::Source;
+use simulator::runner::validation::validate;
+use simulator::runner::{first_era, run};
 use std::hint::black_box;
 use support::{Client, Server, string};
 use timing::{busy, busy_children};

@@ -29,13 +29,13 @@ use kafka::node::{Channel, ChannelEvent, Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
 use simulator::base::nodes::Process;
 use simulator::base::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
+use simulator::causes::case::Case;
+use simulator::causes::executor::Alone;
 use simulator::engine::kernel::encoding;
 use simulator::engine::kernel::hash::RunningHash;
-use simulator::scenarios::run;
-use simulator::scenarios::run::Budget;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::causes::case::Case;
-use simulator::search::causes::executor::Alone;
+use simulator::language::check::validate::ValidScenario;
+use simulator::runner;
+use simulator::runner::Budget;
 use simulator::simulation::{RunOptions, World};
 use std::hint::black_box;
 use std::path::Path;
@@ -348,7 +348,7 @@ fn reference_runs(criterion: &mut Criterion, ready: &ValidScenario, with: &str) 
     let mut group = criterion.benchmark_group("reference");
     for era in &ready.eras {
         let run_as = |prepare: &dyn Fn(&mut World)| {
-            let run = run::run_prepared(ready, era, 1, false, Budget::default(), prepare);
+            let run = runner::run_prepared(ready, era, 1, false, Budget::default(), prepare);
             run.unwrap_or_else(|problem| panic!("{problem}"))
         };
         let run = || run_as(&|_| ());
@@ -383,7 +383,7 @@ fn reference_runs(criterion: &mut Criterion, ready: &ValidScenario, with: &str) 
 fn same_work(criterion: &mut Criterion) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("same-work.json");
     let ready = parse::read(&path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
-    let run = || run::run(&ready, &ready.eras[0], 1, false).unwrap_or_else(|problem| panic!("{problem}"));
+    let run = || runner::run(&ready, &ready.eras[0], 1, false).unwrap_or_else(|problem| panic!("{problem}"));
     let mut group = criterion.benchmark_group("same-work");
     group.throughput(Throughput::Elements(run().figures.written));
     group.bench_function("records", |bencher| bencher.iter(run));

@@ -1,7 +1,7 @@
-//! Embeds the built-in files, such as scenarios, for `src/scenarios/builtin.rs`, and computes a hash of the source
+//! Embeds the built-in files, such as scenarios, for `src/language/builtin/`, and computes a hash of the source
 //! code.
 
-#[path = "src/scenarios/builtin/listing.rs"]
+#[path = "src/language/builtin/listing.rs"]
 mod listing;
 
 use std::env;

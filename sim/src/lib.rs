@@ -37,17 +37,11 @@ mod formats;
 
 mod migration;
 
-mod scenarios;
+mod input;
 
-mod search;
+mod output;
 
-mod analysis;
-
-#[cfg(feature = "cli")]
-mod new;
-
-#[cfg(feature = "cli")]
-mod report;
+mod commands;
 
 #[cfg(feature = "cli")]
 mod host;

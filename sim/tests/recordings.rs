@@ -15,7 +15,7 @@ mod timed;
 
 use libtest_mimic::Failed;
 use serde_json::{Value, json};
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::source::Source;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use trial::internal::recording::Recording;

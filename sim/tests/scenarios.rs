@@ -20,12 +20,12 @@ mod timed;
 
 use kafka::era::RELEASES;
 use libtest_mimic::Failed;
-use simulator::observers::trace::Zoom;
-use simulator::scenarios::eras;
-use simulator::scenarios::run::compare::differences;
-use simulator::scenarios::run::{Budget, RunResult, run, run_prepared, seed_of};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::eras;
+use simulator::language::check::validate::ValidScenario;
+use simulator::runner::compare::differences;
+use simulator::runner::{Budget, RunResult, run, run_prepared, seed_of};
 use simulator::simulation::World;
+use simulator::story::Zoom;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -34,7 +34,7 @@ use trial::internal::deciding_rule::Deciding;
 use trial::internal::era_table;
 use trial::internal::museum::{FLAWS, FixedBy};
 use trial::internal::parse;
-use trial::internal::report::story;
+use trial::internal::run_report::story;
 use trial::internal::what_if;
 
 // The allocator of the `trial` command, which is faster than the system's for a simulation.

@@ -20,15 +20,15 @@ use super::tool::{
 };
 use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, refuse};
+use crate::common::znode::{
+    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, ZnodeData, broker_path, topic_path,
+};
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::api_error::ApiError;
 use crate::messages::zookeeper::{Op, OpResult};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{
-    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, ZnodeData, broker_path, topic_path,
-};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -23,6 +23,10 @@ use super::tool::{
 use super::topic_name;
 use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, Placement, refuse};
+use crate::common::znode::{
+    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, TOPICS, ZnodeData, broker_path, topic_config_path,
+    topic_path,
+};
 use crate::config::TieredStorage;
 use crate::era::Era;
 use crate::error::ErrorCode;
@@ -30,10 +34,6 @@ use crate::ids::{BrokerId, Topic};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::node::Entropy;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{
-    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, TOPICS, ZnodeData, broker_path, topic_config_path,
-    topic_path,
-};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -12,11 +12,11 @@
 
 use super::tool::{Next, Step, children_of, create, failed, names, only, unexpected};
 use crate::common::is_internal;
+use crate::common::znode::{DELETE_TOPICS, TOPICS, ZnodeData};
 use crate::era::{Era, Release};
 use crate::ids::Topic;
 use crate::messages::zookeeper::ZkError;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{DELETE_TOPICS, TOPICS, ZnodeData};
 
 /// The state of a running command that deletes a topic.
 #[derive(Clone, Debug)]

@@ -13,12 +13,12 @@ use super::tool::{
 };
 use crate::collections::Collect;
 use crate::command::refuse;
+use crate::common::znode::{PREFERRED_REPLICA_ELECTION, TOPICS, ZnodeData, partitions_path, topic_path};
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{PREFERRED_REPLICA_ELECTION, TOPICS, ZnodeData, partitions_path, topic_path};
 use std::collections::BTreeSet;
 
 /// The state of a running command that starts a preferred leader election.

@@ -8,9 +8,9 @@
 
 use super::tool::{Next, Step, create, data_of, unexpected};
 use crate::common::entity::EntityChanges;
+use crate::common::znode::{CONFIG_CHANGES, ZnodeData};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -2,12 +2,12 @@
 
 use crate::collections::Collect;
 use crate::command::{OperatorError, Placement, refuse};
+use crate::common::znode::ReplicaAssignment;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::messages::create_topics::{CreatedTopic, NewTopic};
-use crate::zookeeper::znode::ReplicaAssignment;
 
 /// The number of partitions up to which clients may enlarge a cluster. Kafka has no such limit. It bounds the
 /// memory of the process.

@@ -16,11 +16,11 @@ use super::tool::{
 };
 use crate::collections::{Collect, SortedSet};
 use crate::command::{NodeCommand, OperatorError};
+use crate::common::znode::{BROKER_IDS, REASSIGN_PARTITIONS, ZnodeData, topic_path};
 use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::zookeeper::ZkError;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{BROKER_IDS, REASSIGN_PARTITIONS, ZnodeData, topic_path};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

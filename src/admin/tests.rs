@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::command::{NodeCommand, OperatorError, Placement};
+use crate::common::znode::{REASSIGN_PARTITIONS, ReplicaAssignment, ZnodeData};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use crate::time::Timestamp;
 use crate::zookeeper::bench::Bench;
-use crate::zookeeper::znode::{REASSIGN_PARTITIONS, ReplicaAssignment, ZnodeData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -2,13 +2,13 @@
 
 use crate::collections::SharedSort;
 use crate::command::OperatorError;
+use crate::common::znode::{ReplicaAssignment, ZnodeData};
 use crate::config::{BrokerConfig, InvalidTopicConfig};
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{ReplicaAssignment, ZnodeData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -15,6 +15,7 @@ use super::topic_name;
 use crate::command::{OperatorError, refuse};
 use crate::common::client_quota::ClientQuota;
 use crate::common::znode::broker_entity;
+use crate::common::znode::{CONFIG_CHANGES, ZnodeData, topic_path};
 use crate::config::{InvalidTopicConfig, TieredStorage, validate_throttle_rates};
 use crate::era::Era;
 use crate::error::ErrorCode;
@@ -22,7 +23,6 @@ use crate::ids::{BrokerId, Topic};
 use crate::messages::incremental_alter_configs::ConfigResource;
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{CONFIG_CHANGES, ZnodeData, topic_path};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -11,7 +11,7 @@
 
 use super::Broker;
 use super::cluster_metadata::describe_topic_partitions;
-use super::control::ControlPlane::{KRaft, ZooKeeper};
+use super::control_plane::ControlPlane::{KRaft, ZooKeeper};
 use crate::collections::Collect;
 use crate::coordinator::Requester;
 use crate::error::ErrorCode;

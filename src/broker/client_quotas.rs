@@ -27,7 +27,7 @@ use crate::metadata::image::Settings;
 use crate::node::{Effect, Env, ReplyTo};
 use crate::note::{BrokerNote, Note};
 use crate::quota::{Charge, Throttle, Usage};
-use crate::rules::quota_response::QuotaResponse;
+use crate::rules::broker::quota_response::QuotaResponse;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -9,7 +9,7 @@
 
 use super::Broker;
 use super::apis::RequestContext;
-use super::control::ControlPlane;
+use super::control_plane::ControlPlane;
 use super::groups::InternalTopic;
 use crate::admin::topic_name;
 use crate::collections::{Collect, SharedSort, SortedMap};

@@ -8,7 +8,7 @@
 
 use super::Broker;
 use super::apis::RequestContext;
-use super::control::ControlPlane::{KRaft, ZooKeeper};
+use super::control_plane::ControlPlane::{KRaft, ZooKeeper};
 use super::data_plane::DataPlane;
 use crate::admin::config_alteration::{ConfigAlteration, validate_broker_changes};
 use crate::command::{OperatorError, refuse};

@@ -31,7 +31,7 @@ use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::node::{Effect, Env, ExitReason};
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
-use crate::rules::truncation;
+use crate::rules::replica::truncation;
 use crate::safety::LogCheck;
 use crate::time::{Time, earliest};
 use crate::transaction::producer_ids::ProducerIds;
@@ -86,12 +86,12 @@ pub struct DataPlane {
     /// The cluster's level of `transaction.version` (KIP-890).
     pub(in crate::broker) transaction_version: i16,
     /// The state for share groups. Created on first use.
-    pub(in crate::broker) shares: Option<Box<super::share::Shares>>,
+    pub(in crate::broker) shares: Option<Box<super::share_manager::Shares>>,
     /// The cluster's level of `share.version`.
     pub(in crate::broker) share_version: i16,
     /// The ACLs, SCRAM credentials and quotas that the broker has read.
     pub(in crate::broker) stored: Arc<crate::security::Stored>,
-    pub(in crate::broker) security: Option<Box<super::security::Security>>,
+    pub(in crate::broker) security: Option<Box<super::authorization::Security>>,
     /// An internal topic that a request needed but that does not exist yet.
     pub(in crate::broker) missing_topic: Option<InternalTopic>,
     /// Whether the broker is shutting down. It then starts no new fetchers.

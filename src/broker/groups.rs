@@ -97,7 +97,7 @@ impl Groups {
     }
 
     /// Takes the coordinator's calls for share coordinators.
-    pub(super) fn take_state_work(&mut self) -> Vec<crate::group::share::StateWork> {
+    pub(super) fn take_state_work(&mut self) -> Vec<crate::group::share_group::StateWork> {
         if self.has_state_work() { self.make_mut().take_state_work() } else { Vec::new() }
     }
 

@@ -14,12 +14,13 @@
 //! Left out: several listeners.
 
 mod apis;
+mod authorization;
 mod client_quotas;
 mod cluster_metadata;
 #[cfg(test)]
 mod cluster_tests;
 mod configs;
-pub mod control;
+pub mod control_plane;
 mod coordinator_log;
 pub mod data_plane;
 mod dynamic_defaults;
@@ -30,15 +31,14 @@ mod invariants;
 mod phases;
 mod produce_checks;
 pub mod replica;
-mod security;
-mod share;
+mod share_manager;
 mod threads;
 mod transactions;
 mod txn_markers;
 mod verification;
 mod verified_sequences;
 
-pub use control::zookeeper::{CarriedOut, Control};
+pub use control_plane::zk::{CarriedOut, Control};
 
 pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::ConnectionRate;
@@ -62,13 +62,13 @@ use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, Node};
 use crate::quorum::QuorumController;
 use crate::raft::QuorumConfig;
 use crate::raft::client::RaftClient;
-use crate::rules::isr_writer::IsrWriter;
+use crate::rules::leader::isr_writer::IsrWriter;
 use crate::time::{Micros, Time, Timestamp};
 use crate::transaction::coordinator::TransactionCoordinator;
 use apis::RequestContext;
-use control::ControlPlane;
-use control::kraft::KRaftControl;
-use control::zookeeper::ZooKeeperControl;
+use control_plane::ControlPlane;
+use control_plane::kraft::KRaftControl;
+use control_plane::zk::ZooKeeperControl;
 use data_plane::DataPlane;
 use replica::view::ReplicaView;
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@
 //! Left out: a second validation when a broker applies the settings; the settings of a single listener.
 
 use super::Broker;
-use super::control::ControlPlane;
+use super::control_plane::ControlPlane;
 use super::data_plane::DataPlane;
 use crate::command::{OperatorError, refuse};
 use crate::config::ThreadConfig;

@@ -21,7 +21,7 @@ use crate::messages::describe_producers::{
 use crate::messages::produce::Acks;
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::node::{Env, ReplyTo};
-use crate::rules::late_marker::LateMarker;
+use crate::rules::transaction::late_marker::LateMarker;
 use crate::safety::{ReplicaCheck, TransactionCheck};
 
 /// The WriteTxnMarkers requests whose markers are being appended.

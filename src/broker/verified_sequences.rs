@@ -11,7 +11,7 @@ use crate::collections::SortedMap;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::log::batch::BatchHeader;
 use crate::node::Env;
-use crate::rules::verified_sequence::VerifiedSequence;
+use crate::rules::transaction::verified_sequence::VerifiedSequence;
 
 /// A producer's attempts to start a transaction in a partition.
 #[derive(Copy, Clone, Debug)]

@@ -7,7 +7,7 @@
 use crate::collections::SortedMap;
 use crate::ids::Topic;
 use crate::node::Env;
-use crate::rules::idle_topic::IdleTopic;
+use crate::rules::client::idle_topic::IdleTopic;
 use crate::time::{Micros, Time};
 
 /// How long a producer keeps the metadata of an unused topic, in releases without `metadata.max.idle.ms`

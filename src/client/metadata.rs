@@ -20,8 +20,8 @@
 
 use super::backoff::ExponentialBackoff;
 use super::idle_topics::IdleTopics;
-use super::topic_pattern::TopicPattern;
 use crate::collections::SortedMap;
+use crate::common::topic_pattern::TopicPattern;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
@@ -31,11 +31,11 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::partition_map::PartitionMap;
 use crate::phases::{Periodic, Phase};
-use crate::rules::idle_topic::IdleTopic;
-use crate::rules::metadata_epochs::{MetadataEpochs, Told};
-use crate::rules::overtaken_metadata::OvertakenMetadata;
-use crate::rules::rebootstrap_epoch::RebootstrapEpoch;
-use crate::rules::unconfirmed_epoch::UnconfirmedEpoch;
+use crate::rules::client::idle_topic::IdleTopic;
+use crate::rules::client::metadata_epochs::{MetadataEpochs, Told};
+use crate::rules::client::overtaken_metadata::OvertakenMetadata;
+use crate::rules::client::rebootstrap_epoch::RebootstrapEpoch;
+use crate::rules::client::unconfirmed_epoch::UnconfirmedEpoch;
 use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;

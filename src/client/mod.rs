@@ -4,11 +4,12 @@
 //! response on, it knows only the brokers listed there. If all of those are down, it returns to the bootstrap list
 //! (KIP-899): by default from 4.0 on, if configured in 3.8 and 3.9, and never in earlier releases.
 //!
-//! 1. [`network`]: one connection per broker and one to the group coordinator, each opened on demand and closed when a
-//!    request times out.
+//! 1. [`network_client`]: one connection per broker and one to the group coordinator, each opened on demand and closed
+//!    when a request times out.
 //! 2. [`connections`]: the state of a connection, and when to reconnect (`ClusterConnectionStates`).
 //! 3. [`metadata`]: the leader of each partition, and when to refresh it (`Metadata`).
-//! 4. [`topic_pattern`]: subscriptions to all topics whose names match a pattern, including topics created later.
+//! 4. [`crate::common::topic_pattern`]: subscriptions to all topics whose names match a pattern, including topics
+//!    created later.
 //! 5. [`fetch_session`]: incremental fetch sessions (`FetchSessionHandler`), which followers use too.
 //! 6. [`backoff`]: the back-off before a retry (`ExponentialBackoff`).
 //! 7. [`awaited`]: what a client is waiting for, which the simulator prints to explain a lack of progress.
@@ -23,16 +24,15 @@ pub mod connections;
 pub mod fetch_session;
 mod idle_topics;
 pub mod metadata;
-pub mod network;
+pub mod network_client;
 mod obstacle;
 #[cfg(test)]
 pub mod testing;
 
-pub use crate::common::topic_pattern;
 pub use awaited::Awaited;
 pub use backoff::ExponentialBackoff;
 pub use connections::Route;
 pub use fetch_session::FetchSessionHandler;
 pub use metadata::{Leader, Metadata};
-pub use network::{ClientSettings, NetworkClient, Readiness};
+pub use network_client::{ClientSettings, NetworkClient, Readiness};
 pub use obstacle::{Obstacle, ToolTarget};

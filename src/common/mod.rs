@@ -2,7 +2,7 @@
 //! settings. Defining the types here keeps the lower-level modules from depending on the broker, controller and
 //! clients.
 //!
-//! Other crates import each public type from the module that it belongs to, which re-exports it.
+//! The module of a process re-exports the single types that belong to it.
 
 pub mod acl;
 mod application;

@@ -16,7 +16,7 @@ use super::{ConfigError, ConfigKind};
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
 use crate::messages::produce::Acks;
-use crate::rules::default_idempotence::Idempotence;
+use crate::rules::client::default_idempotence::Idempotence;
 use crate::time::Micros;
 use std::sync::Arc;
 

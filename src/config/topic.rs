@@ -7,7 +7,7 @@ use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind, Ratio, ThrottleSide, ThrottledReplicas};
 use crate::era::Era;
 use crate::log::compression::CompressionType;
-use crate::rules::timestamp_limit::TimestampLimit;
+use crate::rules::leader::timestamp_limit::TimestampLimit;
 use crate::time::{Micros, Timestamp};
 
 /// The name of an internal topic setting that allows segments smaller than 1 MiB. Kafka's own tests use it, because

@@ -217,7 +217,7 @@ impl<'a> Values<'a> {
     /// Reads a duration for which `Long.MAX_VALUE` means "never".
     pub(super) fn span_or_never(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
         let never = self.first(names).is_some_and(|(_, text)| text.parse() == Ok(i64::MAX));
-        Ok(self.span(names)?.map(|span| Some(span).filter(|_| !never)))
+        Ok(self.span(names)?.map(|span| (!never).then_some(span)))
     }
 
     /// Reads a duration setting into an optional field. The field is `None` if the setting has no value, as in a
@@ -243,7 +243,7 @@ impl<'a> Values<'a> {
     /// Reads a duration for which a negative value means "no limit".
     pub(super) fn span_limit(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
         let no_limit = self.first(names).is_some_and(|(_, text)| text.starts_with('-'));
-        Ok(self.span(names)?.map(|span| Some(span).filter(|_| !no_limit)))
+        Ok(self.span(names)?.map(|span| (!no_limit).then_some(span)))
     }
 
     /// Reads a string. An empty string reads as `None`.

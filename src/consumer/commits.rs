@@ -29,7 +29,7 @@ use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest}
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
-use crate::rules::failed_commit::Refusal;
+use crate::rules::group::failed_commit::Refusal;
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
 use crate::time::{Micros, Time};

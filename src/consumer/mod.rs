@@ -6,7 +6,7 @@
 //! 4. Partitions with a position are fetched, and the records are returned at once (`fetcher.rs`).
 //!
 //! With manual assignment, the application polls in a tight loop and does nothing else. Records are therefore returned
-//! in the step in which they arrive. If the consumer has a `group.id`, it also commits offsets (`member.rs`).
+//! in the step in which they arrive. If the consumer has a `group.id`, it also commits offsets (`member/`).
 //!
 //! A consumer that *subscribes* is a member of a group. The group assigns its partitions, and the application processes
 //! the returned records before it polls again:
@@ -15,7 +15,7 @@
 //! 6. A loop inside `poll` joins the group, finds positions, fetches, and returns records. A background thread sends
 //!    heartbeats, both during `poll` and while the application is processing (`poll.rs`).
 //! 7. [`membership`] implements the group protocol. Its requests go to the coordinator on a separate connection
-//!    (`member.rs`). Commits are in `commits.rs`.
+//!    (`member/`). Commits are in `commits.rs`.
 //!
 //! A test's own code can take the place of the application, and then makes each call itself (`caller`).
 //!
@@ -35,7 +35,7 @@ mod poll;
 mod position_validation;
 pub mod protocol;
 mod record_offsets;
-pub mod share;
+pub mod share_consumer;
 pub mod subscription_state;
 #[cfg(test)]
 mod tests;
@@ -47,8 +47,6 @@ use crate::client::{
 };
 use crate::collections::Collect;
 use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
-pub use crate::common::calls;
-pub use crate::common::rebalance_event;
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
@@ -56,8 +54,8 @@ use crate::messages::fetch::{FetchPartition, IsolationLevel};
 use crate::messages::{ApiKey, Response};
 use crate::node::{ChannelEvent, Effect, Env, Input, Node};
 use crate::phases::{Periodic, Phase};
+use crate::rules::client::position_validation::PositionValidation;
 use crate::rules::planted::Planted;
-use crate::rules::position_validation::PositionValidation;
 use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 use application::ApplicationBehaviour;
@@ -104,7 +102,7 @@ pub struct Consumer {
     /// consumer with a `group.id` is assigned partitions manually.
     member: Option<Box<Member>>,
     /// The share consumer, if the process is one. It then uses only `config` and `client` of the other fields.
-    share: Option<Box<share::ShareConsumer>>,
+    share: Option<Box<share_consumer::ShareConsumer>>,
     /// With `group.protocol=consumer`, the member id that the consumer has chosen. It outlasts `unsubscribe`.
     member_id: Option<Arc<str>>,
     /// How much earlier than configured a group member sends its first heartbeat (first value) and its first
@@ -241,7 +239,7 @@ impl Consumer {
     }
 
     /// Returns the share consumer, if this process is one.
-    pub fn share(&self) -> Option<&share::ShareConsumer> {
+    pub fn share(&self) -> Option<&share_consumer::ShareConsumer> {
         self.share.as_deref()
     }
 
@@ -435,11 +433,12 @@ impl Consumer {
 impl Consumer {
     fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
         if self.share.is_some() || matches!(command, NodeCommand::Share(_)) {
-            let share =
-                self.share.get_or_insert_with(|| Box::new(share::ShareConsumer::new(&self.config, env)));
+            let share = self
+                .share
+                .get_or_insert_with(|| Box::new(share_consumer::ShareConsumer::new(&self.config, env)));
             share.on_command(
                 command,
-                &mut share::Context { client: &mut self.client, config: &self.config, env },
+                &mut share_consumer::Context { client: &mut self.client, config: &self.config, env },
             );
             return self.wake_at = share.wake_at;
         }
@@ -482,8 +481,10 @@ impl Node for Consumer {
             return self.on_command(*command, env);
         }
         if let Some(share) = &mut self.share {
-            share
-                .on_input(input, &mut share::Context { client: &mut self.client, config: &self.config, env });
+            share.on_input(
+                input,
+                &mut share_consumer::Context { client: &mut self.client, config: &self.config, env },
+            );
             return self.wake_at = share.wake_at;
         }
         if !self.config.allow_auto_create_topics

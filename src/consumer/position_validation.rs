@@ -21,7 +21,7 @@ use crate::messages::offsets_for_leader_epoch::{
 };
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
-use crate::rules::position_validation::PositionCheck;
+use crate::rules::client::position_validation::PositionCheck;
 use crate::safety::ClientCheck;
 use crate::time::Time;
 

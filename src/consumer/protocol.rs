@@ -18,9 +18,9 @@
 //! Left out: user data of an assignment, which none of Kafka's assignors has.
 
 use super::assignor::Subscription;
-use super::assignor::java_map::{Grouping, JavaMap};
 use crate::era::{Era, Release};
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{Grouping, JavaMap};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use bytes::Bytes;
 

@@ -26,7 +26,7 @@ use crate::messages::list_partition_reassignments::{
     ListPartitionReassignmentsResponse, OngoingReassignment,
 };
 use crate::messages::{Request, Response};
-use crate::rules::reassignment::Reassignment;
+use crate::rules::controller::reassignment::Reassignment;
 use crate::simplification::Simplification;
 use crate::subject::Subject;
 use std::collections::BTreeMap;

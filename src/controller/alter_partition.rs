@@ -14,6 +14,7 @@
 
 use super::calls::Work;
 use super::{KafkaController, MetadataScope, PendingResponse, ReassignmentStep, Step};
+use crate::common::znode::{PartitionState, ZnodeData, state_path};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -21,9 +22,8 @@ use crate::messages::alter_partition::{
 };
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::node::{Env, ReplyTo};
-use crate::rules::alter_partition_checks::Verdict;
+use crate::rules::controller::alter_partition_checks::Verdict;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{PartitionState, ZnodeData, state_path};
 
 /// The next step in handling an AlterPartition request.
 #[derive(Clone, Debug)]

@@ -27,14 +27,14 @@ use super::{
 };
 use crate::collections::{Collect, SortedMap};
 use crate::common::is_internal;
+use crate::common::znode::BROKER_IDS;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
 use crate::note::{ControllerNote, Note};
-use crate::rules::metadata_after_failure::Damage;
+use crate::rules::controller::metadata_after_failure::Damage;
 use crate::simplification::Simplification;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::BROKER_IDS;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The controller's next action while it handles the startup or failure of brokers.

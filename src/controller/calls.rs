@@ -10,10 +10,10 @@
 //!    interrupted operations in the new session.
 
 use super::Step;
+use crate::common::znode::ZnodeData;
 use crate::messages::zookeeper::{Op, OpResult, Stat, ZkError};
 use crate::node::Env;
 use crate::zookeeper::session::{Outcome, Session, SessionUser, Ticket};
-use crate::zookeeper::znode::ZnodeData;
 
 /// The controller's access to ZooKeeper: the broker's session, or an in-memory tree in tests.
 pub(super) trait Submit {

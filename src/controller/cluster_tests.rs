@@ -2,6 +2,7 @@
 
 use super::rig::{ids, response};
 use super::*;
+use crate::common::znode::{self, ReplicaAssignment, ZnodeData};
 use crate::ids::TopicPartition;
 use crate::messages::Request;
 use crate::messages::zookeeper::{Op, ZooKeeperAnswer, ZooKeeperRequest};
@@ -9,7 +10,6 @@ use crate::node::{Channel, Effect, Input, Node};
 use crate::time::Timestamp;
 use crate::zookeeper::bench::Bench;
 use crate::zookeeper::session::{SessionEvent, SessionUser};
-use crate::zookeeper::znode::{self, ReplicaAssignment, ZnodeData};
 use std::sync::Arc;
 
 /// A minimal broker that hosts a controller in tests. The broker has a ZooKeeper session, registers itself, and

@@ -6,11 +6,11 @@
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use crate::collections::{Collect, SortedMap};
+use crate::common::znode::{self, ReplicaAssignment};
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
-use crate::rules::reassignment::Reassignment;
-use crate::zookeeper::znode::{self, ReplicaAssignment};
+use crate::rules::controller::reassignment::Reassignment;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -21,7 +21,7 @@ use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::controlled_shutdown::{ControlledShutdownRequest, ControlledShutdownResponse};
 use crate::node::{Env, ReplyTo};
 use crate::note::{ControllerNote, Note};
-use crate::rules::broker_epoch;
+use crate::rules::broker::broker_epoch;
 
 /// The next step in handling a ControlledShutdown request.
 #[derive(Clone, Debug)]

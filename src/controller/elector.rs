@@ -14,12 +14,12 @@
 
 use super::calls::{self, PendingCall, Work};
 use super::{FailoverStep, KafkaController, Step};
+use crate::common::znode::{CONTROLLER, CONTROLLER_EPOCH, ZnodeData};
 use crate::ids::{BrokerId, ControllerEpoch, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, Stat, ZkError};
 use crate::note::{ControllerNote, Note};
-use crate::rules::controller_election::FirstMove;
+use crate::rules::controller::controller_election::FirstMove;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{CONTROLLER, CONTROLLER_EPOCH, ZnodeData};
 
 /// The next step in a controller election.
 #[derive(Clone, Debug)]

@@ -1,6 +1,7 @@
 //! The events that the ZooKeeper-mode controller processes (`ControllerEvent` in Kafka). Kafka 0.10.2 has no such
 //! events, and does the same work in listeners that run under the controller's lock.
 
+use crate::common::znode;
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicPartition};
@@ -9,7 +10,6 @@ use crate::messages::controlled_shutdown::ControlledShutdownRequest;
 use crate::messages::zookeeper::{WatchEvent, WatchKind};
 use crate::messages::{ApiKey, Request};
 use crate::node::ReplyTo;
-use crate::zookeeper::znode;
 
 /// A controller event. Events are handled one at a time, in the order of their arrival.
 #[derive(Clone, Debug)]

@@ -22,15 +22,15 @@ use super::{
     ReplicaStep, Step,
 };
 use crate::collections::{Collect, SharedSort, SortedMap};
+use crate::common::znode::{
+    BROKER_IDS, DELETE_TOPICS, ISR_CHANGES, LOG_DIR_EVENTS, PREFERRED_REPLICA_ELECTION, REASSIGN_PARTITIONS,
+    TOPICS, ZnodeData, broker_path, state_path, topic_path,
+};
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::{ControllerNote, Note};
 use crate::time::Micros;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{
-    BROKER_IDS, DELETE_TOPICS, ISR_CHANGES, LOG_DIR_EVENTS, PREFERRED_REPLICA_ELECTION, REASSIGN_PARTITIONS,
-    TOPICS, ZnodeData, broker_path, state_path, topic_path,
-};
 
 /// The delay between a controller's election and its first check for leader imbalance.
 const FIRST_REBALANCE: Micros = Micros::from_millis(5_000);

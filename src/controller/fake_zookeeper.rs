@@ -2,11 +2,11 @@
 
 use super::calls::Submit;
 use crate::collections::SortedMap;
+use crate::common::znode::{self, PERSISTENT_PATHS, ZnodeData};
 use crate::ids::ZkVersion;
 use crate::messages::zookeeper::{Op, OpResult, SessionId, Stat, WatchEvent, WatchKind, ZkError};
 use crate::node::Env;
 use crate::zookeeper::session::{Outcome, Ticket};
-use crate::zookeeper::znode::{self, PERSISTENT_PATHS, ZnodeData};
 use std::collections::{BTreeSet, VecDeque};
 
 #[derive(Clone, Debug)]

@@ -73,7 +73,7 @@ use crate::messages::zookeeper::WatchEvent;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::{Periodic, Phase};
-use crate::rules::reassignment::Reassignment;
+use crate::rules::controller::reassignment::Reassignment;
 use crate::time::{Micros, Time, earliest};
 use crate::zookeeper::session::{Outcome, Session, Ticket};
 use admin_requests::AdminStep;

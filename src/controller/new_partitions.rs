@@ -11,11 +11,11 @@ use super::calls::Work;
 use super::partition_state_machine::{LeaderAndIsrUpdate, PartitionState, PartitionStep};
 use super::{KafkaController, Step};
 use crate::collections::Collect;
+use crate::common::znode::{self, ZnodeData};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, Path};
 use crate::note::controller::LeadershipReason;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{self, ZnodeData};
 use std::collections::BTreeSet;
 
 /// The three levels of znodes that the controller creates for new partitions. It creates all znodes of one level before

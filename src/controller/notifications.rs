@@ -12,10 +12,10 @@ use super::reassignment::ReassignmentStep;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, MetadataScope, ReplicaStep, Step};
 use crate::collections::Collect;
+use crate::common::znode::{ISR_CHANGES, LOG_DIR_EVENTS, ZnodeData};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{ISR_CHANGES, LOG_DIR_EVENTS, ZnodeData};
 use std::collections::BTreeSet;
 
 /// The next step in handling ISR change notifications or log directory failure notifications, which brokers write to

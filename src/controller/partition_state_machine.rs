@@ -26,12 +26,12 @@ use super::new_partitions::StateZnodes;
 use super::{KafkaController, Step};
 use crate::collections::{Collect, SortedMap, SortedSet};
 pub use crate::common::PartitionState;
+use crate::common::znode::{self, ZnodeData};
 use crate::ids::{BrokerId, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{self, ZnodeData};
 use PartitionState::{NewPartition, NonExistentPartition, OfflinePartition, OnlinePartition};
 
 /// A new leader and ISR for a partition, which is to be written to ZooKeeper.

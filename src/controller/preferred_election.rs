@@ -17,11 +17,11 @@ use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::{Event, KafkaController, PartitionStep, Step};
 use crate::collections::SortedMap;
+use crate::common::znode::{PREFERRED_REPLICA_ELECTION, ZnodeData};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{PREFERRED_REPLICA_ELECTION, ZnodeData};
 
 /// The next step in a preferred leader election.
 #[derive(Clone, Debug)]

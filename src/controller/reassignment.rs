@@ -27,13 +27,13 @@ use super::election::Strategy;
 use super::partition_state_machine::{LeaderAndIsrUpdate, PartitionState};
 use super::replica_state_machine::ReplicaState;
 use super::{DeletionStep, Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
+use crate::common::znode::{self, REASSIGN_PARTITIONS, ReplicaAssignment, ZnodeData, topic_path};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
-use crate::rules::reassignment::Told;
+use crate::rules::controller::reassignment::Told;
 use crate::simplification::Simplification;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{self, REASSIGN_PARTITIONS, ReplicaAssignment, ZnodeData, topic_path};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -29,12 +29,12 @@ use super::partition_state_machine::LeaderAndIsrUpdate;
 use super::{KafkaController, Step};
 use crate::collections::SortedMap;
 pub use crate::common::ReplicaState;
+use crate::common::znode;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode;
 use ReplicaState::{
     NewReplica, NonExistentReplica, OfflineReplica, OnlineReplica, ReplicaDeletionIneligible,
     ReplicaDeletionStarted, ReplicaDeletionSuccessful,

@@ -14,12 +14,12 @@ use super::KafkaController;
 use super::calls::Work;
 use super::context::{ControllerContext, Leadership, LiveBroker};
 use crate::collections::SortedMap;
+use crate::common::znode::ReplicaAssignment;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::Request;
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
 use crate::messages::stop_replica::{StopReplicaPartition, StopReplicaRequest};
 use crate::messages::update_metadata::UpdateMetadataRequest;
-use crate::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -6,6 +6,7 @@
 use super::event::Event;
 use super::fake_zookeeper::{Delivery, FakeZooKeeper};
 use super::{KafkaController, Settings};
+use crate::common::znode::{self, PartitionState, ReplicaAssignment, ZnodeData};
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, ControllerEpoch, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::leader_and_isr::LeaderAndIsrResponse;
@@ -16,7 +17,6 @@ use crate::node::{ChannelEvent, Disconnected, Effect, Env};
 use crate::note::{ControllerNote, Note};
 use crate::testing::TestEnv;
 use crate::time::{Micros, Time, Timestamp};
-use crate::zookeeper::znode::{self, PartitionState, ReplicaAssignment, ZnodeData};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 

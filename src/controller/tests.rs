@@ -4,12 +4,12 @@
 use super::fake_zookeeper::Delivery;
 use super::rig::{Rig, ids, tp};
 use super::*;
+use crate::common::znode::{self, PartitionState, ZnodeData};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, ConnectionId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, IsrChange};
 use crate::messages::controlled_shutdown::ControlledShutdownResponse;
 use crate::messages::{ApiKey, Request};
-use crate::zookeeper::znode::{self, PartitionState, ZnodeData};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -21,12 +21,12 @@ use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
 use crate::collections::Collect;
+use crate::common::znode::{DELETE_TOPICS, topic_config_path, topic_path};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{DELETE_TOPICS, topic_config_path, topic_path};
 use std::collections::BTreeSet;
 
 /// The next step in a topic deletion.

@@ -15,10 +15,10 @@ use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, PartitionStep, ReplicaStep, Step};
 use crate::collections::Collect;
+use crate::common::znode::{TOPICS, ZnodeData, topic_path};
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::zookeeper::Op;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{TOPICS, ZnodeData, topic_path};
 use std::collections::BTreeSet;
 
 /// The next step in handling new topics or partitions.

@@ -27,7 +27,7 @@ use crate::messages::offset_delete::{OffsetDeleteRequest, OffsetDeleteResponse};
 use crate::messages::produce::Acks;
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
-use crate::rules::loading_group::Asks;
+use crate::rules::group::loading_group::Asks;
 use crate::safety::GroupCheck;
 use bytes::Bytes;
 use std::collections::BTreeSet;

@@ -1,7 +1,7 @@
 //! The group coordinator of one broker (`GroupCoordinator`): which groups it serves, its writes and its timers, and the
 //! entry of Heartbeat and LeaveGroup.
 
-use super::consumer::{ClassicReply, Task, Timeout, TimerKey};
+use super::consumer_group::{ClassicReply, Task, Timeout, TimerKey};
 use super::join::StaticRejoin;
 use super::metadata::{Group, Member};
 use super::offsets::{Commit, StableFetch};
@@ -23,7 +23,7 @@ use crate::messages::produce::Acks;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
-use crate::rules::loading_group::Asks;
+use crate::rules::group::loading_group::Asks;
 use crate::safety::GroupCheck;
 use crate::time::Time;
 use bytes::Bytes;
@@ -36,7 +36,7 @@ pub use crate::coordinator::{Requester, Store};
 #[derive(Clone, Debug)]
 pub(super) enum OnAppend {
     /// The broker sends calls of a share group to the share coordinator.
-    Share(Box<super::share::StateWork>),
+    Share(Box<super::share_group::StateWork>),
     /// When the append completes, the coordinator sends the group leader's assignment for this generation to the
     /// members.
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },

@@ -2,7 +2,7 @@
 //! each group has the timers that its state needs.
 
 use super::Name;
-use super::consumer::{ConsumerGroup, Timeout};
+use super::consumer_group::{ConsumerGroup, Timeout};
 use super::coordinator::GroupCoordinator;
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::{GroupMetadataValue, OffsetAndMetadata};

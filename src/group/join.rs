@@ -24,7 +24,7 @@ use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse,
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::{Entropy, Env, Purpose};
 use crate::note::GroupNote;
-use crate::rules::static_rejoin::{Phase, Rejoin};
+use crate::rules::group::static_rejoin::{Phase, Rejoin};
 use crate::safety::{GroupCheck, ShareCheck};
 use crate::time::Micros;
 use bytes::Bytes;

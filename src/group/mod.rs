@@ -41,9 +41,9 @@
 //! | `shards`         | from 4.0 on: the newest and the committed state, and the result of writes |
 //! | `shard_loading`  | from 4.0 on: loading                                                      |
 //! | `shard_deletion` | from 4.0 on: deleting offsets and groups                                  |
-//! | `consumer/`      | from 4.0 on: the groups of the consumer protocol (KIP-848)                |
-//! | `assignor/`      | the assignors of those groups                                             |
-//! | `share/`         | from 4.1 on: the members of share groups (KIP-932)                        |
+//! | `consumer_group/`      | from 4.0 on: the groups of the consumer protocol (KIP-848)                |
+//! | `server_assignor/`      | the assignors of those groups                                             |
+//! | `share_group/`         | from 4.1 on: the members of share groups (KIP-932)                        |
 //! | `topics`         | the topics as the coordinator knows them                                  |
 //!
 //! Kafka 4.0 has a new coordinator (rule `group-coordinator`). Both share the code of the classic protocol above.
@@ -54,8 +54,7 @@
 //! Left out: `group.max.size` (KIP-389), authorization, quotas.
 
 mod admin;
-pub mod assignor;
-pub mod consumer;
+pub mod consumer_group;
 pub mod coordinator;
 pub mod expiry;
 mod invariants;
@@ -66,10 +65,11 @@ pub mod metadata;
 pub mod offsets;
 pub mod rebalance;
 pub mod records;
+pub mod server_assignor;
 mod shard_deletion;
 mod shard_loading;
 mod shards;
-pub mod share;
+pub mod share_group;
 pub mod sync;
 mod table;
 #[cfg(test)]

@@ -32,7 +32,7 @@ use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetF
 use crate::messages::{Response, txn_offset_commit};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
-use crate::rules::loading_group::Asks;
+use crate::rules::group::loading_group::Asks;
 use crate::safety::GroupCheck;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;

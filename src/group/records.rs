@@ -18,7 +18,7 @@
 //! | group 3  | 2.3 (KIP-345)    | `group.instance.id`                             |
 //!
 //! Version 4 of both values is flexible, and is read from 3.5 on (KIP-915). From 3.5 on, records of an unknown type are
-//! skipped; in earlier releases they end the loading. `consumer/records.rs` has the types of consumer groups.
+//! skipped; in earlier releases they end the loading. `consumer_group/records.rs` has the types of consumer groups.
 //!
 //! Left out: `inter.broker.protocol.version`, which can force an older version. Members are written in the order in
 //! which they joined; Kafka writes them in the order of a Scala map.

@@ -13,7 +13,7 @@ use crate::messages::Response;
 use crate::messages::delete_groups::DeleteGroupsResponse;
 use crate::node::Env;
 use crate::note::OffsetsRemoval;
-use crate::rules::offset_expiry::Users;
+use crate::rules::group::offset_expiry::Users;
 use crate::safety::GroupCheck;
 
 /// The most offsets in one write that no request waits for. Kafka spreads such tombstones over several batches too.

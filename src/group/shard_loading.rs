@@ -5,13 +5,13 @@
 //! so reads do not see them yet. After a disk error, or a record that is malformed or does not fit its group, the
 //! coordinator serves no group of the partition until the next leader epoch.
 
-use super::consumer::Inconsistent;
-use super::consumer::records::Record;
+use super::consumer_group::Inconsistent;
+use super::consumer_group::records::Record;
 use super::coordinator::GroupCoordinator;
 use super::metadata::Group;
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::shards::{Change, Kind};
-use super::{Name, share};
+use super::{Name, share_group};
 use crate::collections::SortedMap;
 use crate::coordinator::{End, LoadState, Reading};
 use crate::flaw;
@@ -70,7 +70,7 @@ pub(super) fn changes_in(batch: &RecordBatch, classic: &mut ClassicGroups) -> Re
             }
             (Key::Unknown { .. }, value) => match Record::read(&key, value.as_ref())? {
                 Some((group, record)) => Some(Change::Consumer(group, record)),
-                None => share::records::Record::read(&key, value.as_ref())?
+                None => share_group::records::Record::read(&key, value.as_ref())?
                     .map(|(group, record)| Change::Share(group, record)),
             },
         });

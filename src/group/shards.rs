@@ -8,13 +8,13 @@
 //! | offsets                     | the table, and `runtime` | the table                  | restored              |
 //! | members of classic groups   | the table                | the table                  | unchanged             |
 
-use super::consumer::records::Record;
-use super::consumer::{ConsumerGroup, Inconsistent, Task, TimerKey};
+use super::consumer_group::records::Record;
+use super::consumer_group::{ConsumerGroup, Inconsistent, Task, TimerKey};
 use super::coordinator::{GroupCoordinator, OnAppend};
 use super::join::no_member;
 use super::metadata::{CommittedRecord, Group};
 use super::records::OffsetAndMetadata;
-use super::share::{self, ShareGroup, StateWork};
+use super::share_group::{self, ShareGroup, StateWork};
 use super::topics::{TopicInfo, Topics};
 use super::{Name, partition_for};
 use crate::collections::{SortedMap, SortedSet};
@@ -87,7 +87,7 @@ pub(super) enum Change {
     Consumer(Name, Record),
     /// The group is a share group without any state. The records that follow imply this.
     NewShareGroup(Name),
-    Share(Name, share::records::Record),
+    Share(Name, share_group::records::Record),
 }
 
 impl Change {
@@ -109,7 +109,7 @@ impl Change {
             self,
             Change::Removal(_)
                 | Change::Consumer(_, Record::Epoch(None))
-                | Change::Share(_, share::records::Record::Epoch(None))
+                | Change::Share(_, share_group::records::Record::Epoch(None))
         )
     }
 }
@@ -438,7 +438,7 @@ impl GroupCoordinator {
                 && let Some(name) = change.group()
             {
                 if let Change::Consumer(_, Record::Subscription(member, None))
-                | Change::Share(_, share::records::Record::Subscription(member, None)) = change
+                | Change::Share(_, share_group::records::Record::Subscription(member, None)) = change
                 {
                     self.mark_if_untimed("reverted-leave", name, member);
                 }

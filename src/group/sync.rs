@@ -20,7 +20,7 @@ use crate::ids::Offset;
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use crate::node::Env;
 use crate::note::GroupNote;
-use crate::rules::loading_group::Asks;
+use crate::rules::group::loading_group::Asks;
 use crate::safety::GroupCheck;
 use bytes::Bytes;
 use std::collections::BTreeMap;

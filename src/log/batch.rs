@@ -32,7 +32,7 @@ use crate::disk::{Extent, HEADER_LENGTH};
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, Offset};
-use crate::rules::truncation;
+use crate::rules::replica::truncation;
 use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;

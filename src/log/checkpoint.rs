@@ -19,7 +19,7 @@ use crate::collections::{Collect, SharedSort};
 use crate::disk::{Disk, DiskError};
 use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
 use crate::log::leader_epochs::EpochEntry;
-use crate::rules::directory_flush::DirectoryFlush;
+use crate::rules::broker::directory_flush::DirectoryFlush;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -292,7 +292,7 @@ mod tests {
 
     #[test]
     fn only_kafkas_format_is_accepted() {
-        let pairs = |text: &str| parse(text, |fields| Some(fields.join("/")).filter(|_| fields.len() == 2));
+        let pairs = |text: &str| parse(text, |fields| (fields.len() == 2).then_some(fields.join("/")));
         assert_eq!(pairs("0\n2\n1 0\n3 7\n"), Some(vec!["1/0".to_owned(), "3/7".to_owned()]));
         for empty in ["", "0", "0\n", "0\n0\n"] {
             assert_eq!(pairs(empty), Some(Vec::new()), "{empty:?}");

@@ -31,7 +31,7 @@ use crate::ids::{Offset, ProducerIdAndEpoch};
 use crate::messages::ApiKey;
 use crate::messages::produce::{CARRIES_V2, CARRIES_ZSTD};
 use crate::rules::Rule;
-use crate::rules::compacted_topic::CompactedTopic;
+use crate::rules::client::compacted_topic::CompactedTopic;
 use crate::time::Timestamp;
 use bytes::Bytes;
 

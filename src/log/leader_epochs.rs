@@ -14,7 +14,7 @@
 //! to `leader-epoch-checkpoint` at once.
 
 use crate::ids::{LeaderEpoch, Offset};
-use crate::rules::epoch_entries::EpochEntries;
+use crate::rules::replica::epoch_entries::EpochEntries;
 use crate::safety::LogCheck;
 use std::sync::Arc;
 

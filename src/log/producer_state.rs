@@ -36,7 +36,7 @@ use crate::collections::Collect;
 use crate::disk::{Disk, DiskError, Extent};
 use crate::error::ErrorCode;
 use crate::ids::Offset;
-use crate::rules::marker_memory::MarkerMemory;
+use crate::rules::leader::marker_memory::MarkerMemory;
 use crate::safety::LogCheck;
 use crate::time::Timestamp;
 use bytes::Bytes;
@@ -294,7 +294,7 @@ impl ProducerStates {
         let header = &batch.header;
         let entry = self.entry(header);
         let began = entry.take_marker(header, coordinator_epoch, rules.marker_memory);
-        let alone = Some(header.base_offset).filter(|_| rules.empty_transaction.counts());
+        let alone = rules.empty_transaction.counts().then_some(header.base_offset);
         let (producer_id, marker) = (header.producer_id, header.base_offset);
         let ended = Ended { producer_id, first: began.or(alone)?, marker, is_aborted };
         self.transactions.end(&ended);

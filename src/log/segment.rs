@@ -30,7 +30,7 @@ use super::partition_log::BatchInfo;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError, FileId};
 use crate::ids::Offset;
-use crate::rules::index_entry::IndexEntry;
+use crate::rules::broker::index_entry::IndexEntry;
 use crate::safety::LogCheck;
 use crate::time::{Micros, Time, Timestamp};
 

@@ -48,8 +48,8 @@ impl IndexedAbort {
     pub fn encode(&self) -> [u8; ENTRY] {
         let mut bytes = [0; ENTRY];
         let numbers = [self.producer_id, self.first.0, self.marker.0, self.last_stable.0];
-        for (number, place) in numbers.iter().zip(bytes[2..].chunks_exact_mut(8)) {
-            place.copy_from_slice(&number.to_be_bytes());
+        for (number, place) in numbers.iter().zip(bytes[2..].as_chunks_mut::<8>().0) {
+            *place = number.to_be_bytes();
         }
         bytes
     }

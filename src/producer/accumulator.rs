@@ -21,7 +21,7 @@ use crate::era::Era;
 use crate::ids::TopicPartition;
 use crate::log::batch::MessageFormat;
 use crate::partition_map::PartitionMap;
-use crate::rules::wrapped_sequence::WrappedSequence;
+use crate::rules::client::wrapped_sequence::WrappedSequence;
 use crate::safety::ClientCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::collections::VecDeque;

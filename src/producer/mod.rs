@@ -15,7 +15,7 @@
 //! With idempotence, the default from 3.0.1 on, batches have sequence numbers, so that none is appended twice
 //! (`sequences`).
 //!
-//! A producer with a `transactional.id` has transactions (`transactions`).
+//! A producer with a `transactional.id` has transactions (`transaction_manager`).
 //!
 //! A producer that is closed sends its remaining batches and exits (`closing`).
 
@@ -39,7 +39,7 @@ mod sequences_tests;
 mod split;
 #[cfg(test)]
 mod tests;
-mod transactions;
+mod transaction_manager;
 
 use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId, TransactionCommand};
@@ -53,8 +53,8 @@ use crate::messages::{ApiKey, Response};
 use crate::node::{ChannelEvent, Effect, Env, Input, Node};
 use crate::note::{ClientNote, Note};
 use crate::phases::Phase;
-use crate::rules::empty_batch_size::EmptyBatchSize;
-use crate::rules::new_partition::NewPartition;
+use crate::rules::client::empty_batch_size::EmptyBatchSize;
+use crate::rules::client::new_partition::NewPartition;
 use crate::rules::planted::Planted;
 use crate::simplification::Simplification;
 use crate::time::{Time, Timestamp};
@@ -67,7 +67,7 @@ use sender::InFlightProduce;
 use sends::Sends;
 use sequences::Sequences;
 use std::collections::VecDeque;
-use transactions::Transactions;
+use transaction_manager::Transactions;
 
 /// A simulated process that runs one Kafka producer.
 #[derive(Clone, Debug)]
@@ -172,7 +172,7 @@ impl Producer {
             is_closing: false,
             sequences: Sequences::new(&config, &era),
             transactions: Transactions::new(&config, &era),
-            knows_transactions: transactions::has_transactions(&era),
+            knows_transactions: transaction_manager::has_transactions(&era),
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::of_release(&config, &era),
             client,

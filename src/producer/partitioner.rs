@@ -17,7 +17,7 @@ use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 use crate::node::{Entropy, Purpose};
-use crate::rules::keyless_records::{KeylessRecords, SoFar};
+use crate::rules::client::keyless_records::{KeylessRecords, SoFar};
 
 /// Chooses the partition for records for which the application has not specified one.
 #[derive(Clone, Debug)]
@@ -195,14 +195,12 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const M: u32 = 0x5bd1_e995;
     let mut hash = SEED ^ bytes.len() as u32;
-    let mut words = bytes.chunks_exact(4);
-    for word in &mut words {
-        let mut word =
-            u32::from_le_bytes(word.try_into().expect("each chunk has four bytes")).wrapping_mul(M);
+    let (words, rest) = bytes.as_chunks::<4>();
+    for word in words {
+        let mut word = u32::from_le_bytes(*word).wrapping_mul(M);
         word ^= word >> 24;
         hash = hash.wrapping_mul(M) ^ word.wrapping_mul(M);
     }
-    let rest = words.remainder();
     if !rest.is_empty() {
         let last = rest.iter().rev().fold(0, |all, byte| all << 8 | u32::from(*byte));
         hash = (hash ^ last).wrapping_mul(M);

@@ -32,7 +32,7 @@ use crate::messages::produce::{
 };
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
-use crate::rules::compacted_topic;
+use crate::rules::client::compacted_topic;
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
 use crate::subject::Subject;

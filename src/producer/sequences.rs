@@ -33,10 +33,10 @@ use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdRes
 use crate::node::Env;
 use crate::note::{ClientNote, Decided, Note};
 use crate::partition_map::PartitionMap;
-use crate::rules::denied_producer_id::DeniedProducerId;
-use crate::rules::lost_sequence::{LostSequence, Refused, Then};
-use crate::rules::next_epoch::NextEpoch;
-use crate::rules::refused_producer_id::RefusedProducerId;
+use crate::rules::client::denied_producer_id::DeniedProducerId;
+use crate::rules::client::lost_sequence::{LostSequence, Refused, Then};
+use crate::rules::client::next_epoch::NextEpoch;
+use crate::rules::client::refused_producer_id::RefusedProducerId;
 use crate::safety::ClientCheck;
 use crate::simplification::Simplification;
 use crate::subject::Subject;

@@ -2,7 +2,7 @@
 
 use super::Rate;
 use crate::config::QuotaWindow;
-use crate::rules::rate_samples::RateSamples;
+use crate::rules::broker::rate_samples::RateSamples;
 use crate::time::{Micros, Time};
 
 /// The rate at which a broker accepts connections. It is measured like a client quota, so a broker that has been idle

@@ -6,7 +6,7 @@
 
 use super::double::Double;
 use crate::config::QuotaWindow;
-use crate::rules::rate_samples::RateSamples;
+use crate::rules::broker::rate_samples::RateSamples;
 use crate::time::{Micros, Time};
 
 /// The sum of the values that were recorded during one part of the window.

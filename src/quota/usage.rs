@@ -5,7 +5,7 @@ use super::Rate;
 use crate::common::client_quota::{ClientQuota, Limits};
 use crate::config::QuotaWindow;
 use crate::rules::Rules;
-use crate::rules::quota_response::QuotaResponse;
+use crate::rules::broker::quota_response::QuotaResponse;
 use crate::time::{Micros, Time};
 
 /// The delay that a request gets because its client is above a quota.

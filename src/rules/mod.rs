@@ -76,10 +76,6 @@ pub mod transaction;
 
 pub use list::{MISSING_CHECK, Rules, is_minor};
 
-// Re-export the modules of these folders, so that callers can write `rules::truncation` instead of
-// `rules::replica::truncation`.
-pub use {broker::*, client::*, controller::*, group::*, leader::*, log::*, replica::*, transaction::*};
-
 /// Describes one way in which Kafka has behaved, such as truncating a log to the end of a leader epoch. Lists the
 /// releases that behave that way.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -283,7 +279,7 @@ mod tests {
     fn an_override_needs_a_known_rule_name_and_value_name() {
         let mut rules = Rules::of(RELEASES[0]);
         assert_eq!(rules.set("truncation", "to-epoch-end"), Ok(()));
-        assert_eq!(rules.truncation, truncation::Truncation::ToEpochEnd);
+        assert_eq!(rules.truncation, replica::truncation::Truncation::ToEpochEnd);
         assert!(matches!(rules.set("truncation", "whatever"), Err(UnknownRule::Value { .. })));
         assert!(matches!(rules.set("truncatio", "on-fetch"), Err(UnknownRule::Rule(_))));
         assert!(matches!(rules.set(MISSING_CHECK, "second-vote"), Err(UnknownRule::Value { .. })));

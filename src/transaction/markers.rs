@@ -13,7 +13,7 @@ use crate::collections::SortedMap;
 use crate::error::ErrorCode;
 use crate::ids::{NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::messages::write_txn_markers::{TxnMarker, WriteTxnMarkersRequest, WriteTxnMarkersResponse};
-use crate::rules::marker_answer::MarkerAnswer;
+use crate::rules::transaction::marker_answer::MarkerAnswer;
 use crate::safety::TransactionCheck;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -34,7 +34,7 @@ fn base64(text: &Json) -> Vec<u8> {
     let text = text.as_str().unwrap().replace('-', "+").replace('_', "/");
     let digits = text.trim_end_matches('=').chars().map(|digit| alphabet.find(digit).unwrap() as u8);
     let bits: Vec<u8> = digits.flat_map(|digit| (0..6).rev().map(move |bit| digit >> bit & 1)).collect();
-    bits.chunks_exact(8).map(|byte| byte.iter().fold(0, |sum, bit| sum << 1 | bit)).collect()
+    bits.as_chunks::<8>().0.iter().map(|byte| byte.iter().fold(0, |sum, bit| sum << 1 | bit)).collect()
 }
 
 /// Returns the struct that the JSON of a sample describes. `records` has the record batches, which the JSON omits.

@@ -27,7 +27,7 @@ mod session_tests;
 mod tests;
 
 use crate::command::NodeCommand;
-pub use crate::common::znode;
+use crate::common::znode::{PERSISTENT_PATHS, PRODUCER_IDS, PartitionState, ZnodeData, topic_path};
 use crate::ids::{BrokerId, ConnectionId, ControllerEpoch, NodeId, TopicPartition, ZkVersion};
 use crate::messages::Request;
 use crate::messages::zookeeper::{
@@ -42,7 +42,6 @@ use sessions::Sessions;
 use std::sync::Arc;
 use tree::{Change, Tree};
 use watches::Watches;
-use znode::{PERSISTENT_PATHS, PRODUCER_IDS, PartitionState, ZnodeData, topic_path};
 
 /// The ZooKeeper ensemble as one linearizable node.
 #[derive(Clone, Debug)]
@@ -150,13 +149,16 @@ impl ZooKeeper {
     /// old and the new replicas are included. The replicas are read from `/brokers/topics` and from
     /// `/admin/reassign_partitions`. Up to Kafka 2.3, the latter znode holds the target replicas.
     pub fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId> {
-        let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
+        let Some((ZnodeData::Topic(topic), _)) = self.get(&crate::common::znode::topic_path(partition.topic))
+        else {
             return Vec::new();
         };
         let Some(held) = topic.get(&partition.partition) else { return Vec::new() };
         let mut assigned = held.replicas.clone();
         assigned.extend(held.adding.iter().chain(&held.removing));
-        if let Some((ZnodeData::ReassignPartitions(moving), _)) = self.get(znode::REASSIGN_PARTITIONS) {
+        if let Some((ZnodeData::ReassignPartitions(moving), _)) =
+            self.get(crate::common::znode::REASSIGN_PARTITIONS)
+        {
             assigned.extend(moving.get(&partition).into_iter().flatten());
         }
         assigned
@@ -169,7 +171,8 @@ impl ZooKeeper {
     /// leader, and only then removes the old replicas from the ISR. This is step B3 of KIP-455. Earlier releases also
     /// use this order.
     pub fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId> {
-        let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
+        let Some((ZnodeData::Topic(topic), _)) = self.get(&crate::common::znode::topic_path(partition.topic))
+        else {
             return Vec::new();
         };
         let (Some(held), Some((state, _))) =
@@ -183,7 +186,7 @@ impl ZooKeeper {
         if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
             return held.removing.clone();
         }
-        let moving = match self.get(znode::REASSIGN_PARTITIONS) {
+        let moving = match self.get(crate::common::znode::REASSIGN_PARTITIONS) {
             Some((ZnodeData::ReassignPartitions(moving), _)) => moving.get(&partition),
             _ => None,
         };
@@ -200,7 +203,7 @@ impl ZooKeeper {
 
     /// Returns the epoch of the most recently elected controller, or 0 before the first election.
     pub fn controller_epoch(&self) -> ControllerEpoch {
-        match self.get(znode::CONTROLLER_EPOCH) {
+        match self.get(crate::common::znode::CONTROLLER_EPOCH) {
             Some((ZnodeData::ControllerEpoch(epoch), _)) => *epoch,
             _ => ControllerEpoch(0),
         }

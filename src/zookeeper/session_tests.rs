@@ -2,12 +2,12 @@
 
 use super::bench::Bench;
 use super::session::{Outcome, Session, SessionEvent, SessionUser, Ticket};
+use crate::common::znode::ZnodeData;
 use crate::messages::zookeeper::{
     Op, OpResult, SessionId, WatchEvent, WatchKind, ZkError, ZooKeeperAnswer, ZooKeeperRequest,
 };
 use crate::node::{Channel, Env, Input, Node};
 use crate::time::{Micros, Time};
-use crate::zookeeper::znode::ZnodeData;
 
 /// A node that has only a ZooKeeper session and records its events.
 struct Holder {

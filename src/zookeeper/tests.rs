@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::command::NodeCommand;
+use crate::common::znode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch};
 use crate::testing::TestEnv;
 

@@ -5,8 +5,8 @@
 //!
 //! Left out: ACLs, quotas, containers, time-to-live, and children of ephemeral znodes (Kafka has none).
 
-use super::znode::{PartitionState, TOPICS, ZnodeData};
 use crate::collections::{SortedMap, SortedSet};
+use crate::common::znode::{PartitionState, TOPICS, ZnodeData};
 use crate::ids::{Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, Path, SessionId, Stat, ZkError};
 use crate::partition_map::PartitionMap;
@@ -253,7 +253,7 @@ impl Tree {
 
         let mut above = above.clone();
         let changed = Arc::make_mut(&mut above);
-        changed.children.insert(super::znode::name(&path).into());
+        changed.children.insert(crate::common::znode::name(&path).into());
         changed.created_children += 1;
         changed.children_zxid = zxid;
         self.put(parent, Some(above));
@@ -272,7 +272,7 @@ impl Tree {
 
         let mut above = self.znodes[&parent].clone();
         let changed = Arc::make_mut(&mut above);
-        changed.children.remove(super::znode::name(path));
+        changed.children.remove(crate::common::znode::name(path));
         changed.children_zxid = zxid;
         self.put(parent, Some(above));
         self.put(path.clone(), None);
@@ -312,7 +312,7 @@ impl Tree {
             _ => None,
         };
         if assigned(former.as_ref()) != assigned(znode.as_ref()) {
-            self.count_change(Recent::Assignment(Topic::new(super::znode::name(&path))));
+            self.count_change(Recent::Assignment(Topic::new(crate::common::znode::name(&path))));
             self.assignments_version += 1;
         }
         self.has_reassignment_znode |=

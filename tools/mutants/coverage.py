@@ -23,7 +23,7 @@ AREAS = {
     "quorum": ["src/raft", "src/quorum"],
     "group": ["src/group", "src/coordinator"],
     "transaction": ["src/transaction"],
-    "share": ["src/share", "src/broker/share"],
+    "share": ["src/share", "src/broker/share_manager"],
 }
 
 # Tests, invariants, text for stories, and code that only real clients and `trial disk` use.

@@ -1,5 +1,5 @@
 //! Trial as a WebAssembly module, for use in a web page. The page sends requests by calling the exported function
-//! `ask`, and receives results through two callbacks. `sim/src/analysis/playground/` defines the requests.
+//! `ask`, and receives results through two callbacks. `sim/src/commands/playground/` defines the requests.
 //!
 //! 1. The page calls the exported function `room` to allocate a buffer. It writes its request into the buffer in UTF-8,
 //!    and calls `ask`.

@@ -1,7 +1,7 @@
 // Encodes a scenario in the URL fragment (after `#`), which browsers do not send to the server.
 
 /**
- * The scenario and options that the user chose. Mirrors `Subject` in sim/src/analysis/playground/subject.rs.
+ * The scenario and options that the user chose. Mirrors `Subject` in sim/src/commands/playground/subject.rs.
  * @typedef {{
  *   name: string,
  *   text: string,

@@ -1,5 +1,5 @@
 // What a learner has done to a scenario: the switches that they have changed, and the faults that they have injected.
-// A session never changes; each action makes a new one. sim/src/analysis/playground/session.rs runs it.
+// A session never changes; each action makes a new one. sim/src/commands/playground/session.rs runs it.
 
 /** A fault, with its time after the file's steps. @typedef {{ after_us: number, step: object }} Move */
 /**

@@ -17,12 +17,22 @@ pub mod base;
 
 pub mod engine;
 
-pub mod observers;
+pub mod history;
+
+pub mod checkers;
+
+pub mod metrics;
+
+pub mod story;
 
 pub mod programs;
 
 pub mod simulation;
 
-pub mod scenarios;
+pub mod language;
 
-pub mod search;
+pub mod runner;
+
+pub mod causes;
+
+pub mod trials;

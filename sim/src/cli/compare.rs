@@ -3,16 +3,16 @@
 use super::files::files_with_extensions;
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::analysis::recording::compare::{Comparison, compare as play, show};
-use crate::analysis::recording::file::{LARGEST, Recording};
-use crate::analysis::recording::group_cases::GroupCase;
-use crate::analysis::recording::log_cases::CaseFile;
-use crate::analysis::recording::report;
-use crate::analysis::recording::share_cases::ShareCase;
-use crate::search::variants::Variants;
+use crate::commands::compare::comparison::{Comparison, compare as play, show};
+use crate::commands::compare::file::{LARGEST, Recording};
+use crate::commands::compare::group_cases::GroupCase;
+use crate::commands::compare::log_cases::CaseFile;
+use crate::commands::compare::report;
+use crate::commands::compare::share_cases::ShareCase;
+use crate::commands::variants::Variants;
 use clap::Args;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -3,13 +3,13 @@
 use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::scenarios::output::course::{FIRST, about, chapter_names, introductions, is_lesson};
-use crate::scenarios::output::find::{Answer, Story, answers};
+use crate::output::course::{FIRST, about, chapter_names, introductions, is_lesson};
+use crate::output::find::{Answer, Story, answers};
 use clap::Args;
 use serde_json::json;
-use simulator::observers::trace::layout::{PAGE, table, wrapped};
-use simulator::scenarios::builtin;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::{PAGE, table, wrapped};
+use simulator::language::builtin;
+use simulator::language::syntax::problem::Problem;
 use std::path::Path;
 
 /// List or search the built-in scenarios.

@@ -7,8 +7,8 @@
 
 use super::out::Out;
 use kafka::era::Era;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,7 +1,7 @@
 //! The option `--fail-on` of `trial serve`.
 
 use clap::Args;
-use simulator::observers::checkers::accounts::external::FailOn;
+use simulator::history::accounts::external::FailOn;
 use std::collections::BTreeSet;
 
 /// The findings about an application that fail its verdict in addition to losses.

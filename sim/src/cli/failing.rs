@@ -3,16 +3,16 @@
 use super::options::{Overrides, Which};
 use super::out::Out;
 use super::replay_line::from_line;
-use crate::scenarios::text::parse;
-use crate::search::explore::line_reading;
-use crate::search::subject::Subject;
+use crate::commands::search::line_reading;
+use crate::commands::subject::Subject;
+use crate::input::parse;
 use clap::Args;
-use simulator::scenarios::check::notes::{POLLED_IS_PROCESSED, RECORDED_CALLS};
-use simulator::scenarios::eras;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{first_era, seed_of};
-use simulator::search::causes::case::Case;
-use simulator::search::causes::failure::Failure;
+use simulator::causes::case::Case;
+use simulator::causes::failure::Failure;
+use simulator::language::check::eras;
+use simulator::language::check::notes::{POLLED_IS_PROCESSED, RECORDED_CALLS};
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{first_era, seed_of};
 use std::path::Path;
 
 /// The arguments that select a failing scenario and one of its failures.

@@ -1,12 +1,13 @@
 //! Finds and reads the files that the arguments of a command name.
 
 use super::new::SCHEMA;
-use crate::scenarios::text::parse;
+use crate::input::parse;
 use kafka::era::Era;
-use simulator::scenarios::given::Given;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{builtin, eras};
+use simulator::language::builtin;
+use simulator::language::check::eras;
+use simulator::language::check::given::Given;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use std::path::{Path, PathBuf};
 
 /// Reads and validates all files, including those in directories.

@@ -6,12 +6,12 @@ use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::session::Session;
-use crate::analysis::follow::record::Event;
-use crate::analysis::follow::trace;
+use crate::commands::follow::record::Event;
+use crate::commands::follow::trace;
 use clap::Args;
 use serde_json::json;
-use simulator::observers::trace::layout::{harmless, page, table, wrapped};
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::{harmless, page, table, wrapped};
+use simulator::language::syntax::problem::Problem;
 
 /// Trace one record.
 #[derive(Args, Debug)]

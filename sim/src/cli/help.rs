@@ -2,10 +2,10 @@
 
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::scenarios::output::reference::{self, conditions, settings, verbs};
+use crate::output::reference::{self, conditions, settings, verbs};
 use clap::{Args, Command};
 use kafka::config::{ConfigKind, Definition};
-use simulator::scenarios::problem::{Problem, either};
+use simulator::language::syntax::problem::{Problem, either};
 
 /// The topics that list what a scenario file can contain.
 const LISTS: [&str; 3] = ["steps", "conditions", "settings"];

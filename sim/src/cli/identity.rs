@@ -1,7 +1,7 @@
 //! The first line of the output about one run.
 
 use kafka::era::Era;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
 
 /// Returns the header line that identifies a run: Trial version, scenario, release and seed.
 pub fn identity(ready: &ValidScenario, kafka_release: &Era, seed: u64) -> String {

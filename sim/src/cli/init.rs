@@ -2,12 +2,12 @@
 
 use super::out::Out;
 use super::outcome::CommandOutcome;
+use crate::commands::new::init::{Request, TO_FILL_IN, draft};
+use crate::commands::search::found::{is_stream, write_whole};
 use crate::formats::shell::quoted;
-use crate::new::init::{Request, TO_FILL_IN, draft};
-use crate::search::explore::found::{is_stream, write_whole};
 use clap::Args;
-use simulator::observers::trace::layout::{counted, harmless};
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::{counted, harmless};
+use simulator::language::syntax::problem::Problem;
 use std::path::{Path, PathBuf};
 
 /// Create a system file for `trial test` from your project's Compose files and configuration.

@@ -2,7 +2,7 @@
 //! the second ends the process.
 
 use crate::host::signals::{self, Signal};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

@@ -59,9 +59,9 @@ use crate::cli::outcome::CommandOutcome;
 use args::{Arguments, Command};
 use clap::{CommandFactory, FromArgMatches};
 use out::Out;
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::fit_into;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::fit_into;
+use simulator::language::syntax::problem::Problem;
+use simulator::story::Zoom;
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
@@ -112,7 +112,7 @@ pub fn main() -> ExitCode {
             out.text(&if *system {
                 crate::harness::system_file::schema()
             } else {
-                crate::scenarios::text::schema::schema()
+                crate::input::schema::schema()
             });
             Ok(CommandOutcome::AsExpected)
         }

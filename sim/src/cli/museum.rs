@@ -5,26 +5,26 @@ use super::interrupt;
 use super::options::{Workers, trials, wall_time};
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::search::catalogue::category::BugCategory;
-use crate::search::catalogue::fingerprint::fingerprint;
-use crate::search::catalogue::flaws::{FLAWS, Flaw};
-use crate::search::catalogue::planted::{category_of, found_by, mutations};
-use crate::search::catalogue::results_file::{BASES, Catch, Mutation, ResultsFile, Shrunk};
-use crate::search::catalogue::table::Museum;
-use crate::search::catalogue::work::{Place, question, take, trial, try_again};
-use crate::search::explore::found::is_stream;
-use crate::search::jobs::{Jobs, Meter, in_parallel, timed};
-use crate::search::processors::Processors;
-use crate::search::shrink::order::Order;
-use crate::search::shrink::shrink;
+use crate::commands::jobs::{Jobs, Meter, in_parallel, timed};
+use crate::commands::museum::category::BugCategory;
+use crate::commands::museum::fingerprint::fingerprint;
+use crate::commands::museum::flaws::{FLAWS, Flaw};
+use crate::commands::museum::planted::{category_of, found_by, mutations};
+use crate::commands::museum::results_file::{BASES, Catch, Mutation, ResultsFile, Shrunk};
+use crate::commands::museum::table::Museum;
+use crate::commands::museum::work::{Place, question, take, trial, try_again};
+use crate::commands::processors::Processors;
+use crate::commands::search::found::is_stream;
+use crate::commands::shrink::order::Order;
+use crate::commands::shrink::shrink;
 use clap::{Args, ValueEnum};
 use kafka::era::{Era, Release};
-use simulator::scenarios::file::executed_steps;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::{builtin, eras};
-use simulator::search::causes::case::Case;
-use simulator::search::causes::failure::Failure;
-use simulator::search::causes::fixing_changes::FixingChanges;
+use simulator::causes::case::Case;
+use simulator::causes::failure::Failure;
+use simulator::causes::fixing_changes::FixingChanges;
+use simulator::language::check::eras;
+use simulator::language::grammar::file::executed_steps;
+use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -125,7 +125,7 @@ pub fn museum(arguments: &MuseumArguments, out: &mut Out) -> Result<CommandOutco
                  filter the table of results",
         ));
     }
-    let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
+    let file = arguments.file.as_deref().unwrap_or(Path::new("museum.json"));
     let is_built_in = arguments.file.is_none() && !file.exists();
     let mut stored = match file.exists() {
         false if is_built_in => ResultsFile::carried(),
@@ -416,7 +416,7 @@ impl Session<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on = |progress: &crate::search::shrink::order::Progress| {
+            let mut go_on = |progress: &crate::commands::shrink::order::Progress| {
                 meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
             };
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };

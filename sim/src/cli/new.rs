@@ -2,15 +2,15 @@
 
 use super::out::Out;
 use super::outcome::CommandOutcome;
+use crate::commands::new::description::Description;
+use crate::commands::new::options::{Options, Template};
+use crate::commands::new::template::text;
+use crate::commands::search::found::{is_stream, write_whole};
 use crate::formats::shell::quoted;
-use crate::new::description::Description;
-use crate::new::options::{Options, Template};
-use crate::new::template::text;
-use crate::scenarios::text::schema::schema;
-use crate::search::explore::found::{is_stream, write_whole};
+use crate::input::schema::schema;
 use clap::Args;
-use simulator::observers::trace::layout::{page, wrapped};
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::{page, wrapped};
+use simulator::language::syntax::problem::Problem;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
@@ -71,7 +71,7 @@ pub fn new(arguments: &NewArguments, out: &mut Out) -> Result<CommandOutcome, Pr
     }
     let (schema_file, schema_name) = schema_for(&path);
     let description = Description::of(&arguments.cluster, arguments.incident)?;
-    let (text, notes_of_run) = crate::search::jobs::with_spinner("running the new scenario", || {
+    let (text, notes_of_run) = crate::commands::jobs::with_spinner("running the new scenario", || {
         text(arguments.incident, &description, &schema_name)
     })?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {

@@ -3,14 +3,14 @@
 use super::files::read_all;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
-use crate::scenarios::output::report::hash_line;
+use crate::output::run_report::hash_line;
 use clap::Args;
 use kafka::era::Era;
 use serde_json::{Value, json};
-use simulator::scenarios::eras;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, first_era, seed_of};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::eras;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{RunResult, first_era, seed_of};
 use std::path::PathBuf;
 
 /// The command-line arguments that define one run: the scenario, the Kafka release, the seed and any overrides.

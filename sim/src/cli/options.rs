@@ -1,14 +1,14 @@
 //! Options that several commands share, and the parsers of all option values.
 
+use crate::commands::search::line_reading;
 use crate::formats::numbers::whole;
-use crate::search::explore::line_reading;
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Args, ValueEnum};
 use kafka::rules::{Rules, plain_name};
-use simulator::scenarios::eras::{can_run, read_override as rule};
-pub use simulator::scenarios::given::read as setting;
-use simulator::scenarios::words::Span;
-use simulator::search::explore::part::Part;
+use simulator::language::check::eras::{can_run, read_override as rule};
+pub use simulator::language::check::given::read as setting;
+use simulator::language::grammar::words::Span;
+use simulator::trials::part::Part;
 use std::ffi::OsStr;
 use std::ops::Range;
 use std::sync::OnceLock;

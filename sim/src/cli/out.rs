@@ -2,11 +2,11 @@
 //! failure is.
 
 use super::name::in_commands;
-use crate::search::explore::found::is_stream;
+use crate::commands::search::found::is_stream;
 use clap::ValueEnum;
-use simulator::observers::trace::layout::harmless_page;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::layout::harmless_page;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::{Arc, Mutex};

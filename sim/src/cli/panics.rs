@@ -1,8 +1,8 @@
 //! Ends the process after a panic. A panic in a search is reported with its trial, and its scenario is saved.
 
+use crate::commands::search::found::Found;
 use crate::formats::shell::quoted;
-use crate::search::explore::found::Found;
-use simulator::scenarios::run::in_progress::{self, InProgress};
+use simulator::runner::in_progress::{self, InProgress};
 use std::io::Write;
 use std::sync::{Mutex, OnceLock};
 
@@ -58,9 +58,9 @@ fn report(InProgress { trial, mut scenario, is_exact }: InProgress, directory: O
 #[cfg(test)]
 mod tests {
     use super::*;
-    use simulator::scenarios::run::{first_era, run_watched, seed_of};
-    use simulator::search::explore::trial::Question;
+    use simulator::runner::{first_era, run_watched, seed_of};
     use simulator::simulation::World;
+    use simulator::trials::trial::Question;
 
     #[test]
     fn the_saved_scenario_repeats_the_trial_up_to_the_panic() {
@@ -80,7 +80,7 @@ mod tests {
         let text = report(run, Some(&Found::open(directory.path()).unwrap()));
         let file = directory.path().join("3.9.2-panic-7.json");
         assert!(text.contains("the trial with seed 7") && text.contains(&*file.to_string_lossy()), "{text}");
-        let saved = crate::scenarios::text::parse::read(&file, None, &[]).unwrap();
+        let saved = crate::input::parse::read(&file, None, &[]).unwrap();
         let mut until_panic = |world: &World| world.events() < EVENT;
         let again = run_watched(&saved, first_era(&saved), seed_of(&saved, None), false, &mut until_panic);
         assert_eq!(again.map(|result| result.hash).map_err(|aborted| aborted.problem.what), Ok(hash));

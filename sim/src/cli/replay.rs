@@ -10,22 +10,22 @@ use super::outcome::CommandOutcome;
 use super::replay_line::from_line;
 use super::reproduce::{Recorded, with_seed};
 use super::session::{Session, only_for_sessions, record_every_event};
+use crate::commands::search::line_reading;
 use crate::harness::checks::SessionVerdict;
 use crate::harness::simulated::Snapshot;
 use crate::harness::simulated::file::Ending;
-use crate::scenarios::output::report;
-use crate::scenarios::text::parse;
-use crate::search::explore::line_reading;
+use crate::input::parse;
+use crate::output::run_report;
 use clap::Args;
 use serde_json::json;
-use simulator::observers::checkers::Violation;
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, first_era, run_watched, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::trial::check_properties;
+use simulator::base::layout::harmless;
+use simulator::checkers::Violation;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{RunResult, first_era, run_watched, seed_of};
 use simulator::simulation::World;
+use simulator::story::Zoom;
+use simulator::trials::trial::check_properties;
 use std::path::{Path, PathBuf};
 
 /// How many of the last lines of a run's timeline `trial replay` prints if `--last` is not given. Three times as many
@@ -156,7 +156,7 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         Disks::prepare(folder, false, out)?.write(&validated, era, seed, &recorded_run.world)?;
     }
     let color = out.color();
-    let story = if until.is_some() { report::story_until } else { report::story };
+    let story = if until.is_some() { run_report::story_until } else { run_report::story };
     print_story(&story(&validated, &recorded_run, arguments.zoom, color), arguments, out);
     out.line("");
     // If the user asked with `--until` to stop the run at an event, leave out the property violations that come after
@@ -185,11 +185,11 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         run_hash = result.hash,
         event_count = result.events,
         millis = result.virtual_millis(),
-        run_result = report::in_full(&result),
+        run_result = run_report::in_full(&result),
     ));
     let is_lost =
         recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
-    Ok(if is_lost || report::is_broken(&result) {
+    Ok(if is_lost || run_report::is_broken(&result) {
         CommandOutcome::Differs
     } else {
         CommandOutcome::AsExpected
@@ -249,11 +249,11 @@ impl Session {
             if count > 1 {
                 out.line(&format!("cluster {} of {count}", index + 1));
             }
-            let story = report::story_until(ready, result, arguments.zoom, out.color());
+            let story = run_report::story_until(ready, result, arguments.zoom, out.color());
             print_story(&story, arguments, out);
             out.line("");
             verdict.summary.iter().for_each(|line| out.line(line));
-            out.line(&report::hash_line(ready, result));
+            out.line(&run_report::hash_line(ready, result));
             out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
                 Some(_) => "the replay has the recorded hash".to_owned(),
                 None => "the replay has the recorded hashes up to the last checkpoint".to_owned(),

@@ -1,11 +1,11 @@
 //! Generates the scenario that a replay line stands for.
 
-use crate::search::explore::line_reading::Asked;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::plan;
-use simulator::search::explore::trial::realise_to_its_end;
+use crate::commands::search::line_reading::Asked;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
+use simulator::trials::plan;
+use simulator::trials::trial::realise_to_its_end;
 
 /// Regenerates the random scenario that the arguments of `trial replay` identify, and runs it once. Returns a scenario
 /// with only the steps that were executed. Also returns the run's hash, for checking that the returned scenario repeats

@@ -5,17 +5,17 @@
 //! is still there.
 
 use super::out::Out;
+use crate::commands::search::line_reading;
+use crate::commands::search::line_reading::Asked;
+use crate::commands::variants::Variants;
 use crate::formats::shell::quoted;
-use crate::search::explore::line_reading;
-use crate::search::explore::line_reading::Asked;
-use crate::search::variants::Variants;
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, first_era, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
+use simulator::base::layout::{PAGE, wrapped};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{RunResult, first_era, seed_of};
 use simulator::simulation::World;
+use simulator::trials::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
 use std::collections::BTreeMap;
 
 /// If a replay does not reproduce the expected failure, the scenario is run with each seed from 1 to this number.

@@ -2,11 +2,11 @@
 
 use super::out::Out;
 use crate::formats::shell::quoted;
-use crate::gateway::security::{Security, Users};
+use crate::gateway::authentication::{Security, Users};
 use crate::harness::plan::Setup;
 use clap::Args;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

@@ -9,24 +9,24 @@ use super::served::{ClusterOptions, DATE_IN_REAL_TIME, without_secret};
 use crate::formats::numbers;
 use crate::formats::shell::quoted;
 use crate::gateway::Listen;
-use crate::gateway::security::Security;
-use crate::gateway::system::Registry;
+use crate::gateway::authentication::Security;
+use crate::gateway::system_ports::Registry;
 use crate::harness::checks::SessionVerdict;
-use crate::harness::faults::{Chaos, Generator, Omitted, Profile, never_injected};
-use crate::harness::history::ClusterHistory;
 use crate::harness::plan::{ServicePlan, Setup, date_of, with_service};
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::schedules::{Chaos, Generator, Omitted, Profile, never_injected};
 use crate::harness::serve::Serving;
 use crate::harness::server::{Event, Stopped};
 use crate::harness::system_file::read_schema;
 use crate::host::Clock;
-use crate::host::real::since_1970;
+use crate::host::real_time::since_1970;
 use clap::Args;
-use simulator::base::programs::instance::MOST_INSTANCES;
-use simulator::observers::checkers::accounts::external::RecordId;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::seed_of;
-use simulator::scenarios::step::Service;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::real_programs::instance::MOST_INSTANCES;
+use simulator::history::accounts::external::RecordId;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::step::Service;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::seed_of;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::net::IpAddr;
@@ -117,7 +117,7 @@ pub struct ServeArguments {
 }
 
 pub fn brokers(text: &str) -> Result<u64, String> {
-    numbers::whole(text, 1..=simulator::scenarios::limits::BROKERS)
+    numbers::whole(text, 1..=simulator::language::limits::BROKERS)
 }
 
 fn port(text: &str) -> Result<u16, String> {

@@ -1,22 +1,23 @@
 //! The cluster of `trial serve` and `trial test`: from a file and options to the set-up of a session.
 
 use super::out::Out;
-use crate::gateway::security::without_secret_settings;
+use crate::gateway::authentication::without_secret_settings;
 use crate::harness::plan::{Setup, strictness_of};
-use crate::scenarios::text::parse::{parse, with_defaults_of_serve};
+use crate::input::parse::{parse, with_defaults_of_serve};
 use kafka::era::Era;
 use kafka::messages::ApiKey;
 use serde_json::json;
-use simulator::scenarios::given::{self, Given};
-use simulator::scenarios::grammar::parsed::Parsed;
-use simulator::scenarios::limits::SERVED_FILE_BYTES;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::first_era;
-use simulator::scenarios::run::validation::validate_served;
-use simulator::scenarios::source::Source;
-use simulator::scenarios::step::Service;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{builtin, eras};
+use simulator::language::builtin;
+use simulator::language::check::eras;
+use simulator::language::check::given::{self, Given};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::parsed::Parsed;
+use simulator::language::grammar::step::Service;
+use simulator::language::limits::SERVED_FILE_BYTES;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
+use simulator::runner::first_era;
+use simulator::runner::validation::validate_served;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;

@@ -7,7 +7,7 @@ use super::outcome::CommandOutcome;
 use crate::harness::checks::SessionVerdict;
 use crate::harness::checks::failure::ServiceFailure;
 use crate::harness::explain::Life;
-use crate::harness::history::ClusterHistory;
+use crate::harness::run_history::ClusterHistory;
 use crate::harness::simulated::Snapshot;
 use crate::harness::simulated::failure::SessionFailure;
 use crate::harness::simulated::file::{Ending, Recorded, SessionFile, is_session};
@@ -15,12 +15,12 @@ use crate::harness::simulated::journal::{Journal, Observer};
 use crate::harness::simulated::lift::{NotLifted, lift};
 use crate::harness::simulated::replay::Replayed;
 use serde_json::json;
-use simulator::observers::trace::layout::{counted, harmless};
-use simulator::observers::trace::recorder::Recorder;
-use simulator::scenarios::problem::Problem;
-use simulator::search::causes::case::Case;
-use simulator::search::causes::failure::Failure;
+use simulator::base::layout::{counted, harmless};
+use simulator::causes::case::Case;
+use simulator::causes::failure::Failure;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
+use simulator::story::recorder::Recorder;
 use std::path::{Path, PathBuf};
 
 /// A session file, and the cluster that the user has selected.

@@ -3,10 +3,10 @@
 use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::search::explore::{parts, report};
+use crate::commands::search::{parts, report};
 use clap::Args;
 use serde_json::json;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::path::PathBuf;
 
 /// Combine the results of a `trial explore` run that was split into parts.

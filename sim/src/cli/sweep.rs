@@ -6,21 +6,21 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::sweep::SweepFormat as Format;
 use super::view::{may_write, written};
-use crate::analysis::view::bars;
+use crate::commands::variants::Variants;
+use crate::commands::view::bars;
 use crate::formats::tables;
-use crate::scenarios::output::report;
-use crate::scenarios::output::sweep::{
+use crate::input::parse::read_with;
+use crate::output::run_report;
+use crate::output::sweep::{
     Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
 };
-use crate::scenarios::text::parse::read_with;
-use crate::search::variants::Variants;
 use clap::{Args, ValueEnum};
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::validation::validate_with;
-use simulator::scenarios::run::{first_era, run_measured, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::{eras, given};
+use simulator::base::layout::{PAGE, wrapped};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::check::{eras, given};
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::validation::validate_with;
+use simulator::runner::{first_era, run_measured, seed_of};
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
@@ -120,7 +120,7 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
         |&(ready, point)| {
             let run = run_measured(ready, first_era(ready), seed, false);
             Row::new(point.clone(), run, |result| match arguments.format {
-                Format::Json => report::json(ready, result, None),
+                Format::Json => run_report::json(ready, result, None),
                 _ => serde_json::Value::Null,
             })
         },

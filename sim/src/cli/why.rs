@@ -5,19 +5,19 @@ use super::options::{Format, futures, moments, time};
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::session::{Session, lifted};
+use crate::commands::jobs::{Spinner, Watch, sampled};
+use crate::commands::processors::Processors;
+use crate::commands::subject::Subject;
+use crate::commands::why::analysis::{self, Depth, Request, Section, Why};
+use crate::commands::why::answer::{self, event_data, event_lines, section_text};
 use crate::harness::explain::Explanation;
 use crate::harness::simulated;
-use crate::search::jobs::{Spinner, Watch, sampled};
-use crate::search::processors::Processors;
-use crate::search::subject::Subject;
-use crate::search::why::analysis::{self, Depth, Request, Section, Why};
-use crate::search::why::report::{self, event_data, event_lines, section_text};
 use clap::Args;
 use serde_json::{Value, json};
-use simulator::observers::trace::layout::{PAGE, harmless, wrapped};
-use simulator::observers::waits::WaitKind;
-use simulator::scenarios::problem::Problem;
-use simulator::search::causes::limit::Limit;
+use simulator::base::layout::{PAGE, harmless, wrapped};
+use simulator::causes::limit::Limit;
+use simulator::history::waits::WaitKind;
+use simulator::language::syntax::problem::Problem;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -90,8 +90,8 @@ pub fn why(arguments: &WhyArguments, out: &mut Out) -> Result<CommandOutcome, Pr
 
 fn data(explanation: &analysis::Explanation) -> Value {
     match explanation {
-        analysis::Explanation::OfFailure(why) => report::data(why),
-        analysis::Explanation::OfWait(overview, wait) => report::wait_data(overview, wait),
+        analysis::Explanation::OfFailure(why) => answer::data(why),
+        analysis::Explanation::OfWait(overview, wait) => answer::wait_data(overview, wait),
     }
 }
 
@@ -133,7 +133,7 @@ fn analyse(
         sampled(TICK, measure, || analysis::analyse(subject, &request, &Processors, &mut on_section));
     let explanation = explanation.map_err(|problem| problem.help(arguments.failing.place()))?;
     if let (analysis::Explanation::OfWait(overview, wait), Format::Text) = (&explanation, arguments.format) {
-        spinner.suspend(|| out.text(&report::wait_text(overview, wait)));
+        spinner.suspend(|| out.text(&answer::wait_text(overview, wait)));
     }
     Ok(explanation)
 }

@@ -2,8 +2,8 @@
 //! references and files that name each other.
 
 use super::properties::{self, Place};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;

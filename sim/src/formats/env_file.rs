@@ -4,8 +4,8 @@ use super::budget::Budget;
 use super::interpolation::{Scope, interpolated};
 use super::properties::{Place, Property, last_of_each_name};
 use super::variables::{PREFIXES, Values};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 
 /// What a line counts besides its text.
 const BYTES_PER_VARIABLE: usize = 200;

@@ -2,9 +2,9 @@
 //! passwords, so no message quotes a line.
 
 use super::structure::check_flat;
-use simulator::scenarios::given::Given;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::check::given::Given;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;

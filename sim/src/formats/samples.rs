@@ -2,7 +2,7 @@
 //! written.
 
 use serde_json::value::RawValue;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::ops::Range;
 use std::path::Path;
 

@@ -1,8 +1,8 @@
 //! Recognizes a file with a structure. Almost any text is a valid properties file, so the settings of all its sections
 //! would be read as one list, in which the last of each name wins.
 
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 
 /// Returns the lines that are neither empty nor comments, with their numbers.
 fn lines_of(source: &Source) -> Vec<(usize, &str)> {

@@ -1,6 +1,6 @@
 //! Writes tables as Markdown and as CSV, so that the text in their cells stays text.
 
-use simulator::observers::trace::layout::{harmless, markdown_table};
+use simulator::base::layout::{harmless, markdown_table};
 
 /// Escapes the characters that Markdown or embedded HTML would interpret.
 pub fn markdown_text(text: &str) -> String {

@@ -2,7 +2,7 @@
 //! `env_file`, it skips what it does not understand. The environment of this process is never read.
 
 use super::properties::{Place, Property, last_of_each_name, plain_text};
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::source::Source;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! All connections to brokers on one host, with their timeouts and the limits that they share.
 
+use super::authentication::Listener;
 use super::connection::Connection;
 use super::message::Message;
-use super::security::Listener;
 use crate::host::{Clock, ConnectionId, Date, Host};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};

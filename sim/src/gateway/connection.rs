@@ -1,6 +1,6 @@
 //! One connection to a broker, without I/O: turns a client's bytes into frames, and responses into bytes.
 
-use super::security::Listener;
+use super::authentication::Listener;
 use crate::host::Date;
 use bytes::{Buf, Bytes, BytesMut};
 use rustls::ServerConnection;
@@ -159,7 +159,7 @@ impl Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gateway::security::Protocol;
+    use crate::gateway::authentication::Protocol;
     use kafka::config::BrokerConfig;
     use kafka::era::Era;
     use kafka::ids::BrokerId;

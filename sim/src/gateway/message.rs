@@ -1,7 +1,7 @@
 //! What the gateway reports.
 
 use super::control::{Call, Caller};
-use super::system::Notice;
+use super::system_ports::Notice;
 use crate::host::{ConnectionId, ProcessEvent, ProcessId, Stop};
 use bytes::Bytes;
 use kafka::ids::BrokerId;

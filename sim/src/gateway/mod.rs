@@ -3,6 +3,7 @@
 //!
 //! This part does no I/O of its own, so the same code serves real time and virtual time.
 
+pub(crate) mod authentication;
 mod brokers;
 mod connection;
 pub(crate) mod control;
@@ -10,8 +11,7 @@ mod http;
 mod message;
 mod ports;
 mod router;
-pub(crate) mod security;
-pub(crate) mod system;
+pub(crate) mod system_ports;
 
 pub(crate) use message::{Message, Peer};
 pub(crate) use ports::{Addresses, Listen, is_virtual_port_of_cluster};

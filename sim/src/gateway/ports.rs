@@ -3,7 +3,7 @@
 use crate::host::{Clock, Host};
 use kafka::ids::BrokerId;
 use kafka::wire::Address;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 

@@ -1,16 +1,16 @@
 //! Gives each event of a host to the connection that it concerns, and queues the messages that follow.
 
+use super::authentication::Security;
 use super::brokers::Brokers;
 use super::control::{Access, Control};
 use super::message::{Message, Peer};
 use super::ports::{Addresses, Listen, Ports};
-use super::security::Security;
-use super::system::{Relay, Served};
+use super::system_ports::{Relay, Served};
 use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;

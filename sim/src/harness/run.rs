@@ -1,22 +1,22 @@
 //! One run of `trial test`: from a plan, a schedule of faults and a seed to a history.
 
-use super::cluster::ServiceEvent;
-use super::faults::{Chaos, Feed, Generator, Schedule, Timing};
-use super::history::baseline::Baselines;
-use super::history::controls::WithoutServices;
-use super::history::{ClusterHistory, Ending, Recording, RunHistory};
+use super::backend::ServiceEvent;
 use super::plan::{ServicePlan, TestPlan, brokers_of};
 use super::processes::{Output, Program, Template};
 use super::real::{Account, RealKafka, RealSession, Start};
+use super::run_history::baseline::Baselines;
+use super::run_history::controls::WithoutServices;
+use super::run_history::{ClusterHistory, Ending, Recording, RunHistory};
+use super::schedules::{Chaos, Feed, Generator, Schedule, Timing};
 use super::server::{self, Event, Options, Reached, Stopped};
 use super::simulated::InFile;
 use super::simulated::facts::Simulation;
 use super::system::{Scope, open_ports};
 use crate::gateway::{Gateway, Listen};
-use crate::host::real::RealHost;
+use crate::host::real_time::RealHost;
 use crate::host::{Clock, Date, Host, VirtualTime, supervised};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use std::cell::Cell;
 use std::fs::File;
 use std::sync::Arc;

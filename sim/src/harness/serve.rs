@@ -1,18 +1,18 @@
 //! The one run of `trial serve`: in real time, on the user's ports, and until its command ends or a signal arrives.
 
-use super::faults::Generator;
 use super::plan::system::System;
 use super::plan::{ServicePlan, Setup, brokers_of};
 use super::processes::{Output, Program, command_for};
+use super::schedules::Generator;
 use super::server::{self, Event, Options, Stopped};
 use super::system::Scope;
-use crate::gateway::security::Security;
-use crate::gateway::system::{Registry, Served};
+use crate::gateway::authentication::Security;
+use crate::gateway::system_ports::{Registry, Served};
 use crate::gateway::{Gateway, Listen};
 use crate::host::foreground::Foreground;
-use crate::host::real::RealHost;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use crate::host::real_time::RealHost;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -4,8 +4,8 @@
 //! terminal's Ctrl-C, therefore reaches the command by itself. Only a signal to the server alone is passed on.
 
 use super::interface::{Event, Stop};
-use super::real::Mailbox;
-use super::real::processes::kill_with_descendants;
+use super::real_time::Mailbox;
+use super::real_time::processes::kill_with_descendants;
 use super::signals::{Signal, Signals};
 use std::io;
 use std::process::Stdio;

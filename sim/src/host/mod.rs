@@ -1,7 +1,7 @@
 //! The machine on which the user's programs run: its clock, its processes, and the bytes of their connections.
 //!
-//! `interface` has the trait [`Host`]. `real` implements it in real time, and `supervised` in virtual time, where a
-//! program can have the files of one of the `images`. This part knows nothing about Kafka or the simulator.
+//! `interface` has the trait [`Host`]. `real_time` implements it in real time, and `supervised` in virtual time, where
+//! a program can have the files of one of the `images`. This part knows nothing about Kafka or the simulator.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a host uses real time and threads")]
 
@@ -19,7 +19,7 @@ pub(crate) mod memory;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod mounts;
 pub(crate) mod other_thread;
-pub(crate) mod real;
+pub(crate) mod real_time;
 pub(crate) mod signals;
 #[cfg_attr(
     not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))),

@@ -8,23 +8,23 @@
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
 use super::{problem, scenario_file};
-use crate::scenarios::output::report;
-use crate::search::explore::found::Found;
-use crate::search::processors::Processors;
-use crate::search::shrink::order::{Order, Shrunk};
-use crate::search::shrink::shrink;
+use crate::commands::processors::Processors;
+use crate::commands::search::found::Found;
+use crate::commands::shrink::order::{Order, Shrunk};
+use crate::commands::shrink::shrink;
+use crate::output::run_report;
 use kafka::era::Era;
 use simulator::base::facts::EventId;
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{run_watched, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::write::write;
-use simulator::search::causes::case::Case;
-use simulator::search::causes::failure::Failure;
+use simulator::base::layout::{PAGE, wrapped};
+use simulator::causes::case::Case;
+use simulator::causes::failure::Failure;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::write::write;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{run_watched, seed_of};
 use simulator::simulation::World;
+use simulator::story::Zoom;
 use std::fmt;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -198,7 +198,9 @@ impl Aftermath {
             match shrink(order, &Processors) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(shrunk.in_words(simulator::scenarios::file::executed_steps(scenario)));
+                    notes.extend(
+                        shrunk.in_words(simulator::language::grammar::file::executed_steps(scenario)),
+                    );
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {
@@ -284,8 +286,8 @@ fn last_moments(scenario: &Scenario, era: &Era) -> String {
 pub(super) fn last_events(validated: &ValidScenario, era: &Era, seed: u64, last: Option<EventId>) -> String {
     let mut until = |world: &World| last.is_none_or(|event| world.events() <= event.0);
     let story = match run_watched(validated, era, seed, true, &mut until) {
-        Ok(result) => report::story(validated, &result, Zoom::Story, false),
-        Err(aborted) => report::story_so_far(validated, &aborted, Zoom::Story, false),
+        Ok(result) => run_report::story(validated, &result, Zoom::Story, false),
+        Err(aborted) => run_report::story_so_far(validated, &aborted, Zoom::Story, false),
     };
     // Keep only the events from the run's printed output. Leave out the table that follows them, which lists the final
     // state of every record.

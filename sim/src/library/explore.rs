@@ -4,17 +4,17 @@
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failure_files};
 use super::results::{self, FailedTrial};
 use super::{problem, seeds};
-use crate::search::explore::found::{name, replay_line, titled};
-use crate::search::processors::Processors;
-use simulator::scenarios::eras::{self, Override};
-use simulator::scenarios::given::Given;
-use simulator::scenarios::problem::Problem;
-use simulator::search::causes::case::Case;
-use simulator::search::causes::executor::Executor;
-use simulator::search::causes::failure::Failure;
-use simulator::search::explore::base_cluster::BaseCluster;
-use simulator::search::explore::search::{FIRST_SEED, Summary};
-use simulator::search::explore::trial::{Outcome, Question};
+use crate::commands::processors::Processors;
+use crate::commands::search::found::{name, replay_line, titled};
+use simulator::causes::case::Case;
+use simulator::causes::executor::Executor;
+use simulator::causes::failure::Failure;
+use simulator::language::check::eras::{self, Override};
+use simulator::language::check::given::Given;
+use simulator::language::syntax::problem::Problem;
+use simulator::trials::base_cluster::BaseCluster;
+use simulator::trials::search::{FIRST_SEED, Summary};
+use simulator::trials::trial::{Outcome, Question};
 use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -201,7 +201,7 @@ impl ExploreCheck {
         let file = self.cluster.as_ref().map(|file| file.display().to_string());
         let cluster = file
             .map(|file| {
-                crate::search::explore::cluster_file::read_own(&file, &eras::read(era)?, question.profile)
+                crate::commands::search::cluster_file::read_own(&file, &eras::read(era)?, question.profile)
             })
             .transpose()?;
         question.on(BaseCluster { cluster, set: self.settings.clone() })
@@ -252,7 +252,7 @@ impl ExploreCheck {
         );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
-            Some(_) => simulator::search::causes::fixing_changes::NO_CAUSE.to_owned(),
+            Some(_) => simulator::causes::fixing_changes::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "the cause of the failure was not analysed".to_owned(),
             None => "this run does not fail when it is repeated with the behaviour of the newest Kafka \
                  release; use `trial why` to find the cause of the failure"

@@ -11,7 +11,8 @@
 //! - `try_check()` returns the failure as a [`Failed`] error.
 //! - `run()` continues after failures, and returns all results. [`ClusterCheck`] does not have it.
 //!
-//! After a failure, a check writes the scenario next to the test, shrinks it, and reports the command that reproduces it.
+//! After a failure, a check writes the scenario next to the test, shrinks it, and reports the command that reproduces
+//! it.
 //!
 //! The environment variable `TRIAL_SEED=7` runs only that seed, and `TRIAL_SEEDS=0..100` runs that range.
 //! `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` apply if neither is set.
@@ -46,7 +47,7 @@ pub use explore::{ExploreCheck, Report};
 pub use program::test;
 pub use scenario::{ScenarioCheck, ScenarioRun};
 
-use simulator::scenarios::eras::with_zookeeper;
+use simulator::language::check::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 

@@ -28,7 +28,7 @@ pub mod scenario {
     /// A scenario, and the verdict of a run.
     pub mod file {
         pub use crate::library::scenario_file::Scenario;
-        pub use simulator::scenarios::file::{DeclaredLoss, Verdict};
+        pub use simulator::language::grammar::file::{DeclaredLoss, Verdict};
     }
 
     /// The error for an invalid file or argument.
@@ -39,7 +39,7 @@ pub mod scenario {
     /// The result of a run.
     pub mod run {
         pub use crate::library::results::RunResult;
-        pub use simulator::scenarios::run::Unmet;
+        pub use simulator::runner::Unmet;
     }
 }
 

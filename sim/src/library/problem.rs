@@ -1,6 +1,6 @@
 //! The error that a test gets for an invalid file or argument.
 
-use simulator::scenarios::problem;
+use simulator::language::syntax::problem;
 use std::fmt;
 
 /// An error in the user's input.

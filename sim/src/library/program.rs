@@ -2,7 +2,7 @@
 
 use super::seeds;
 use crate::cli::test::{TestArguments, in_rust_test};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::ffi::OsString;
 
 /// The variables that select seeds. The test's own process must not see them, or it would differ between the run that

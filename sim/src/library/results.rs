@@ -5,10 +5,10 @@ use super::world::World;
 use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
-use simulator::observers::checkers;
-use simulator::scenarios::file::Verdict;
-use simulator::scenarios::run::{self, Unmet};
-use simulator::search::explore::{search, trial};
+use simulator::checkers;
+use simulator::language::grammar::file::Verdict;
+use simulator::runner::{self, Unmet};
+use simulator::trials::{search, trial};
 use std::collections::BTreeMap;
 
 /// The result of a run.
@@ -38,7 +38,7 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    pub(super) fn of(result: &run::RunResult) -> RunResult {
+    pub(super) fn of(result: &runner::RunResult) -> RunResult {
         RunResult {
             era: result.era.clone(),
             seed: result.seed,

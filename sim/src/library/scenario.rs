@@ -3,19 +3,19 @@
 
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failure_files};
 use super::{problem, results, seeds};
-use crate::scenarios::output::report;
-use crate::scenarios::text::parse;
+use crate::input::parse;
+use crate::output::run_report;
 use kafka::era::Era;
-use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::eras::{self, Override};
-use simulator::scenarios::file::{Scenario, Verdict};
-use simulator::scenarios::given::Given;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::compare::{differences, differences_with_cause};
-use simulator::scenarios::run::{RunResult, run, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::Table;
-use simulator::search::causes::failure::Failure;
+use simulator::base::layout::harmless;
+use simulator::causes::failure::Failure;
+use simulator::language::check::eras::{self, Override};
+use simulator::language::check::given::Given;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::{Scenario, Verdict};
+use simulator::language::grammar::words::Table;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::{differences, differences_with_cause};
+use simulator::runner::{RunResult, run, seed_of};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::panic::Location;
@@ -134,8 +134,8 @@ impl ScenarioCheck {
         Ok(runs)
     }
 
-    /// Passes each run to `take`, with its differences from the expected result, until `take` returns false. Returns the
-    /// number of runs.
+    /// Passes each run to `take`, with its differences from the expected result, until `take` returns false. Returns
+    /// the number of runs.
     fn each(
         &self,
         mut take: impl FnMut(&ValidScenario, Vec<String>, &RunResult) -> bool,
@@ -164,7 +164,7 @@ impl ScenarioCheck {
                 let _panic_guard = PanicGuard(self.line(era, seed));
                 let result = run(&validated, era, seed, false)?;
                 warn(result.warnings());
-                if !has_reported_damage && let Some(damage) = report::damage_despite_verdict(&result) {
+                if !has_reported_damage && let Some(damage) = run_report::damage_despite_verdict(&result) {
                     let file = self.file.display();
                     warn(vec![format!("{file} breaks no promise in {era} with seed {seed}, {damage}")]);
                     has_reported_damage = true;
@@ -182,11 +182,11 @@ impl ScenarioCheck {
         let is_own = !self.holds && self.rules.is_empty() && self.settings.is_empty();
         match validated.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences_with_cause(validated, Some(verdict), result),
-            None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
+            None if run_report::is_broken(result) => differences(Some(&Verdict::default()), result),
             // The scenario file's expected result does not apply to this run, for example because the test overrides a
             // setting. The conditions in the scenario's steps, such as `expect` steps, still apply. Report those that
             // the run did not meet.
-            None => report::left_the_file_in_words(result),
+            None => run_report::left_the_file_in_words(result),
         }
     }
 

@@ -1,12 +1,12 @@
 //! A scenario, as a test gets it from a failure or from a strategy.
 
-use crate::scenarios::text::parse::parse;
+use crate::input::parse::parse;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
-use simulator::scenarios::file;
-use simulator::scenarios::source::Source;
+use simulator::language::grammar::file;
+use simulator::language::syntax::source::Source;
 use std::borrow::Cow;
 use std::sync::Arc;
 

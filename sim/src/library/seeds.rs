@@ -2,8 +2,8 @@
 //! test's code. If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of
 //! seeds) apply.
 
-use crate::search::explore::line_reading;
-use simulator::scenarios::problem::Problem;
+use crate::commands::search::line_reading;
+use simulator::language::syntax::problem::Problem;
 use std::env::{VarError, var};
 use std::ops::{Range, RangeInclusive};
 

@@ -27,19 +27,19 @@
 use super::results::RunResult;
 use super::world::World;
 use super::{problem, scenario_file};
-use crate::search::shrink::{cluster, records, steps, waits};
+use crate::commands::shrink::{cluster, records, steps, waits};
 use kafka::era::Era;
 use proptest::arbitrary::any;
 use proptest::strategy::{NewTree, Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-use simulator::scenarios::eras::Override;
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{first_era, realise, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::write::write;
-use simulator::search::explore::trial::{BUDGET, Question};
+use simulator::language::check::eras::Override;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::write::write;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{first_era, realise, seed_of};
 use simulator::simulation;
+use simulator::trials::trial::{BUDGET, Question};
 use std::fmt;
 use std::panic::Location;
 

@@ -6,8 +6,8 @@
 
 use super::scenario::StoredScenario;
 use serde_json::{Value, json};
-use simulator::scenarios::source::Source;
-use simulator::scenarios::syntax::json::value_of;
+use simulator::language::syntax::json::value_of;
+use simulator::language::syntax::source::Source;
 
 /// The key in the cluster's `eras` under which Trial 0.1.1 stored the applications, as JSON text.
 const APPLICATIONS_KEY: &str = "\0applications";

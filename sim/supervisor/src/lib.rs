@@ -20,7 +20,7 @@ mod files;
 mod launch;
 mod linux;
 mod network;
-mod schedule;
+mod scheduling;
 mod start;
 mod state;
 mod trace;
@@ -233,7 +233,7 @@ pub struct Supervisor {
     created: u32,
     /// The real ids of all processes so far.
     pids: BTreeSet<i32>,
-    scheduler: schedule::scheduler::Scheduler,
+    scheduler: scheduling::scheduler::Scheduler,
     timers: emulation::timers::Timers,
     network: network::Network,
     rings: calls::Rings,
@@ -278,7 +278,7 @@ impl Supervisor {
             groups: BTreeMap::new(),
             created: 0,
             pids: BTreeSet::new(),
-            scheduler: schedule::scheduler::Scheduler::default(),
+            scheduler: scheduling::scheduler::Scheduler::default(),
             timers: emulation::timers::Timers::default(),
             mailbox: emulation::mailbox::Mailbox::new(&network.name("mailbox"))?,
             network,

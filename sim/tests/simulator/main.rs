@@ -2,12 +2,16 @@
 //! use. As unit tests, they would compile all of it a second time.
 
 mod base;
+mod causes;
 mod checkers;
 mod engine;
-mod observers;
-mod scenarios;
-mod search;
+mod history;
+mod language;
+mod metrics;
+mod runner;
 mod simulation;
+mod story;
+mod trials;
 
 #[cfg(feature = "cli")]
 use allocator as _;

@@ -1,12 +1,12 @@
 //! Tests of the request quota, which needs thread times from the simulator.
 
 use super::{Cluster, Process};
+use crate::common::znode::ZnodeData;
 use crate::ids::{ConnectionId, NodeId};
 use crate::messages::metadata::MetadataRequest;
 use crate::node::{Effect, Input, Node, ReplyTo};
 use crate::testing::TestEnv;
 use crate::time::{Micros, Time};
-use crate::zookeeper::znode::ZnodeData;
 use std::sync::Arc;
 
 const CLIENT: NodeId = NodeId(9);

@@ -3,6 +3,7 @@
 use super::refusals::{ask, with_kraft, with_zookeeper};
 use super::requests::{alter_isr, assigned, counted, create, fetch_from, produce_to, reassign};
 use super::{Cluster, tp};
+use crate::common::znode::broker_path;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{
@@ -16,7 +17,6 @@ use crate::messages::fetch::{FetchRequest, FetchResponse};
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest};
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::messages::{Request, Response};
-use crate::zookeeper::znode::broker_path;
 
 /// A topic id that no topic has.
 const OTHER_ID: TopicId = TopicId(7);

@@ -2,7 +2,7 @@
 //! group's state, and loading that state on another broker.
 
 use super::*;
-use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
+use crate::broker::control_plane::metadata_cache::LEADER_DURING_DELETE;
 use crate::error::ErrorCode;
 use crate::group::OFFSETS_TOPIC;
 use crate::group::metadata::GroupState;

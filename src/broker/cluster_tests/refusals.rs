@@ -17,6 +17,7 @@ use super::requests::*;
 use super::{Cluster, kraft, tp};
 use crate::collections::SortedSet;
 use crate::common::entity::{CLIENT_ID, QuotaEntity};
+use crate::common::znode::{ZnodeData, broker_path};
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -26,7 +27,6 @@ use crate::messages::*;
 use crate::node::Node;
 use crate::testing::network::Network;
 use crate::time::Micros;
-use crate::zookeeper::znode::{ZnodeData, broker_path};
 use To::*;
 
 const TOPICS: [&str; 4] = ["t", "a.b", "__consumer_offsets", "__transaction_state"];

@@ -3,13 +3,13 @@
 
 use super::tp;
 use crate::command::Placement;
+use crate::common::znode::ReplicaAssignment;
 use crate::ids::*;
 use crate::log::batch::{BatchHeader, RecordSet};
 use crate::log::records::seal;
 use crate::messages::*;
 use crate::raft::OffsetAndEpoch;
 use crate::time::Micros;
-use crate::zookeeper::znode::ReplicaAssignment;
 use bytes::Bytes;
 
 pub const MINUTE: Micros = Micros::from_millis(60_000);

@@ -13,8 +13,8 @@ use crate::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, Fetche
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::fenced_follower;
-use crate::rules::truncation;
+use crate::rules::replica::fenced_follower;
+use crate::rules::replica::truncation;
 use crate::safety::ReplicaCheck;
 use crate::time::Time;
 

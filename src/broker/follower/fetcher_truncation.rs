@@ -20,10 +20,10 @@ use crate::messages::offsets_for_leader_epoch::{
 };
 use crate::node::{Effect, Env, ExitReason};
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::follower_out_of_range::{self, OutOfRange};
-use crate::rules::overtaken_follower::{self, Restart};
-use crate::rules::stale_epoch_answer;
-use crate::rules::truncation::{self, Beginning, Cut, FollowerLog};
+use crate::rules::replica::follower_out_of_range::{self, OutOfRange};
+use crate::rules::replica::overtaken_follower::{self, Restart};
+use crate::rules::replica::stale_epoch_answer;
+use crate::rules::replica::truncation::{self, Beginning, Cut, FollowerLog};
 use crate::safety::ReplicaCheck;
 use std::sync::Arc;
 

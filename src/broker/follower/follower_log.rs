@@ -14,8 +14,8 @@ use crate::log::batch::RecordBatch;
 use crate::log::partition_log::LogError;
 use crate::node::{Env, Purpose};
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::batch_below_start::{self, Misfit};
-use crate::rules::truncate_at_log_end;
+use crate::rules::replica::batch_below_start::{self, Misfit};
+use crate::rules::replica::truncate_at_log_end;
 use crate::safety::{LogCheck, ReplicaCheck};
 use std::sync::Arc;
 

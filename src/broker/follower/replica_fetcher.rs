@@ -42,7 +42,7 @@ use crate::messages::fetch::FetchPartition;
 use crate::messages::list_offsets::OffsetQuery;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env};
-use crate::rules::truncation::{self, Beginning};
+use crate::rules::replica::truncation::{self, Beginning};
 use crate::time::Time;
 use std::sync::Arc;
 

@@ -30,7 +30,7 @@ use crate::log::partition_log::LogError;
 use crate::messages::delete_records::{DeleteRecordsRequest, DeleteRecordsResponse, HIGH_WATERMARK};
 use crate::node::{Env, ReplyTo};
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::deletion_policy::{self, Deletion};
+use crate::rules::leader::deletion_policy::{self, Deletion};
 use crate::safety::ReplicaCheck;
 use std::sync::Arc;
 

@@ -2,9 +2,9 @@
 //! (`ReplicaManager.lastOffsetForLeaderEpoch`).
 //!
 //! A follower sends the request before it truncates (KIP-101), and a consumer after a leader change (KIP-320). Only the
-//! leader responds, from its leader epoch cache ([`crate::rules::earliest_epoch`]). It returns the largest epoch that
-//! is not above the requested one, and that epoch's end offset. If it has no such epoch, both are -1, and a follower
-//! falls back to its high watermark.
+//! leader responds, from its leader epoch cache ([`crate::rules::replica::earliest_epoch`]). It returns the largest
+//! epoch that is not above the requested one, and that epoch's end offset. If it has no such epoch, both are -1, and a
+//! follower falls back to its high watermark.
 
 use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
@@ -15,7 +15,7 @@ use crate::messages::offsets_for_leader_epoch::{
 };
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
-use crate::rules::earliest_epoch;
+use crate::rules::replica::earliest_epoch;
 
 impl ReplicaManager {
     /// Handles OffsetsForLeaderEpoch and sends the response.

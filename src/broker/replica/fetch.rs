@@ -38,6 +38,7 @@
 //!
 //! The high watermark is recomputed only if the follower's position has changed, as from 2.4 on (KAFKA-8841).
 
+use crate::broker::authorization::read_error;
 use crate::broker::replica::fetch_read::CheckedPartition;
 use crate::broker::replica::fetch_sessions::{FetchContext, FetchSession, RequestedPartitions};
 use crate::broker::replica::positions::PositionUpdate;
@@ -45,7 +46,6 @@ use crate::broker::replica::purgatory::Delayed;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::broker::replica::throttle::Throttling;
 use crate::broker::replica::timer_notes::{self, Shown};
-use crate::broker::security::read_error;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::messages::fetch::{FetchRequest, FetchResponse};

@@ -21,9 +21,9 @@ use crate::messages::fetch::{
 };
 use crate::node::Env;
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::earliest_epoch;
-use crate::rules::preferred_replica::Candidate;
-use crate::rules::unassigned_replica::Stranger;
+use crate::rules::leader::preferred_replica::Candidate;
+use crate::rules::leader::unassigned_replica::Stranger;
+use crate::rules::replica::earliest_epoch;
 use crate::safety::{LogCheck, ReplicaCheck};
 
 /// The first Fetch version whose responses carry message format v1 (KIP-32).

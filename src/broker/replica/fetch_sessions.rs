@@ -30,8 +30,8 @@ use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchR
 use crate::node::{Entropy, Env, Purpose};
 use crate::partition_map::PartitionMap;
 use crate::rules::Rules;
-use crate::rules::session_epochs::SessionEpochs;
-use crate::rules::session_order::SessionOrder;
+use crate::rules::leader::session_epochs::SessionEpochs;
+use crate::rules::leader::session_order::SessionOrder;
 use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;

@@ -7,7 +7,7 @@
 //!    before it examines the next partition. If ZooKeeper is unreachable, the check therefore blocks at its first
 //!    write. A failed write leaves the ISR unchanged until the next fetch or check.
 //! 3. From 2.7 on, the leader sends the change to the controller without blocking
-//!    ([`crate::broker::control::alter_partition_queue`]). While the change is pending, no other is proposed. A
+//!    ([`crate::broker::control_plane::alter_partition_queue`]). While the change is pending, no other is proposed. A
 //!    response that does not match the partition's state leaves the change pending until the next LeaderAndIsr. After
 //!    an error response, the leader keeps the change pending, drops it or resends it. The choice depends on the error
 //!    and the release (rule `isr-answer-error`).
@@ -29,8 +29,8 @@ use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersi
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
 use crate::node::{Disconnected, Env};
 use crate::note::{Decided, Note, ReplicaNote};
-use crate::rules::isr_answer_error::Refused;
-use crate::rules::isr_writer::IsrWriteStep;
+use crate::rules::leader::isr_answer_error::Refused;
+use crate::rules::leader::isr_writer::IsrWriteStep;
 use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
@@ -346,7 +346,7 @@ impl ReplicaManager {
         }
         let (answered, back_off) = self.alter_partition.on_answer(answer, self.era.rules.isr_answer);
         if back_off {
-            let at = env.now + crate::broker::control::alter_partition_queue::RETRY_BACKOFF;
+            let at = env.now + crate::broker::control_plane::alter_partition_queue::RETRY_BACKOFF;
             self.timers.set(TimerKey::RetryAlterPartition, at);
         }
         for (tp, change, result) in answered {

@@ -14,8 +14,8 @@
 //! Times are *wall clock* times, as in Kafka (`time.milliseconds`), so a clock that jumps ahead makes followers lag.
 
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
-use crate::rules::high_watermark::HighWatermark;
-use crate::rules::isr_shrink::IsrShrink;
+use crate::rules::leader::high_watermark::HighWatermark;
+use crate::rules::leader::isr_shrink::IsrShrink;
 use crate::rules::planted::Planted;
 use crate::safety::ReplicaCheck;
 use crate::time::{Micros, Timestamp};

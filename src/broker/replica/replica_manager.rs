@@ -17,8 +17,8 @@
 //! [`super::checkpoints`] and `throttle.rs`.
 
 use crate::broker::client_quotas::ClientQuotas;
-use crate::broker::control::alter_partition_queue::AlterPartitionQueue;
-use crate::broker::control::metadata_cache::MetadataCache;
+use crate::broker::control_plane::alter_partition_queue::AlterPartitionQueue;
+use crate::broker::control_plane::metadata_cache::MetadataCache;
 use crate::broker::replica::delete_records::DelayedDeleteRecords;
 use crate::broker::replica::directories::LogDirectories;
 use crate::broker::replica::fetch::DelayedFetch;
@@ -48,7 +48,7 @@ use crate::messages::{ApiKey, Response};
 use crate::node::{Effect, Env, ExitReason, ReplyTo};
 use crate::note::{BrokerNote, Note};
 use crate::partition_map::PartitionMap;
-use crate::rules::truncation;
+use crate::rules::replica::truncation;
 use crate::time::{Micros, Time, Timers, earliest};
 use std::collections::BTreeMap;
 use std::sync::Arc;

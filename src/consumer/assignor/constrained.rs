@@ -15,11 +15,11 @@
 //! the end take partitions from them ([`assign_by_capacity`]).
 
 use super::general::without;
-use super::java_map::{JavaMap, JavaSet};
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown};
 use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::ids::TopicPartition;
+use crate::java_map::{JavaMap, JavaSet};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The partitions that the members claim to own.

@@ -13,12 +13,12 @@
 //! - the order in which the assignor considers partitions;
 //! - whether previously unassigned partitions move first.
 
-use super::java_map::{JavaMap, JavaSet};
 use super::movements::PartitionMovements;
 use super::racks::RackInfo;
 use super::{Assigned, Group, Thrown, remove_first};
 use crate::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{JavaMap, JavaSet};
 
 /// The previous owner of each partition: a member id, and the group generation in which that member owned the
 /// partition.

@@ -15,7 +15,7 @@
 //! - [`CustomAssignor`], which a scenario file describes.
 //!
 //! Each assignment is identical to Kafka's, including the order of each list, even where that order depends on Java
-//! hash codes ([`java_map`]). Where Kafka's assignor throws an exception, the result is a [`Thrown`].
+//! hash codes ([`crate::java_map`]). Where Kafka's assignor throws an exception, the result is a [`Thrown`].
 
 mod constrained;
 mod cooperative_sticky;
@@ -30,10 +30,9 @@ use crate::collections::{Collect, SortedSet};
 pub use crate::common::{Assignor, CustomAssignment, CustomAssignor};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{JavaMap, JavaSet};
 #[doc(no_inline)]
-pub use crate::java_map;
 use bytes::Bytes;
-use java_map::{JavaMap, JavaSet};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;

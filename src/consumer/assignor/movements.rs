@@ -3,9 +3,9 @@
 //! partition 1 is about to move from B to A, the assignor moves partition 0 back instead.
 
 use super::Thrown;
-use super::java_map::{JavaHash, JavaMap, JavaSet};
 use crate::collections::SortedMap;
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{JavaHash, JavaMap, JavaSet};
 
 /// The source and the destination member of a partition move (`ConsumerPair`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -1,11 +1,11 @@
 //! `RangeAssignor`: divides the partitions of each topic into consecutive ranges, one per member in order. The first
 //! members get the remainder. From 3.5 on, members prefer partitions with a replica in their rack (KIP-881).
 
-use super::java_map::{Grouping, JavaMap};
 use super::racks::is_rack_aware;
 use super::{Assigned, Group};
 use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{Grouping, JavaMap};
 
 /// Assigns ranges of partitions, topic by topic.
 pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {

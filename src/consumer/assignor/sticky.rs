@@ -9,12 +9,12 @@
 
 use super::constrained::{Claimed, ConstrainedAssignment, assign_by_capacity, assign_by_quota};
 use super::general::{self, Previous};
-use super::java_map::{Grouping, JavaMap, JavaSet};
 use super::racks::RackInfo;
 use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown};
 use crate::collections::{SortedMap, SortedSet};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{Grouping, JavaMap, JavaSet};
 use crate::safety::ClientCheck;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeSet;

@@ -315,7 +315,7 @@ impl Consumer {
         }
         if let Some(asked_at) = member.awaits_metadata {
             let waits = version <= asked_at;
-            member.awaits_metadata = Some(asked_at).filter(|_| waits);
+            member.awaits_metadata = waits.then_some(asked_at);
             return waits;
         }
         if answer.members.is_empty() {

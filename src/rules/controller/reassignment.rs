@@ -4,7 +4,7 @@
 use crate::common::znode::ReplicaAssignment;
 use crate::era::Release;
 use crate::ids::BrokerId;
-use crate::rules::isr_writer::IsrWriter;
+use crate::rules::leader::isr_writer::IsrWriter;
 
 rule! {
     /// How the controller records the progress of a partition reassignment.

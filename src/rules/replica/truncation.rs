@@ -18,8 +18,8 @@ use crate::ids::{LeaderEpoch, Offset};
 use crate::log::leader_epochs::EpochEntry;
 use crate::messages::ApiKey;
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
-use crate::rules::earliest_epoch::{EarliestEpoch, end_offset_for};
-use crate::rules::empty_epoch_cache::{self, EmptyEpochCache};
+use crate::rules::replica::earliest_epoch::{EarliestEpoch, end_offset_for};
+use crate::rules::replica::empty_epoch_cache::{self, EmptyEpochCache};
 use crate::safety::ReplicaCheck;
 
 rule! {

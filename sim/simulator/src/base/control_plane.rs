@@ -4,6 +4,7 @@
 //! The correctness checkers, reports, statistics and scenario conditions use this module.
 
 use kafka::collections::{Collect, SortedMap, SortedSet};
+use kafka::common::znode::{self, PartitionState, ZnodeData};
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
 use kafka::metadata::fields::LeaderRecoveryState;
 use kafka::metadata::image::{Change, MetadataImage, PartitionRegistration};
@@ -11,7 +12,6 @@ use kafka::quorum::{NewState, QuorumController};
 use kafka::raft::client::RaftClient;
 use kafka::time::Time;
 use kafka::zookeeper::ZooKeeper;
-use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

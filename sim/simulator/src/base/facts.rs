@@ -9,7 +9,7 @@
 use super::nodes::Process;
 use crate::base::record_name::RecordName;
 use kafka::command::{Delivery, NodeCommand, SendId, TransactionCommand};
-use kafka::consumer::calls::ConsumerCall;
+use kafka::common::calls::ConsumerCall;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Channel, ChannelEvent, ExitReason};

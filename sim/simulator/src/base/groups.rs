@@ -3,7 +3,7 @@
 use kafka::collections::Collect;
 use kafka::consumer::protocol::{read_known_assignment, read_owned_partitions};
 use kafka::era::Era;
-use kafka::group::consumer::{ConsumerGroup, ConsumerGroupState};
+use kafka::group::consumer_group::{ConsumerGroup, ConsumerGroupState};
 use kafka::group::coordinator::GroupCoordinator;
 use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{Topic, TopicPartition};

@@ -6,11 +6,11 @@ use super::request_faults::{Action, ClientFault, Identity, Planned, Summary, Tre
 use crate::base::facts::Side;
 use crate::base::nodes::Status;
 use crate::base::part_name::PartName;
-use crate::base::programs::incident::{Incident, Moment, What};
-use crate::base::programs::instance::{Change, InstanceFault, InstanceId};
-use crate::base::programs::system::{Caller, Hit, Outage, Transfer};
+use crate::base::real_programs::incident::{Incident, Moment, What};
+use crate::base::real_programs::instance::{Change, InstanceFault, InstanceId};
+use crate::base::real_programs::system::{Caller, Hit, Outage, Transfer};
 use crate::engine::net::rules::Verdict;
-use crate::observers::checkers::accounts::external::RecordId;
+use crate::history::accounts::external::RecordId;
 use kafka::messages::Request;
 use kafka::time::{Micros, Time};
 

@@ -12,9 +12,9 @@ pub mod system;
 pub use faults::ServesPrograms;
 
 use crate::base::facts::MessageRuleId;
-use crate::base::programs::client_timeouts::ClientTimeouts;
-use crate::base::programs::incident::Incident;
-use crate::base::programs::system::Stage;
+use crate::base::real_programs::client_timeouts::ClientTimeouts;
+use crate::base::real_programs::incident::Incident;
+use crate::base::real_programs::system::Stage;
 use crate::engine::net::rules::Effects;
 use kafka::ids::ConnectionId;
 use kafka::messages::Request;

@@ -7,10 +7,10 @@
 
 use super::possible_errors::could_get;
 use crate::base::facts::{MessageRuleId, Side};
-use crate::base::programs::incident::{Moment, What};
-use crate::base::programs::instance::{InstanceFault, InstanceId};
+use crate::base::real_programs::incident::{Moment, What};
+use crate::base::real_programs::instance::{InstanceFault, InstanceId};
 use crate::engine::net::rules::Effects;
-use crate::observers::checkers::accounts::external::RecordId;
+use crate::history::accounts::external::RecordId;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, NodeId, Topic, TopicPartition};

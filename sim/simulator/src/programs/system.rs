@@ -6,7 +6,7 @@
 
 use crate::base::facts::MessageRuleId;
 use crate::base::part_name::PartName;
-use crate::base::programs::system::{
+use crate::base::real_programs::system::{
     Caller, Direction, ExchangeFault, Hit, Outage, Stage, SystemOrder, Transfer,
 };
 use crate::engine::net::rules::Effects;

@@ -4,8 +4,8 @@ use super::faults::Code;
 use super::{World, client_ids, process_maker};
 use crate::base::nodes::{Process, Status};
 use crate::base::spec::{NodeKind, WorldSpec};
+use crate::checkers::properties::exactly_once_append;
 use crate::engine::kernel::machine::Machine;
-use crate::observers::checkers::properties::exactly_once_append;
 use kafka::ids::NodeId;
 use std::sync::Arc;
 

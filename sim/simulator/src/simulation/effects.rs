@@ -11,11 +11,11 @@ use crate::engine::net::{CONNECTION_SETUP_TIMEOUT, Replied, SYSTEM_CONNECT_TIMEO
 use crate::engine::packet::{Direction, Packet};
 use crate::engine::schedule::scheduler::Pending;
 use crate::engine::schedule::work::{Item, Work};
-use crate::observers::checkers::observation::exchange::Exchange;
-use crate::observers::timeline::TimelineContext;
-use crate::observers::trace::recorder::Known;
+use crate::history::observation::exchange::Exchange;
 use crate::simulation::World;
 use crate::simulation::application_log::What;
+use crate::story::recorder::Known;
+use crate::story::timeline::TimelineContext;
 use kafka::command::Delivery;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;

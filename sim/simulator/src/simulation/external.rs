@@ -15,9 +15,9 @@ use crate::engine::kernel::encoding::{self, EventKind};
 use crate::engine::kernel::machine::Machine;
 use crate::engine::net::connection::OpenerEnd;
 use crate::engine::schedule::work::{Item, Work};
-use crate::observers::trace::recorder::Recorder;
 use crate::simulation::World;
 use crate::simulation::external_traffic::ExternalTraffic;
+use crate::story::recorder::Recorder;
 use kafka::era::Era;
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::messages::Request;
@@ -167,7 +167,7 @@ impl World {
     /// Closes the client's end of a connection of an external node.
     pub fn close_external(&mut self, connection: ConnectionId) -> Option<EventId> {
         let open = self.kernel.network.connections.get(connection)?;
-        let node = Some(open.opener).filter(|_| open.opener_end != OpenerEnd::Closed)?;
+        let node = (open.opener_end != OpenerEnd::Closed).then_some(open.opener)?;
         let event = self.begin(EventKind::ChannelLost, node, self.kernel.scheduler.cause, connection.0);
         self.kernel.network.close_external(&mut self.kernel.scheduler, connection, self.nodes.now);
         self.programs.instances.on_closed(connection);

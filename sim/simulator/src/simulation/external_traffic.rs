@@ -3,7 +3,7 @@
 use super::World;
 use super::log_changes::read_batch;
 use crate::base::facts::{EventId, Handed};
-use crate::observers::checkers::accounts::external::{Exchange, RecordId};
+use crate::history::accounts::external::{Exchange, RecordId};
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::messages::delete_topics::TopicKey;
 use kafka::messages::{Request, Response};

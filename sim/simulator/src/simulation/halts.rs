@@ -1,7 +1,7 @@
 //! The brokers and controllers that have ended their own process because of an error.
 
 use super::World;
-use crate::observers::trace::fact::exit_in_words;
+use crate::story::fact::exit_in_words;
 use kafka::ids::NodeId;
 use kafka::node::ExitReason;
 use kafka::time::Time;

@@ -4,9 +4,9 @@
 
 use super::World;
 use crate::base::nodes::Nodes;
-use crate::base::programs::log_change::LogChange;
+use crate::base::real_programs::log_change::LogChange;
 use crate::engine::kernel::machine::Machine;
-use crate::observers::checkers::observation::committed_log::{CommittedLog, find};
+use crate::history::observation::committed_log::{CommittedLog, find};
 use kafka::collections::SortedMap;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;

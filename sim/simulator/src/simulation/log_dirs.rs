@@ -5,7 +5,7 @@ use super::faults::Code;
 use crate::base::facts::LifeEvent;
 use crate::base::nodes::Process;
 use crate::engine::disk::VolumeFault;
-use crate::observers::trace::Damage;
+use crate::story::Damage;
 use kafka::config::LogDirsConfig;
 use kafka::ids::NodeId;
 

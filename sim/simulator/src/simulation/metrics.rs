@@ -5,7 +5,7 @@
 
 use super::World;
 use crate::engine::load::Usage;
-use crate::observers::metrics::Value;
+use crate::metrics::Value;
 use kafka::ids::NodeId;
 use kafka::time::Time;
 

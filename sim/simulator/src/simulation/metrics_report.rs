@@ -1,10 +1,10 @@
 //! Formats the metrics of a run as text or JSON: their values at the end, and charts of their values over time.
 
-use crate::observers::metrics::history::History;
-use crate::observers::metrics::{Metrics, Value};
-use crate::observers::trace::layout::table;
-use crate::observers::trace::sparkline::sparkline;
+use crate::base::layout::table;
+use crate::metrics::history::History;
+use crate::metrics::{Metrics, Value};
 use crate::simulation::World;
+use crate::story::sparkline::sparkline;
 use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Map, Value as Json, json};

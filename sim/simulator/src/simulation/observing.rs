@@ -2,8 +2,8 @@
 
 use crate::base::facts::{EventId, Fact, Observed};
 use crate::engine::kernel::probe::Category;
-use crate::observers::unmet_steps::UnmetStep;
-use crate::observers::waits::{Awaited, DividedWait, MemberProcess, Scene, Wait, WaitPart, WaitTrace};
+use crate::history::unmet_steps::UnmetStep;
+use crate::history::waits::{Awaited, DividedWait, MemberProcess, Scene, Wait, WaitPart, WaitTrace};
 use crate::programs::request_faults::Identity;
 use crate::simulation::World;
 use kafka::ids::{ConnectionId, NodeId};
@@ -29,7 +29,7 @@ impl World {
         };
         self.checks.observe(observed, &self.nodes);
         if self.checks.on {
-            self.consumption.observe(&observed, &self.checks, &self.nodes);
+            self.consumption.observe(&observed, &self.checks.last_event, self.checks.accounts(), &self.nodes);
         }
         kernel.changes.count(&observed, self.checks.has_role_or_isr_changed(&observed));
         if kernel.check {

@@ -5,8 +5,8 @@ use crate::cli::out::Out;
 use crate::harness::real::Build;
 use clap::Args;
 use kafka::era::Era;
-use simulator::scenarios::eras;
-use simulator::scenarios::problem::Problem;
+use simulator::language::check::eras;
+use simulator::language::syntax::problem::Problem;
 use std::ffi::OsString;
 use std::path::PathBuf;
 

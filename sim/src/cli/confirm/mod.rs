@@ -11,7 +11,7 @@ pub use arguments::ConfirmArguments;
 
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 
 pub fn confirm(arguments: &ConfirmArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     if arguments.system.is_some() || !arguments.command.is_empty() {

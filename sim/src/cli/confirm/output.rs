@@ -1,9 +1,9 @@
 //! What the output of `trial confirm` has for both a scenario and a service.
 
-use crate::harness::confirm::Row;
+use crate::harness::confirmation::Row;
 use kafka::era::Release;
-use simulator::observers::trace::layout::{PAGE, abbreviated, table, wrapped};
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::{PAGE, abbreviated, table, wrapped};
+use simulator::language::syntax::problem::Problem;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 

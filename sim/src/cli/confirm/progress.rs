@@ -1,8 +1,8 @@
 //! Says on standard error how far a real run has come.
 
+use crate::commands::jobs::Watch;
 use crate::harness::real::Progress;
-use crate::search::jobs::Watch;
-use simulator::observers::trace::layout::harmless;
+use simulator::base::layout::harmless;
 use std::cell::Cell;
 use std::io::Write;
 use std::time::Duration;

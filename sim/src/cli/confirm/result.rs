@@ -1,9 +1,9 @@
 //! Whether real Kafka has confirmed a scenario, as text and as JSON.
 
 use super::output::{NOT_REPEATABLE, repetition, table_of};
-use crate::harness::confirm::{ConfirmedCase, Experiment, RealRun, Row};
+use crate::harness::confirmation::{ConfirmedCase, Experiment, RealRun, Row};
 use serde_json::{Value, json};
-use simulator::observers::trace::layout::{PAGE, wrapped};
+use simulator::base::layout::{PAGE, wrapped};
 use std::path::PathBuf;
 
 const CONTROL_OMITTED: &str = "in this release, the control does not run as written in Trial, so it was not played, \

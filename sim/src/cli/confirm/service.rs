@@ -8,13 +8,13 @@ use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::cli::test::{TestArguments, plan_search};
-use crate::harness::confirm::{Agreement, ServiceCase, ServiceComparison, prepare};
+use crate::harness::confirmation::{Agreement, ServiceCase, ServiceComparison, prepare};
 use crate::harness::real::{Build, Installations, RealKafka};
-use crate::harness::search::SeedSearch;
+use crate::harness::seeds::SeedSearch;
 use kafka::era::Era;
 use serde_json::{Value, json};
-use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::harmless;
+use simulator::language::syntax::problem::Problem;
 use std::path::PathBuf;
 
 /// How many seeds real Kafka gets to show a failure, which may depend on timing.

@@ -13,19 +13,19 @@ use super::options::Format;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::run::verdicts::outcome;
-use crate::scenarios::output::era_table::era_table;
-use crate::scenarios::output::matrix::{self, Cell};
-use crate::search::jobs;
-use crate::search::variants::Variants;
+use crate::commands::jobs;
+use crate::commands::variants::Variants;
+use crate::output::era_table::era_table;
+use crate::output::matrix::{self, Cell};
 use kafka::era::{Era, RELEASES, Release};
 use kafka::rules::{Rules, plain_name};
-use simulator::observers::trace::layout::{PAGE, wrapped};
-use simulator::scenarios::builtin;
-use simulator::scenarios::eras::rule_names;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{run as run_trial, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::causes::flaws::KNOWN;
+use simulator::base::layout::{PAGE, wrapped};
+use simulator::causes::flaws::KNOWN;
+use simulator::language::builtin;
+use simulator::language::check::eras::rule_names;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{run as run_trial, seed_of};
 
 /// Runs `trial eras`.
 pub fn eras(arguments: &ErasArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
@@ -193,6 +193,17 @@ fn rule_changes(wanted: &str) -> String {
     text
 }
 
+/// Runs a scenario in one release. Returns its cell of the table, and whether the file expects that result.
+fn cell(ready: &ValidScenario, era: &Era) -> Result<(Cell, CommandOutcome), Problem> {
+    let record = !ready.scenario().expect_notes.is_empty();
+    let result = run_trial(ready, era, seed_of(ready, None), record)?;
+    // With `--set`, a run continues after a state that it has missed, and the verdicts of the file do not apply.
+    let is_reached = result.unmet.is_none() && result.missed.is_empty();
+    let cell = if is_reached { Cell::Came(result.verdict.clone()) } else { Cell::NotReached };
+    let demanded = ready.verdict(&result.era);
+    Ok((cell, if ready.set.is_empty() { outcome(demanded, &result) } else { CommandOutcome::AsExpected }))
+}
+
 #[cfg(test)]
 mod tests {
     #[test]
@@ -222,15 +233,4 @@ mod tests {
             );
         }
     }
-}
-
-/// Runs a scenario in one release. Returns its cell of the table, and whether the file expects that result.
-fn cell(ready: &ValidScenario, era: &Era) -> Result<(Cell, CommandOutcome), Problem> {
-    let record = !ready.scenario().expect_notes.is_empty();
-    let result = run_trial(ready, era, seed_of(ready, None), record)?;
-    // With `--set`, a run continues after a state that it has missed, and the verdicts of the file do not apply.
-    let is_reached = result.unmet.is_none() && result.missed.is_empty();
-    let cell = if is_reached { Cell::Came(result.verdict.clone()) } else { Cell::NotReached };
-    let demanded = ready.verdict(&result.era);
-    Ok((cell, if ready.set.is_empty() { outcome(demanded, &result) } else { CommandOutcome::AsExpected }))
 }

@@ -1,24 +1,24 @@
 //! `trial eras 2.8.0..3.9.2`: what an upgrade would fix and what it would make worse, in general or for one scenario.
 
 use super::arguments::ErasArguments;
-use crate::analysis::upgrade::changes::Upgrade;
-use crate::analysis::upgrade::{effect, json, stories, text_with, worse_json, worse_stories};
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::{deciding_rule, report};
-use crate::scenarios::text::parse;
-use crate::search::jobs;
+use crate::commands::jobs;
+use crate::commands::upgrade::changes::Upgrade;
+use crate::commands::upgrade::{effect, json, stories, text_with, worse_json, worse_stories};
+use crate::input::parse;
+use crate::output::{deciding_rule, run_report};
 use kafka::era::{Era, RELEASES, Release};
-use simulator::observers::trace::layout::{page, wrapped};
-use simulator::scenarios::builtin;
-use simulator::scenarios::cluster::ControllerKind;
-use simulator::scenarios::eras::{self, has_quorum};
-use simulator::scenarios::grammar::parsed::Parsed;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::validation::validate_with;
-use simulator::scenarios::run::{RunResult, first_era, run as run_trial, seed_of};
-use simulator::scenarios::source::Source;
+use simulator::base::layout::{page, wrapped};
+use simulator::language::builtin;
+use simulator::language::check::eras::{self, has_quorum};
+use simulator::language::grammar::cluster::ControllerKind;
+use simulator::language::grammar::parsed::Parsed;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
+use simulator::runner::validation::validate_with;
+use simulator::runner::{RunResult, first_era, run as run_trial, seed_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -135,9 +135,9 @@ fn of_scenario(
         let numbers = |rule: &&str| upgrade.because_of(rule);
         out.line(&serde_json::json!({
             "scenario": ready.parsed.source.name,
-            "runs": both.iter().map(|result| report::json(&ready, result, None)).collect::<Vec<_>>(),
+            "runs": both.iter().map(|result| run_report::json(&ready, result, None)).collect::<Vec<_>>(),
             "control_planes": both.iter().map(control_plane).collect::<Vec<_>>(),
-            "run_with_kraft": with_kraft.as_ref().map(|result| report::json(&ready, result, None)),
+            "run_with_kraft": with_kraft.as_ref().map(|result| run_report::json(&ready, result, None)),
             "because_of": deciding.iter().map(|rule| serde_json::json!({ "rule": rule, "numbers": numbers(rule) })).collect::<Vec<_>>(),
         }).to_string());
         return Ok(());
@@ -146,7 +146,7 @@ fn of_scenario(
         wrapped(&format!("{:indent$}{text}", ""), page()).iter().for_each(|line| out.line(line));
     };
     say(0, &format!("{}: {}", ready.parsed.source.name, ready.scenario().title));
-    let came = |result: &RunResult| (report::judged(result), result.clients_in_words());
+    let came = |result: &RunResult| (run_report::judged(result), result.clients_in_words());
     let runs = both.iter().map(|result| (result, control_plane(result)));
     for (result, control_plane) in runs.chain(with_kraft.iter().map(|result| (result, "KRaft"))) {
         say(
@@ -154,10 +154,10 @@ fn of_scenario(
             &format!(
                 "{release} with {control_plane}  {verdict}",
                 release = result.era,
-                verdict = report::judged(result)
+                verdict = run_report::judged(result)
             ),
         );
-        report::of_clients(result).iter().for_each(|line| say(4, line));
+        run_report::of_clients(result).iter().for_each(|line| say(4, line));
     }
     if migrates {
         let advice = match with_kraft {

@@ -2,9 +2,9 @@
 
 use crate::cli::options::{Format, Overrides, Settings, Workers, part, seed, trials, wall_time};
 use clap::Args;
-use simulator::search::explore::part::Part;
-use simulator::search::explore::profile::Profile;
-use simulator::search::explore::search::FIRST_SEED;
+use simulator::trials::part::Part;
+use simulator::trials::profile::Profile;
+use simulator::trials::search::FIRST_SEED;
 use std::path::PathBuf;
 use std::time::Duration;
 

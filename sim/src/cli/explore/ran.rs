@@ -1,7 +1,7 @@
 //! What a blind or a guided search has done.
 
-use simulator::scenarios::problem::Problem;
-use simulator::search::explore::search::{Mismatch, Summary};
+use simulator::language::syntax::problem::Problem;
+use simulator::trials::search::{Mismatch, Summary};
 
 /// The results of the trials of a search.
 pub(super) struct Ran {

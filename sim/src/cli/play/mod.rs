@@ -6,14 +6,14 @@ mod work;
 
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::analysis::view::tour;
-use crate::scenarios::text::parse::read_text;
+use crate::commands::view::tour;
+use crate::input::parse::read_text;
 use clap::Args;
 use routes::GivenFile;
 use server::Server;
-use simulator::scenarios::builtin;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::builtin;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

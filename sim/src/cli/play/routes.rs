@@ -1,7 +1,7 @@
 //! Answers one HTTP request of the playground's pages.
 
 use super::work::{Lines, Workers};
-use crate::analysis::playground::files;
+use crate::commands::playground::files;
 use crate::gateway::control::Access;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Either, Full, Limited};
@@ -9,7 +9,7 @@ use hyper::body::Incoming;
 use hyper::header::{self, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use serde_json::{Value, json};
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::source::Source;
 use std::path::PathBuf;
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The web server of `trial play`. It serves the files of `analysis::playground`, and answers their requests.
+//! The web server of `trial play`. It serves the files of `commands::playground`, and answers their requests.
 //!
 //! | path | response |
 //! |---|---|

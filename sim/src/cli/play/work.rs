@@ -6,11 +6,11 @@
     reason = "the limit of a request is real time"
 )]
 
-use crate::analysis::playground::answer;
+use crate::commands::playground::answer;
 use bytes::Bytes;
 use hyper::body::{Body, Frame};
 use serde_json::{Value, json};
-use simulator::scenarios::run::budget::ThreadLimits;
+use simulator::runner::budget::ThreadLimits;
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use crate::cli::options::{DEBUGGING, Format, Overrides, Settings, Which, Workers, seeds};
 use clap::{Args, ValueEnum};
-use simulator::observers::trace::Zoom;
+use simulator::story::Zoom;
 use std::ops::Range;
 use std::path::PathBuf;
 

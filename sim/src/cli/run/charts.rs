@@ -2,11 +2,11 @@
 
 use super::arguments::RunArguments;
 use kafka::era::Era;
-use simulator::observers::metrics::history::{chart_names, default_charts};
-use simulator::scenarios::check::claims::measured::needs_machines;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{Aborted, RunResult, run as run_trial, run_charted};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::claims::measured::needs_machines;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::metrics::history::{chart_names, default_charts};
+use simulator::runner::{Aborted, RunResult, run as run_trial, run_charted};
 
 /// Checks that a scenario can have each metric that `--chart` names.
 pub fn check_charts(charts: &[String], ready: &ValidScenario) -> Result<(), Problem> {

@@ -18,20 +18,20 @@ use super::outcome::CommandOutcome;
 use super::run::arguments::{Level, RunArguments};
 use super::run::charts::{check_charts, run_as_asked};
 use super::run::verdicts::{AS_WRITTEN, comparison_with_file, demanded, difference_lines, eras_of, outcome};
-use crate::scenarios::output::era_table::by_verdict;
-use crate::scenarios::output::outline;
-use crate::scenarios::output::report;
-use crate::scenarios::output::simplifications::Notes;
-use crate::scenarios::text::control::controls_of;
-use crate::search::variants::Variants;
+use crate::commands::variants::Variants;
+use crate::input::control::controls_of;
+use crate::output::era_table::by_verdict;
+use crate::output::outline_text;
+use crate::output::run_report;
+use crate::output::simplifications::Notes;
 use kafka::era::Era;
 use serde_json::Value;
-use simulator::observers::trace::layout::{PAGE, table, wrapped};
-use simulator::scenarios::eras;
-use simulator::scenarios::file::Verdict;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, seed_of};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::layout::{PAGE, table, wrapped};
+use simulator::language::check::eras;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Verdict;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{RunResult, seed_of};
 
 /// Runs `trial run`.
 pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
@@ -72,7 +72,7 @@ pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Pr
 }
 
 fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
-    vec![result.era.to_string(), report::in_full(result), comparison_with_file(ready, demanded, result)]
+    vec![result.era.to_string(), run_report::in_full(result), comparison_with_file(ready, demanded, result)]
 }
 
 /// Checks the verdict of every run, without printing the runs' events. Used for many files, and for JSON output.
@@ -113,7 +113,7 @@ fn list(
                 Format::Text => RunReport {
                     outcome: self::outcome(wanted, &result),
                     missed_expectation: !result.missed.is_empty(),
-                    has_only_damage: report::damage_despite_verdict(&result).is_some(),
+                    has_only_damage: run_report::damage_despite_verdict(&result).is_some(),
                     row: verdict_row(ready, wanted, &result),
                     notes: Notes::of(ready, &result),
                     text: difference_lines(wanted, &result)
@@ -169,11 +169,11 @@ fn list(
 /// Returns the result of a run as JSON, with its events if `--zoom` has given a `level`.
 fn json(ready: &ValidScenario, result: &RunResult, wanted: Option<&Verdict>, level: Option<Level>) -> Value {
     if let Some(zoom) = level.and_then(Level::zoom) {
-        return report::json_with_story(ready, result, wanted, zoom);
+        return run_report::json_with_story(ready, result, wanted, zoom);
     }
-    let mut object = report::json(ready, result, wanted);
+    let mut object = run_report::json(ready, result, wanted);
     if level == Some(Level::Outline) {
-        object["outline"] = outline::json(result);
+        object["outline"] = outline_text::json(result);
     }
     object
 }

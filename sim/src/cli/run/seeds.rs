@@ -13,16 +13,16 @@ use crate::cli::identity::identity;
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::range::{Cells, Range};
-use crate::scenarios::output::report;
-use crate::scenarios::output::simplifications::Notes;
-use crate::scenarios::output::tally::{Alike, Tally};
-use crate::search::variants::Variants;
+use crate::commands::variants::Variants;
+use crate::output::range::{Cells, Range};
+use crate::output::run_report;
+use crate::output::simplifications::Notes;
+use crate::output::tally::{Alike, Tally};
 use kafka::era::Era;
-use simulator::observers::trace::layout::{PAGE, table, wrapped};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::run as run_trial;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::layout::{PAGE, table, wrapped};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::run as run_trial;
 use simulator::simulation::figures::{GAINS, RECORDS_READ};
 use std::collections::BTreeSet;
 
@@ -131,11 +131,11 @@ fn one_era(
             disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
             let outcome = outcome(wanted, &result);
             let text = match arguments.format {
-                Format::Json => Some(report::json(ready, &result, wanted).to_string()),
+                Format::Json => Some(run_report::json(ready, &result, wanted).to_string()),
                 Format::Text if outcome == CommandOutcome::Differs => {
                     let lines: Vec<String> =
                         difference_lines(wanted, &result).iter().map(|line| format!("\n  {line}")).collect();
-                    let run_result = report::in_full(&result);
+                    let run_result = run_report::in_full(&result);
                     let (scenario_release_and_seed, run_hash, differences) =
                         (identity(ready, era, seed), result.hash, lines.concat());
                     Some(format!(
@@ -145,11 +145,11 @@ fn one_era(
                 Format::Text => None,
             };
             // Runs are counted by this text, so it has no figures.
-            let mut verdict = report::judged(&result);
-            if report::damage_despite_verdict(&result).is_some() {
-                verdict += &format!(", {}", report::BUT_DAMAGE);
+            let mut verdict = run_report::judged(&result);
+            if run_report::damage_despite_verdict(&result).is_some() {
+                verdict += &format!(", {}", run_report::BUT_DAMAGE);
             }
-            let figures = report::compared_by(&result);
+            let figures = run_report::compared_by(&result);
             let (hash, events, has_readers) = (result.hash, result.events, result.figures.has_readers);
             let notes = Notes::of(ready, &result);
             Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text, notes })

@@ -7,16 +7,16 @@ use crate::cli::disks::Disks;
 use crate::cli::identity::identity;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::contrast::{self, Compared};
-use crate::scenarios::output::simplifications::Notes;
-use crate::scenarios::output::{outline, report, what_if};
+use crate::output::contrast::{self, Compared};
+use crate::output::simplifications::Notes;
+use crate::output::{outline_text, run_report, what_if};
 use kafka::era::Era;
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::{page, table, wrapped};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{Aborted, RunResult, first_era, run as run_trial, seed_of};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::layout::{page, table, wrapped};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{Aborted, RunResult, first_era, run as run_trial, seed_of};
 use simulator::simulation::metrics_report;
+use simulator::story::Zoom;
 
 /// In an outline with more releases than this, releases with the same result share a row.
 const MOST_ROWS: usize = 5;
@@ -81,7 +81,7 @@ pub fn run(
     out.warnings(&notes.lines());
     single.print_table(&releases, out);
     if single.zoom.is_none() {
-        for sentence in report::why_other_releases_differ(ready, &result) {
+        for sentence in run_report::why_other_releases_differ(ready, &result) {
             print_wrapped(&sentence, out);
         }
     }
@@ -100,7 +100,8 @@ impl Single<'_> {
     fn release(&self, result: &RunResult) -> Release {
         let wanted = demanded(self.arguments, self.ready, &result.era);
         // The summary of an outline has the damage, and the table has the figures in which the releases differ.
-        let verdict = if self.zoom.is_some() { report::in_full(result) } else { report::judged(result) };
+        let verdict =
+            if self.zoom.is_some() { run_report::in_full(result) } else { run_report::judged(result) };
         Release {
             era: result.era.clone(),
             compared: Compared::of(self.ready, result, verdict.clone()),
@@ -114,9 +115,9 @@ impl Single<'_> {
         match self.zoom {
             Some(zoom) => {
                 out.line(&identity(self.ready, &result.era, self.seed));
-                out.text(&report::story(self.ready, result, zoom, out.color()));
+                out.text(&run_report::story(self.ready, result, zoom, out.color()));
             }
-            None => out.text(&outline::text(self.ready, result, out.color())),
+            None => out.text(&outline_text::text(self.ready, result, out.color())),
         }
         self.print_remarks_on_file(out);
         out.warnings(&result.warnings());
@@ -133,9 +134,9 @@ impl Single<'_> {
         match self.zoom {
             Some(zoom) => {
                 out.line(&identity(self.ready, &aborted.era, aborted.seed));
-                out.text(&report::story_so_far(self.ready, &aborted, zoom, out.color()));
+                out.text(&run_report::story_so_far(self.ready, &aborted, zoom, out.color()));
             }
-            None => out.text(&outline::text_so_far(self.ready, &aborted, out.color())),
+            None => out.text(&outline_text::text_so_far(self.ready, &aborted, out.color())),
         }
         if aborted.era == *first_era(self.ready) {
             self.print_remarks_on_file(out);
@@ -202,7 +203,7 @@ impl Single<'_> {
         if self.zoom.is_some() {
             out.line("");
         }
-        print_wrapped(&report::hash_line(self.ready, result), out);
+        print_wrapped(&run_report::hash_line(self.ready, result), out);
     }
 }
 

@@ -6,12 +6,12 @@ use crate::cli::disks::Disks;
 use crate::cli::identity::identity;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::report;
-use crate::scenarios::output::simplifications::Notes;
-use simulator::observers::trace::layout::{page, wrapped};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{first_era, run as run_trial, seed_of};
-use simulator::scenarios::validate::ValidScenario;
+use crate::output::run_report;
+use crate::output::simplifications::Notes;
+use simulator::base::layout::{page, wrapped};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{first_era, run as run_trial, seed_of};
 
 /// Prints the summary of each scenario in each of its releases.
 pub fn run(
@@ -33,7 +33,7 @@ pub fn run(
         out.warnings(&Notes::of(ready, &result).lines());
         out.line(&format!("{}{}", if index > 0 { "\n" } else { "" }, identity(ready, era, seed)));
         let wanted = demanded(arguments, ready, era);
-        let mut lines = report::summary(&result);
+        let mut lines = run_report::summary(&result);
         match why_not(ready, wanted, &result) {
             Some(why) => lines.push(format!("This scenario cannot happen in Kafka {era}. {why}")),
             None => total = total.max(outcome(wanted, &result)),

@@ -9,15 +9,15 @@ use crate::cli::identity::identity;
 use crate::cli::options::Format;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::report;
-use crate::search::jobs::{Watch, sampled};
+use crate::commands::jobs::{Watch, sampled};
+use crate::output::run_report;
 use serde_json::{Value, json};
+use simulator::base::layout::table;
 use simulator::engine::kernel::probe::{Activity, Probe};
-use simulator::observers::trace::layout::table;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, first_era, run_probed, seed_of};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::explore::progress::number;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{RunResult, first_era, run_probed, seed_of};
+use simulator::trials::progress::number;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,14 +54,14 @@ pub fn run(
         worst = worst.max(ends);
         match arguments.format {
             Format::Json => {
-                let mut run = report::json(ready, &result, wanted);
+                let mut run = run_report::json(ready, &result, wanted);
                 run["timings"] = timings.json();
                 out.line(&run.to_string());
             }
             Format::Text => {
                 let remark = if ends == CommandOutcome::Differs { "UNEXPECTED RESULT: " } else { "" };
                 out.line(&identity(ready, &result.era, result.seed));
-                out.line(&format!("{remark}{}\n\n{}", report::in_full(&result), timings.text(&result)));
+                out.line(&format!("{remark}{}\n\n{}", run_report::in_full(&result), timings.text(&result)));
             }
         }
     }

@@ -2,14 +2,14 @@
 
 use super::arguments::RunArguments;
 use crate::cli::outcome::CommandOutcome;
-use crate::scenarios::output::era_table::ELSEWHERE;
-use crate::scenarios::output::report;
+use crate::output::era_table::ELSEWHERE;
+use crate::output::run_report;
 use kafka::era::Era;
-use simulator::scenarios::eras;
-use simulator::scenarios::file::Verdict;
-use simulator::scenarios::run::compare::{differences, fits};
-use simulator::scenarios::run::{RunResult, first_era};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::eras;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Verdict;
+use simulator::runner::compare::{differences, fits};
+use simulator::runner::{RunResult, first_era};
 
 /// The label of a run that matches the verdict in the scenario file.
 pub const AS_WRITTEN: &str = "as written";
@@ -39,7 +39,7 @@ pub fn demanded<'a>(arguments: &RunArguments, ready: &'a ValidScenario, era: &Er
 pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> CommandOutcome {
     let differs = match demanded {
         Some(_) => !differences(demanded, result).is_empty(),
-        None => report::is_broken(result),
+        None => run_report::is_broken(result),
     };
     if differs { CommandOutcome::Differs } else { CommandOutcome::AsExpected }
 }
@@ -61,7 +61,7 @@ pub fn why_not<'a>(
 pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     match demanded.is_some() || result.unmet.is_some() {
         true => differences(demanded, result),
-        false => report::left_the_file_in_words(result),
+        false => run_report::left_the_file_in_words(result),
     }
 }
 

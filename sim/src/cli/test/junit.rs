@@ -2,8 +2,8 @@
 
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
-use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::harmless;
+use simulator::language::syntax::problem::Problem;
 use std::path::Path;
 use std::time::Duration;
 

@@ -10,9 +10,9 @@ pub use arguments::TestArguments;
 use super::interrupt;
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use crate::harness::search::{Results, SeedSearch, name_of};
+use crate::harness::seeds::{Results, SeedSearch, name_of};
 use print::Printer;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 

@@ -8,8 +8,8 @@ use serde::de::{
     Visitor,
 };
 use serde::forward_to_deserialize_any;
-use simulator::observers::trace::layout::abbreviated;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::abbreviated;
+use simulator::language::syntax::problem::Problem;
 use std::fmt;
 
 /// The most characters of a value that a message quotes.

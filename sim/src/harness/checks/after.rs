@@ -3,13 +3,13 @@
 //! That the ids of the last round arrive is part of each expectation.
 
 use super::failure::{Kind, ServiceFailure};
-use crate::harness::history::{Ending, Entry, Observations, ServiceHistory, entries_of};
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::{Ending, Entry, Observations, ServiceHistory, entries_of};
 use kafka::time::Micros;
+use simulator::base::layout::counted;
 use simulator::base::part_name::PartName;
-use simulator::observers::trace::layout::counted;
-use simulator::scenarios::step::expectation::Dataset;
-use simulator::scenarios::words::Span;
+use simulator::language::grammar::step::expectation::Dataset;
+use simulator::language::grammar::words::Span;
 
 /// The first calls of a feed, which show whether its service refuses some ids on purpose. No more than these must be
 /// accepted in a row.

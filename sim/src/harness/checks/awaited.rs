@@ -2,8 +2,8 @@
 
 use super::baseline::named;
 use super::flow::Flows;
-use crate::harness::history::ClusterHistory;
-use simulator::observers::trace::layout::counted;
+use crate::harness::run_history::ClusterHistory;
+use simulator::base::layout::counted;
 
 /// Returns a clause about a run that has not reached its verdict.
 pub(crate) fn awaited(cluster: &ClusterHistory) -> String {

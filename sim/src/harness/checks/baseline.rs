@@ -3,12 +3,12 @@
 use super::finding::Breach;
 use super::records::{Records, committed, is_waiting};
 use super::{detours, parts};
-use crate::harness::history::baseline::{Baseline, Expected, Output, Part};
-use crate::harness::history::{Entry, Position, Positions, ServiceHistory};
+use crate::harness::run_history::baseline::{Baseline, Expected, Output, Part};
+use crate::harness::run_history::{Entry, Position, Positions, ServiceHistory};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use simulator::observers::trace::layout::{abbreviated, counted};
-use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::base::layout::{abbreviated, counted};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The time within which the outputs that follow from one input are taken to be committed.

@@ -1,11 +1,11 @@
 //! The control before the faults: a run says something about faults only if the system works without them.
 
 use super::flow::{Flow, Flows};
-use crate::harness::history::{Entry, ServiceHistory, entries_of};
+use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
-use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::step::expectation::{Dataset, Guarantee};
+use simulator::base::layout::{counted, few};
+use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
 
 /// How long the faults wait for what a correct service may never do: the first commit of a group, or the first id in an
 /// input that only the services write. It is above the default `commit.interval.ms` of Kafka Streams.

@@ -5,15 +5,15 @@ use super::before::Lack;
 use super::clues::{quoted, store_error, unnamed_topics};
 use super::flow::Flow;
 use crate::gateway::Peer;
-use crate::harness::history::conduct::Trouble;
-use crate::harness::history::system::ServerExchange;
-use crate::harness::history::{ClusterHistory, ServiceHistory, State, entries_of};
+use crate::harness::run_history::conduct::Trouble;
+use crate::harness::run_history::system::ServerExchange;
+use crate::harness::run_history::{ClusterHistory, ServiceHistory, State, entries_of};
 use kafka::ids::BrokerId;
 use kafka::time::Time;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Caller;
-use simulator::observers::trace::layout::few;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::layout::few;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::Caller;
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::BTreeSet;
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.

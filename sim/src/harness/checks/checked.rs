@@ -2,10 +2,10 @@
 
 use super::clues::store_error;
 use super::flow::Flow;
-use crate::harness::history::{Check, ServiceHistory};
+use crate::harness::run_history::{Check, ServiceHistory};
 use serde::{Serialize, Serializer};
-use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::step::expectation::{Dataset, Guarantee};
+use simulator::base::layout::{counted, few};
+use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
 use std::collections::BTreeMap;
 
 /// Why an expectation says nothing about the services, if it does not need them.

@@ -1,11 +1,11 @@
 //! The facts of a history which suggest a mistake in the test itself, such as a wrong name or a store that fails.
 
-use crate::harness::history::ServiceHistory;
-use crate::harness::history::conduct::TopicUse;
+use crate::harness::run_history::ServiceHistory;
+use crate::harness::run_history::conduct::TopicUse;
 use kafka::coordinator::is_internal;
 use kafka::ids::Topic;
-use simulator::observers::trace::layout::{abbreviated, few};
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::layout::{abbreviated, few};
+use simulator::language::grammar::step::expectation::Dataset;
 
 /// The most characters of a printed line in a cause.
 const LONGEST_LINE: usize = 200;

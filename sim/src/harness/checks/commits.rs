@@ -1,11 +1,11 @@
 //! The control after the faults, for the groups that commit: they must have caught up.
 
 use super::baseline::named;
-use crate::harness::history::{Entry, ServiceHistory, entries_of};
+use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
 use kafka::ids::{Offset, Topic, TopicPartition};
+use simulator::base::layout::counted;
 use simulator::base::part_name::PartName;
-use simulator::observers::trace::layout::counted;
-use simulator::scenarios::step::expectation::{Dataset, Guarantee};
+use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

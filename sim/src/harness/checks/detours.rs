@@ -3,10 +3,10 @@
 //! A record that waits in such a topic is behind, and not lost, although the offset of its input is committed.
 
 use super::records::Records;
-use crate::harness::history::{Entry, Place, ServiceHistory, State};
+use crate::harness::run_history::{Entry, Place, ServiceHistory, State};
 use kafka::ids::Topic;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::step::expectation::Expectation;
+use simulator::language::grammar::step::expectation::Expectation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

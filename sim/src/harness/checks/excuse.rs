@@ -2,14 +2,14 @@
 
 use super::finding::{Breach, Finding};
 use super::records::Records;
-use crate::harness::history::audit::{Audit, LostRecord, ViolationEntry};
-use crate::harness::history::{ClusterHistory, Entry, State};
+use crate::harness::run_history::audit::{Audit, LostRecord, ViolationEntry};
+use crate::harness::run_history::{ClusterHistory, Entry, State};
 use kafka::coordinator::is_internal;
 use kafka::time::Time;
-use simulator::observers::checkers::findings::PropertyClass;
-use simulator::observers::checkers::properties::list::class_of;
-use simulator::scenarios::file::DeclaredLoss;
-use simulator::search::causes::failure::Failure;
+use simulator::causes::failure::Failure;
+use simulator::checkers::findings::PropertyClass;
+use simulator::checkers::properties::list::class_of;
+use simulator::language::grammar::file::DeclaredLoss;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The places of something, by topic and partition.

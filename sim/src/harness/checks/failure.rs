@@ -5,17 +5,17 @@ use super::detours::Detour;
 use super::finding::{Breach, Delay, Finding};
 use super::flow::Flow;
 use super::stalls::{Stall, in_seconds, partition_called};
-use crate::harness::history::system::CommandFailure;
-use crate::harness::history::{Ending, Position, ServiceHistory};
 use crate::harness::plan::RemarkKind;
+use crate::harness::run_history::system::CommandFailure;
+use crate::harness::run_history::{Ending, Position, ServiceHistory};
 use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::trace::layout::counted;
-use simulator::scenarios::step::expectation::{Dataset, Guarantee};
-use simulator::scenarios::words::Span;
+use simulator::base::layout::counted;
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
+use simulator::language::grammar::words::Span;
 
 /// The most ids of one list in the JSON form.
 const MOST_LISTED: usize = 1000;

@@ -6,13 +6,13 @@
 use super::failure::{Kind, ServiceFailure};
 use super::flow::{arrival, why_unreadable};
 use super::records::{Records, committed};
-use crate::harness::history::{Entry, Lane, ServiceHistory, entries_of};
+use crate::harness::run_history::{Entry, Lane, ServiceHistory, entries_of};
 use kafka::collections::SharedSort;
 use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::Incident;
-use simulator::observers::trace::layout::few;
-use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
-use simulator::scenarios::words::Span;
+use simulator::base::layout::few;
+use simulator::base::real_programs::incident::Incident;
+use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::language::grammar::words::Span;
 use std::collections::BTreeMap;
 
 /// An output has failed only if it would get no id by chance in less than one of this many runs.

@@ -1,8 +1,8 @@
 //! What can be wrong with the output for one id.
 
-use crate::harness::history::Position;
+use crate::harness::run_history::Position;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::language::grammar::step::expectation::Dataset;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Breach {

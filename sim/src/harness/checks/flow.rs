@@ -6,15 +6,15 @@ use super::finding::{Breach, Delay, Finding};
 use super::order::Order;
 use super::records::{Records, committed, is_waiting, unfinished};
 use super::{never, unfed};
-use crate::harness::history::baseline::Baseline;
-use crate::harness::history::system::Arrival;
-use crate::harness::history::{Entry, ServiceHistory, State, entries_of};
+use crate::harness::run_history::baseline::Baseline;
+use crate::harness::run_history::system::Arrival;
+use crate::harness::run_history::{Entry, ServiceHistory, State, entries_of};
 use bytes::Bytes;
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.

@@ -2,10 +2,10 @@
 
 use super::clues::{store_error, unnamed_topics};
 use super::records::Records;
-use crate::harness::history::{ServiceHistory, entries_of};
-use simulator::base::programs::system::Caller;
-use simulator::scenarios::problem::near;
-use simulator::scenarios::step::expectation::{Dataset, Expectation};
+use crate::harness::run_history::{ServiceHistory, entries_of};
+use simulator::base::real_programs::system::Caller;
+use simulator::language::grammar::step::expectation::{Dataset, Expectation};
+use simulator::language::syntax::problem::near;
 use std::collections::BTreeSet;
 
 /// Returns why the absence of ids from the outputs shows nothing, if it does not.

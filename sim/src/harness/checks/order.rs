@@ -1,7 +1,7 @@
 //! Checks the guarantee `in-order`, and decides whether Trial could have seen a violation of it.
 
-use crate::harness::history::{Entry, Lane, Position, ServiceHistory};
-use simulator::scenarios::step::expectation::{Dataset, Expectation};
+use crate::harness::run_history::{Entry, Lane, Position, ServiceHistory};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation};
 use std::collections::BTreeMap;
 
 #[derive(Default)]

@@ -4,8 +4,8 @@ use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
 use super::service::limit_reached;
 use super::verdict::SessionVerdict;
-use crate::harness::history::audit::{Application, Loss};
-use crate::harness::history::{Check, ClusterHistory, RunHistory};
+use crate::harness::run_history::audit::{Application, Loss};
+use crate::harness::run_history::{Check, ClusterHistory, RunHistory};
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum SeedOutcome {

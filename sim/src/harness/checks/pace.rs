@@ -1,8 +1,8 @@
 //! Says that a service is slower than its feed, or has recovered much later than the cluster.
 
 use super::stalls::{Stall, in_seconds};
-use crate::harness::history::controls::Slowness;
-use crate::harness::history::{ClusterHistory, ServiceHistory};
+use crate::harness::run_history::controls::Slowness;
+use crate::harness::run_history::{ClusterHistory, ServiceHistory};
 use kafka::time::{Micros, Time};
 
 /// How long before a wait a fault may have hit the service, to be taken as its cause.

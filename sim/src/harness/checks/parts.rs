@@ -2,10 +2,10 @@
 //!
 //! A JSON object or array consists of its fields, other text of its words, and any other value of its bytes.
 
-use crate::harness::history::Entry;
-use crate::harness::history::baseline::{Output, Part};
+use crate::harness::run_history::Entry;
+use crate::harness::run_history::baseline::{Output, Part};
 use serde_json::value::RawValue;
-use simulator::observers::trace::layout::{abbreviated, few};
+use simulator::base::layout::{abbreviated, few};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The depth from which a nested JSON value counts as one field.

@@ -1,8 +1,8 @@
 //! The input and the output records of one expectation, by their ids.
 
-use crate::harness::history::{Entry, Logs, Positions, Removal, State, entries_of};
+use crate::harness::run_history::{Entry, Logs, Positions, Removal, State, entries_of};
 use kafka::ids::TopicPartition;
-use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {

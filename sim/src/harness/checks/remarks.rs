@@ -7,16 +7,16 @@ use super::finding::{Breach, Delay};
 use super::flow::Flow;
 use super::pace::{recovery_in_words, slow_recovery, slowness};
 use super::stalls::{Stall, in_seconds, refusals};
-use crate::harness::history::conduct::{Conduct, Series, Trouble};
-use crate::harness::history::{ClusterHistory, ServiceHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
+use crate::harness::run_history::conduct::{Conduct, Series, Trouble};
+use crate::harness::run_history::{ClusterHistory, ServiceHistory};
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::{Exit, InstanceId};
-use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::step::expectation::Guarantee;
+use simulator::base::layout::{counted, few};
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::{Exit, InstanceId};
+use simulator::language::grammar::step::expectation::Guarantee;
 use std::collections::BTreeSet;
 
 /// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default

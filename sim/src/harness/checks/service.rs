@@ -13,13 +13,13 @@ use super::remarks::{self, Remark};
 use super::stalls::{Stall, Stalls};
 use super::system::{SystemVerdict, reused_id};
 use super::{after, causes, clues, fallbacks, never, pace};
-use crate::harness::history::{Check, ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::RemarkKind;
+use crate::harness::run_history::{Check, ClusterHistory, Ending, ServiceHistory};
 use kafka::collections::SharedSort;
 use serde::Serialize;
-use simulator::base::programs::incident::What;
-use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::step::expectation::Guarantee;
+use simulator::base::layout::{counted, few};
+use simulator::base::real_programs::incident::What;
+use simulator::language::grammar::step::expectation::Guarantee;
 use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.

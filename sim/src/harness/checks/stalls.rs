@@ -1,13 +1,13 @@
 //! Finds the times in which a service made no progress, although it could work.
 
 use super::flow::Flow;
-use crate::harness::history::controls::PartitionStall;
-use crate::harness::history::{Entry, ServiceHistory, entries_of};
+use crate::harness::run_history::controls::PartitionStall;
+use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
 use kafka::collections::SharedSort;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::language::grammar::step::expectation::Dataset;
 
 /// The longest stall that is not reported.
 pub(crate) const UNREMARKABLE_STALL: Micros = Micros(60_000_000);

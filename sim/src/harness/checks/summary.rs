@@ -2,11 +2,11 @@
 
 use super::remarks::Remark;
 use super::service::ServiceVerdict;
-use crate::harness::history::Check;
-use crate::harness::history::audit::{Application, Audit, LostRecord, Records, Transactions};
-use simulator::observers::checkers::accounts::external::FailOn;
-use simulator::observers::trace::layout::{abbreviated, counted, harmless, offset_range};
-use simulator::observers::trace::share_lines;
+use crate::harness::run_history::Check;
+use crate::harness::run_history::audit::{Application, Audit, LostRecord, Records, Transactions};
+use simulator::base::layout::{abbreviated, counted, harmless, offset_range};
+use simulator::history::accounts::external::FailOn;
+use simulator::story::share_lines;
 use std::collections::BTreeSet;
 
 /// The most entries of one list that the text shows.

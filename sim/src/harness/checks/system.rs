@@ -5,12 +5,12 @@ use super::clues::store_error;
 use super::excuse::Damage;
 use super::failure::{Kind, ServiceFailure};
 use super::stalls::in_seconds;
-use crate::harness::history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
 use kafka::time::Time;
 use serde::Serialize;
-use simulator::base::programs::system::Caller;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::system::Caller;
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Serialize)]
@@ -86,7 +86,7 @@ impl SystemVerdict {
             Some(Err(_)) if !damage.is_empty() => not_judged("it fails, but Kafka has broken a guarantee"),
             Some(Err(_)) => Check::Failed,
         };
-        SystemVerdict { check: Some(check).filter(|_| history.plan.has_check()), feeds }
+        SystemVerdict { check: history.plan.has_check().then_some(check), feeds }
     }
 
     pub fn failure(&self, history: &ServiceHistory) -> Option<ServiceFailure> {

@@ -1,9 +1,9 @@
 //! Finds the outputs whose id the input of an expectation never had.
 
 use super::records::Records;
-use crate::harness::history::{Entry, ServiceHistory, entries_of};
+use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
 use simulator::base::markers::feed_of;
-use simulator::scenarios::step::expectation::{Dataset, Expectation};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation};
 use std::collections::BTreeSet;
 
 fn ids_in(dataset: Dataset, service: &ServiceHistory) -> impl Iterator<Item = &str> {

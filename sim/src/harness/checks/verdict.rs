@@ -2,8 +2,8 @@
 
 use super::service::ServiceVerdict;
 use super::summary;
-use crate::harness::history::ClusterHistory;
-use crate::harness::history::audit::Audit;
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::audit::Audit;
 use serde::Serialize;
 
 #[derive(Clone, Debug, Serialize)]

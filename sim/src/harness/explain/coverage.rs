@@ -1,8 +1,8 @@
 //! Says which random faults have taken effect, and which were never tried.
 
-use crate::harness::history::coverage::{Cell, Coverage, Length, Limit, Point};
-use simulator::observers::trace::layout::{counted, few};
-use simulator::scenarios::words::Span;
+use crate::harness::run_history::coverage::{Cell, Coverage, Length, Limit, Point};
+use simulator::base::layout::{counted, few};
+use simulator::language::grammar::words::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the moments of some cells of one kind, as in `before Produce, Fetch; at any time`.
@@ -150,7 +150,7 @@ pub(crate) fn omissions(coverage: &Coverage) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::history::coverage::Target;
+    use crate::harness::run_history::coverage::Target;
     use kafka::messages::ApiKey;
 
     #[test]

@@ -5,7 +5,7 @@ use super::shape::{Answer, Party, Shape};
 use super::wording::Event;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::instance::InstanceId;
 use std::collections::BTreeSet;
 
 /// How long before the first event, and after the last one, a line may have been printed to be shown.

@@ -12,16 +12,16 @@ use crate::harness::checks::finding::{Delay, Finding};
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::named;
 use crate::harness::checks::stalls;
-use crate::harness::history::audit::RecordFailure;
-use crate::harness::history::traffic::{About, Exchange, FaultSpan, Followed, Stall, Traffic};
-use crate::harness::history::waiting::Standstill;
-use crate::harness::history::{ClusterHistory, Ending, Position, ServiceHistory};
+use crate::harness::run_history::audit::RecordFailure;
+use crate::harness::run_history::traffic::{About, Exchange, FaultSpan, Followed, Stall, Traffic};
+use crate::harness::run_history::waiting::Standstill;
+use crate::harness::run_history::{ClusterHistory, Ending, Position, ServiceHistory};
 use kafka::collections::SharedSort;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
-use simulator::base::programs::incident::{Incident, What};
-use simulator::observers::trace::layout::few;
+use simulator::base::layout::few;
+use simulator::base::real_programs::incident::{Incident, What};
 
 /// The most incidents in an explanation.
 const MOST_INCIDENTS: usize = 6;

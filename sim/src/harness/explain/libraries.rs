@@ -5,13 +5,13 @@
 use super::stall::{LONG_PAUSE, described, end_of_process};
 use crate::gateway::Peer;
 use crate::harness::checks::named;
-use crate::harness::history::ClusterHistory;
-use crate::harness::history::waiting::{Activity, Waiting};
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::waiting::{Activity, Waiting};
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use kafka::wire::Software;
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::trace::layout::few;
+use simulator::base::layout::few;
+use simulator::base::real_programs::instance::InstanceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 const BUGS: &str = include_str!("client_bugs.tsv");

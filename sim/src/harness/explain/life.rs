@@ -6,10 +6,10 @@ use super::route::{Route, Subject};
 use super::shape::Shape;
 use super::wording::Event;
 use crate::harness::checks::named;
-use crate::harness::history::traffic::{About, Followed};
-use crate::harness::history::{ClusterHistory, Entry, Position, Recording, ServiceHistory, State};
+use crate::harness::run_history::traffic::{About, Followed};
+use crate::harness::run_history::{ClusterHistory, Entry, Position, Recording, ServiceHistory, State};
 use kafka::collections::SharedSort;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::language::grammar::step::expectation::Dataset;
 
 /// What has happened to one id.
 pub(crate) struct Life {

@@ -1,10 +1,10 @@
 //! The lines that Trial adds to the saved log of an instance: its starts and exits, and the faults that may concern it.
 
 use super::wording::{Event, seconds};
-use crate::harness::history::{Mark, RunHistory};
+use crate::harness::run_history::{Mark, RunHistory};
 use kafka::collections::SharedSort;
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::InstanceId;
 
 /// Returns the marks in the order of time. A run with resets has none, because the time of each cluster begins anew.
 pub(crate) fn marks_for(instance: InstanceId, history: &RunHistory) -> Vec<Mark> {

@@ -4,18 +4,18 @@ use super::account::{AFTERMATH, Account};
 use super::wording::{Actor, seconds};
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
-use crate::harness::history::traffic::{About, Exchange, Followed, Produced, Traffic};
-use crate::harness::history::{ClusterHistory, Entry as LogEntry, Place, Position, Removal};
+use crate::harness::run_history::traffic::{About, Exchange, Followed, Produced, Traffic};
+use crate::harness::run_history::{ClusterHistory, Entry as LogEntry, Place, Position, Removal};
 use kafka::ids::{Offset, Topic};
 use kafka::messages::ApiKey;
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::Time;
-use simulator::base::programs::incident::What;
-use simulator::observers::checkers::accounts::share_account::Entry;
-use simulator::observers::checkers::accounts::share_fates::Fate;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::incident::What;
+use simulator::history::accounts::share_account::Entry;
+use simulator::history::accounts::share_fates::Fate;
+use simulator::language::grammar::step::expectation::Dataset;
 
 /// The most Fetch requests, and the most Produce requests, that the explanation of a missing record shows.
 const MOST_SHOWN: usize = 3;

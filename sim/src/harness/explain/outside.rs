@@ -9,10 +9,10 @@ use super::route::Route;
 use super::wording::seconds;
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
-use crate::harness::history::system::ServerExchange;
-use crate::harness::history::traffic::{About, Traffic};
-use crate::harness::history::{ClusterHistory, Place};
-use simulator::base::programs::system::{Caller, Direction, ExchangeFault, Hit};
+use crate::harness::run_history::system::ServerExchange;
+use crate::harness::run_history::traffic::{About, Traffic};
+use crate::harness::run_history::{ClusterHistory, Place};
+use simulator::base::real_programs::system::{Caller, Direction, ExchangeFault, Hit};
 
 /// Returns what the requests to Kafka show about a finding whose record is at `input`.
 pub(super) fn account(

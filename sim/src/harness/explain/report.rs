@@ -7,12 +7,12 @@ use crate::harness::checks::failure::{Kind, ServiceFailure};
 use crate::harness::checks::remarks::Remark;
 use crate::harness::checks::service::ServiceVerdict;
 use crate::harness::checks::{Judged, SeedFailure, SeedOutcome, Unjudged};
-use crate::harness::history::{ClusterHistory, RunHistory};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
+use crate::harness::run_history::{ClusterHistory, RunHistory};
 use crate::host::{Caveat, Concern};
-use simulator::base::programs::incident::{Incident, What};
-use simulator::observers::trace::layout::{abbreviated, counted};
-use simulator::search::causes::failure::Failure as KafkaFailure;
+use simulator::base::layout::{abbreviated, counted};
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::causes::failure::Failure as KafkaFailure;
 
 const FATAL_ERRORS: &str = "the faults included errors that a client may not retry; for a test that does not \
     handle them, use `--chaos everything`";

@@ -6,15 +6,15 @@
 use super::account::{Account, IN_FLIGHT};
 use super::wording::{Actor, Event};
 use crate::harness::checks::named;
-use crate::harness::history::ClusterHistory;
-use crate::harness::history::audit::{Defect, RecordFailure};
-use crate::harness::history::traffic::{About, Followed, StoredOffset, Traffic};
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::audit::{Defect, RecordFailure};
+use crate::harness::run_history::traffic::{About, Followed, StoredOffset, Traffic};
 use kafka::collections::{Collect, SharedSort};
 use kafka::ids::Offset;
 use kafka::time::{Micros, Time};
-use simulator::observers::checkers::accounts::external::{ApplicationReport, FailOn};
-use simulator::observers::trace::layout::counted;
-use simulator::scenarios::words::Span;
+use simulator::base::layout::counted;
+use simulator::history::accounts::external::{ApplicationReport, FailOn};
+use simulator::language::grammar::words::Span;
 use std::ops::RangeInclusive;
 
 /// The most requests or reports of one kind that are listed.

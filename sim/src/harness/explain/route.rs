@@ -7,14 +7,14 @@ use super::shape::{Answer, Party, Shape};
 use super::wording::{Event, is_forced_expiry};
 use crate::harness::checks::finding::{Breach, Finding};
 use crate::harness::checks::named;
-use crate::harness::history::system::ServerExchange;
-use crate::harness::history::traffic::{Followed, Traffic};
-use crate::harness::history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
+use crate::harness::run_history::system::ServerExchange;
+use crate::harness::run_history::traffic::{Followed, Traffic};
+use crate::harness::run_history::{ClusterHistory, Place, Position, ServiceHistory, State, entries_of};
 use kafka::time::Time;
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::{Caller, Hit};
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::{Caller, Hit};
+use simulator::language::grammar::step::expectation::Dataset;
 
 /// The most requests of one kind that are shown from the beginning, and from the end.
 const AT_EACH_END: usize = 4;

@@ -1,8 +1,8 @@
 //! How an event of an explanation is drawn in a sequence diagram.
 
 use simulator::base::part_name::PartName;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Caller;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::Caller;
 use std::fmt;
 use std::sync::Arc;
 

@@ -5,13 +5,13 @@ use super::wording::{Actor, Event, answer, seconds};
 use crate::gateway::Peer;
 use crate::harness::checks::named;
 use crate::harness::checks::stalls::in_seconds;
-use crate::harness::history::ClusterHistory;
-use crate::harness::history::waiting::{Activity, Outcome, Owner, Release, RequestWait, Sent, Waiting};
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::waiting::{Activity, Outcome, Owner, Release, RequestWait, Sent, Waiting};
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::trace::layout::counted;
+use simulator::base::layout::counted;
+use simulator::base::real_programs::instance::InstanceId;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

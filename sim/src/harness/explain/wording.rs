@@ -3,18 +3,18 @@
 use super::shape::{Answer, Party, Shape};
 use crate::harness::checks::named;
 use crate::harness::checks::stalls::in_seconds;
-use crate::harness::history::ClusterHistory;
-use crate::harness::history::traffic::{About, Exchange, FaultSpan, Produced, Traffic};
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::traffic::{About, Exchange, FaultSpan, Produced, Traffic};
 use kafka::error::ErrorCode;
 use kafka::messages::produce::Acks;
 use kafka::share::StateCause;
 use kafka::time::{Micros, Time};
 use serde::{Serialize, Serializer};
+use simulator::base::layout::{counted, offset_range};
 use simulator::base::nodes::CLIENT_PREFIX;
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::{Caller, Direction, Transfer};
-use simulator::observers::trace::layout::{counted, offset_range};
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::{Caller, Direction, Transfer};
 use std::fmt;
 use std::sync::Arc;
 

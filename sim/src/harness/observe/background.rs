@@ -2,9 +2,9 @@
 
 use kafka::ids::{ConnectionId, Offset, Topic, TopicId, TopicPartition};
 use kafka::time::Time;
-use simulator::base::programs::incident::Incident;
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::waits::Awaited;
+use simulator::base::real_programs::incident::Incident;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::history::waits::Awaited;
 
 /// What a cluster knew at the time of a message.
 pub(crate) trait Background {

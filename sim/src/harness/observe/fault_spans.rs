@@ -1,13 +1,13 @@
 //! The faults of a session, each with the time from its step to the step that ended it.
 
-use crate::harness::history::traffic::FaultSpan;
+use crate::harness::run_history::traffic::FaultSpan;
 use kafka::ids::NodeId;
 use kafka::time::Time;
 use simulator::base::nodes::is_feeder;
-use simulator::scenarios::grammar::step_words::in_words;
-use simulator::scenarios::step::{Respond, Step};
-use simulator::scenarios::words::{Role, Span};
-use simulator::search::causes::slice::is_fault;
+use simulator::causes::slice::is_fault;
+use simulator::language::grammar::step::{Respond, Step};
+use simulator::language::grammar::step_words::in_words;
+use simulator::language::grammar::words::{Role, Span};
 
 /// The nodes of a cluster, as far as the ends of its faults depend on them.
 pub(crate) trait FaultyNodes {

@@ -1,11 +1,11 @@
 //! Follows the assignments that the members of groups receive, to find the last owner of one partition.
 
-use crate::harness::history::waiting::{Owner, Release};
+use crate::harness::run_history::waiting::{Owner, Release};
 use kafka::consumer::protocol::read_assignment;
 use kafka::ids::{TopicId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::time::Time;
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::instance::InstanceId;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

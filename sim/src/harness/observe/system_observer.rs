@@ -1,13 +1,13 @@
 //! Adds what the server reports about a system to the observations of a session.
 
-use crate::harness::cluster::SystemEvent;
-use crate::harness::history::system::{Arrival, Item, ServerExchange};
-use crate::harness::history::{Entry, Lane, Log, Observations, Position, State};
+use crate::harness::backend::SystemEvent;
+use crate::harness::run_history::system::{Arrival, Item, ServerExchange};
+use crate::harness::run_history::{Entry, Lane, Log, Observations, Position, State};
 use bytes::Bytes;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
-use simulator::base::programs::system::{Caller, Direction, Hit, Transfer};
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::system::{Caller, Direction, Hit, Transfer};
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

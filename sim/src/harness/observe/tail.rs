@@ -1,18 +1,18 @@
 //! Follows the committed logs of a service's topics, and adds each record to the history when it is committed.
 
-use crate::gateway::system::listed_ids;
-use crate::harness::cluster::ClusterState;
-use crate::harness::history::{Entry, InKafka, Log, Position, Removal, State};
+use crate::gateway::system_ports::listed_ids;
+use crate::harness::backend::ClusterState;
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::{Entry, InKafka, Log, Position, Removal, State};
 use bytes::Bytes;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{CONTROL, ControlRecord, Record, TRANSACTIONAL};
 use kafka::time::Time;
 use simulator::base::markers::feed_of;
-use simulator::base::programs::log_change::LogChange;
-use simulator::observers::checkers::accounts::external::RecordId;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::log_change::LogChange;
+use simulator::history::accounts::external::RecordId;
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::BTreeMap;
 
 pub(super) struct Tail {

@@ -2,8 +2,8 @@
 
 use super::background::Background;
 use super::waiting::WaitCollector;
-use crate::harness::history::Place;
-use crate::harness::history::traffic::{About, Exchange, Followed, Produced, StoredOffset, Traffic};
+use crate::harness::run_history::Place;
+use crate::harness::run_history::traffic::{About, Exchange, Followed, Produced, StoredOffset, Traffic};
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::log::records::TRANSACTIONAL;
@@ -15,10 +15,10 @@ use kafka::messages::share_fetch::ShareFetchResponse;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::share::{AcknowledgeType, TopicIdPartition};
 use kafka::time::Time;
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Transfer;
-use simulator::observers::checkers::accounts::external::RecordId;
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::Transfer;
+use simulator::history::accounts::external::RecordId;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 
 use super::background::Background;
 use super::ownership::{Member, Ownership};
-use crate::harness::history::waiting::{
+use crate::harness::run_history::waiting::{
     Activity, Calls, LastFetch, Outcome, RequestWait, Sent, Standstill, Tally, Waiting,
 };
 use kafka::error::ErrorCode;
@@ -10,9 +10,9 @@ use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::messages::fetch::FetchRequest;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::{Caller, Direction, Transfer};
-use simulator::observers::waits::Awaited;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::{Caller, Direction, Transfer};
+use simulator::history::waits::Awaited;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 

@@ -5,13 +5,13 @@
 //! fetching while its application hangs.
 
 use super::capacity::{Capacity, OLD_RECORD, Progress};
-use crate::harness::history::baseline::Baseline;
-use crate::harness::history::controls::{PartitionStall, Slowness};
-use crate::harness::history::{Entry, Observations, Place, Positions};
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::baseline::Baseline;
+use crate::harness::run_history::controls::{PartitionStall, Slowness};
+use crate::harness::run_history::{Entry, Observations, Place, Positions};
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::scenarios::step::expectation::{Dataset, Expectation, Guarantee};
+use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
 use std::collections::BTreeMap;
 
 /// The shortest wait that counts as a stall.

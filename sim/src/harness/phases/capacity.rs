@@ -3,7 +3,7 @@
 //! A service that is slower than its feed works through what it has fetched from one partition, while the others wait.
 //! That is no stall. One that handles its records in batches is not slow, because each batch has the newest ones.
 
-use crate::harness::history::controls::Slowness;
+use crate::harness::run_history::controls::Slowness;
 use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
 

@@ -1,16 +1,16 @@
 //! The last phase of a run: the faults have ended, and the service finishes its input.
 
 use super::limits::{CRASHES_IN_A_ROW, is_throttled, kept_crashing};
+use crate::harness::backend::{Activity, Cluster};
 use crate::harness::checks::commits::Lag;
 use crate::harness::checks::flow::Flows;
 use crate::harness::checks::service::ServiceVerdict;
-use crate::harness::cluster::{Activity, Cluster};
-use crate::harness::history::{ClusterHistory, Ending, ServiceHistory};
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::{ClusterHistory, Ending, ServiceHistory};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::client_timeouts::DEFAULT_SESSION;
-use simulator::base::programs::system::Round;
-use simulator::scenarios::step::expectation::Guarantee;
+use simulator::base::real_programs::client_timeouts::DEFAULT_SESSION;
+use simulator::base::real_programs::system::Round;
+use simulator::language::grammar::step::expectation::Guarantee;
 
 /// How long the output must be unchanged before a service that has finished its input counts as done.
 const SETTLE: Micros = Micros(3_000_000);

@@ -19,18 +19,18 @@ use super::recovery::{Recovered, Recovery, Wait};
 use super::suspicion::Suspicion;
 use super::warm_up::{WarmUp, Warmed};
 use super::watch::Watch;
+use crate::harness::backend::{Activity, Cluster, ServiceEvent};
 use crate::harness::checks::failure::ServiceFailure;
-use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
-use crate::harness::faults::{Opportunity, Service};
-use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::Supervision;
+use crate::harness::run_history::Ending;
+use crate::harness::schedules::{Opportunity, Service};
 use crate::harness::system::{Probe, Status};
 use crate::host::Clock;
 use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::What;
-use simulator::base::programs::system::Round;
-use simulator::scenarios::step::Step;
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::system::Round;
+use simulator::language::grammar::step::Step;
 use tracing::debug;
 
 /// How often the state of the run is examined.

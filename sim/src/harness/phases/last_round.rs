@@ -4,10 +4,10 @@
 //! It is repeated at growing intervals while an output gets none of its ids, because a fallback may end by itself.
 
 use super::catch_up::{Situation, verdict_with};
+use crate::harness::backend::Cluster;
 use crate::harness::checks::fallbacks::silences;
 use crate::harness::checks::flow::{Flow, Flows};
-use crate::harness::cluster::Cluster;
-use crate::harness::history::Ending;
+use crate::harness::run_history::Ending;
 use kafka::time::{Micros, Time};
 
 /// The shortest time from the end of a round to its repetition.

@@ -1,12 +1,12 @@
 //! How long the harness waits for a service before it gives up.
 
-use crate::harness::cluster::Activity;
-use crate::harness::history::Ending;
+use crate::harness::backend::Activity;
 use crate::harness::plan::{Quotas, ServicePlan};
+use crate::harness::run_history::Ending;
 use crate::host::{Clock, Host};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::{Exit, InstanceId};
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::{Exit, InstanceId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -5,8 +5,8 @@
 
 use super::catch_up::{CatchUp, Situation};
 use crate::harness::checks::failure::Kind;
-use crate::harness::history::Ending;
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::Ending;
 use kafka::ids::Topic;
 use kafka::time::Micros;
 

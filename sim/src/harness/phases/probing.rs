@@ -1,7 +1,7 @@
 //! Decides when the stores of a system are read, and its check is run. A run ends only just after that.
 
-use crate::harness::history::{Ending, Observations};
 use crate::harness::plan::ServicePlan;
+use crate::harness::run_history::{Ending, Observations};
 use crate::harness::system::Probe;
 use kafka::time::{Micros, Time};
 
@@ -75,8 +75,7 @@ impl Probing {
     }
 
     fn begin(&mut self, probe: Probe, service: &ServicePlan, is_due: bool) -> Option<Probe> {
-        self.running =
-            Some(probe).filter(|_| is_due && (service.has_stores() || probe == Probe::StoresAndCheck));
+        self.running = (is_due && (service.has_stores() || probe == Probe::StoresAndCheck)).then_some(probe);
         self.running
     }
 }

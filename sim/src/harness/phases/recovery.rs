@@ -1,9 +1,9 @@
 //! Ends all faults, and waits until the cluster has recovered.
 
-use crate::harness::cluster::Health;
-use crate::harness::faults::steps::{self, CLIENTS, node, seconds};
+use crate::harness::backend::Health;
+use crate::harness::schedules::steps::{self, CLIENTS, node, seconds};
 use simulator::base::nodes::Status;
-use simulator::scenarios::step::Step;
+use simulator::language::grammar::step::Step;
 
 /// The seconds that the cluster has for its recovery.
 const MOST_SECONDS: u64 = 120;

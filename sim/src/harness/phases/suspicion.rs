@@ -2,12 +2,12 @@
 //!
 //! The verdict is still given only after the service has caught up. If the run then passes, it is repeated in full.
 
+use crate::harness::backend::Cluster;
 use crate::harness::checks::finding::Breach;
 use crate::harness::checks::flow::Flows;
-use crate::harness::cluster::Cluster;
 use crate::harness::plan::ServicePlan;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::step::expectation::Guarantee;
+use simulator::language::grammar::step::expectation::Guarantee;
 
 /// The shortest time between two inspections. Each reads all logs, so they become rarer as those grow.
 const INTERVAL: Micros = Micros(1_000_000);

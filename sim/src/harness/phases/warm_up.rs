@@ -3,7 +3,7 @@
 use super::catch_up::{CatchUp, Situation};
 use crate::harness::checks::before::{Lack, has_unread_store, has_worked};
 use crate::harness::checks::flow::Flows;
-use crate::harness::history::Ending;
+use crate::harness::run_history::Ending;
 use kafka::time::{Micros, Time};
 
 pub(super) struct WarmUp {

@@ -3,17 +3,17 @@
 use super::backlog::Backlog;
 use super::limits::{CRASHES_IN_A_ROW, is_throttled, kept_crashing};
 use super::storm::Storm;
+use crate::harness::backend::{Activity, Cluster, ServiceEvent};
 use crate::harness::checks::stalls::UNREMARKABLE_STALL;
-use crate::harness::cluster::{Activity, Cluster, ServiceEvent};
-use crate::harness::faults::Service;
-use crate::harness::history::controls::Slowness;
-use crate::harness::history::{Ending, Observations};
 use crate::harness::plan::{ServicePlan, longest_stall};
+use crate::harness::run_history::controls::Slowness;
+use crate::harness::run_history::{Ending, Observations};
+use crate::harness::schedules::Service;
 use crate::host::Clock;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::system::Round;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::system::Round;
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use tracing::debug;
 

@@ -14,7 +14,7 @@ pub(crate) use setup::{Setup, brokers_of, date_of, strictness_of, with_service};
 pub(super) use stall::longest_stall;
 pub(crate) use strictness::{RemarkKind, Strictness};
 
-use crate::gateway::security::Security;
+use crate::gateway::authentication::Security;
 use crate::host::{Clock, Date, Warn};
 use std::sync::Arc;
 use system::System;

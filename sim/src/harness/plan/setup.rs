@@ -1,19 +1,19 @@
 //! The description of one cluster for real clients.
 
 use super::strictness::Strictness;
-use crate::gateway::security::Protocol;
+use crate::gateway::authentication::Protocol;
 use crate::host::Date;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::wire::Address;
-use simulator::observers::checkers::accounts::external::{FailOn, RecordId};
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::given::Given;
-use simulator::scenarios::grammar::parsed::Parsed;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::validation::validate_served;
-use simulator::scenarios::step::{Kind, Service, Step};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::history::accounts::external::{FailOn, RecordId};
+use simulator::language::check::given::Given;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::parsed::Parsed;
+use simulator::language::grammar::step::{Kind, Service, Step};
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::validation::validate_served;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

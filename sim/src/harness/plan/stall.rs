@@ -3,7 +3,7 @@
 use super::service::ServicePlan;
 use crate::host::Clock;
 use kafka::time::Micros;
-use simulator::base::programs::client_timeouts::ClientTimeouts;
+use simulator::base::real_programs::client_timeouts::ClientTimeouts;
 
 /// The longest default timeout of a client: `max.poll.interval.ms`, `metadata.max.age.ms`, and Connect's
 /// `scheduled.rebalance.max.delay.ms`.

@@ -2,9 +2,9 @@
 
 use kafka::time::Micros;
 use serde::{Serialize, Serializer};
-use simulator::observers::checkers::accounts::external::FailOn;
-use simulator::scenarios::problem::{list, near};
-use simulator::scenarios::words::Span;
+use simulator::history::accounts::external::FailOn;
+use simulator::language::grammar::words::Span;
+use simulator::language::syntax::problem::{list, near};
 use std::collections::BTreeSet;
 
 /// The longest delay of a record that `--fail-on delay` accepts, unless it names another.

@@ -1,7 +1,7 @@
 //! The commands of a run. They come only from the command line or from `--system`, and never from a scenario.
 
 use super::names::PartNames;
-use crate::gateway::system::Served;
+use crate::gateway::system_ports::Served;
 use crate::host::images::Contained;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;

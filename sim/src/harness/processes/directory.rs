@@ -2,7 +2,7 @@
 
 use crate::host::copy_into;
 use crate::host::images::LAYERS;
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::instance::InstanceId;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 

@@ -3,12 +3,12 @@
 use super::output::Lines;
 use super::program::{Launch, LogFile, Particulars, Program};
 use crate::gateway::{Addresses, Gateway, Peer};
-use crate::harness::cluster::{Order, ServiceEvent};
+use crate::harness::backend::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::instance::{Exit, InstanceId, MOST_INSTANCES};
+use simulator::base::real_programs::instance::{Exit, InstanceId, MOST_INSTANCES};
 use simulator::base::spec::EXPIRES_AFTER;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;

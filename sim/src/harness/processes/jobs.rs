@@ -3,14 +3,14 @@
 use super::instances::exit_of;
 use super::program::{Launch, LogFile, Particulars, Program, last_lines};
 use crate::gateway::Gateway;
-use crate::harness::history::system::CommandFailure;
 use crate::harness::plan::system::Script;
+use crate::harness::run_history::system::CommandFailure;
 use crate::host::{Host, ProcessEvent, ProcessId, Signal};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::base::programs::instance::Exit;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::words::Span;
+use simulator::base::real_programs::instance::Exit;
+use simulator::language::grammar::words::Span;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;

@@ -1,6 +1,6 @@
 //! Adds lines for starts, exits and faults to a saved log, each at the place that the output had reached at its time.
 
-use crate::harness::history::Mark;
+use crate::harness::run_history::Mark;
 use kafka::time::Time;
 use std::io::{self, BufRead, Read, Write};
 

@@ -1,7 +1,7 @@
 //! Turns what an instance prints into lines for the story. A program may print without limit, so only some are kept.
 
-use crate::gateway::security::Users;
-use simulator::observers::trace::layout::counted;
+use crate::gateway::authentication::Users;
+use simulator::base::layout::counted;
 use std::time::Duration;
 
 /// What precedes a printed line in its remark.

@@ -2,7 +2,7 @@
 
 use super::quoting::{Quotes, open_quotes};
 use crate::gateway::Addresses;
-use crate::gateway::security::Security;
+use crate::gateway::authentication::Security;
 use crate::harness::plan::system::{Form, Script, extended};
 use crate::host::images::Contained;
 use crate::host::{Capture, Stream};

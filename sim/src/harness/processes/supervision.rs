@@ -3,12 +3,12 @@
 //! The decisions depend only on faults, exits and the cluster's time. So a recording needs only the exits, and its
 //! replay makes the same decisions.
 
-use crate::harness::cluster::{Advanced, Decision, Input, Order, ServiceEvent, Stepped};
+use crate::harness::backend::{Advanced, Decision, Input, Order, ServiceEvent, Stepped};
 use crate::harness::plan::ServicePlan;
 use crate::host::Signal;
 use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::{Change, Exit, InstanceFault, InstanceId, RESTART_DELAY};
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::{Change, Exit, InstanceFault, InstanceId, RESTART_DELAY};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.

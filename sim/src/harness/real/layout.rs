@@ -4,14 +4,14 @@ use crate::host::Container;
 use kafka::era::{Era, Release};
 use kafka::ids::BrokerId;
 use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
-use simulator::scenarios::cluster::Controllers;
-use simulator::scenarios::eras::{self, has_quorum};
-use simulator::scenarios::names::ClientKind;
-use simulator::scenarios::source::Path;
-use simulator::scenarios::step::program_faults::named_client_ids;
-use simulator::scenarios::step::{Cut, Kind, SlowLink, Step};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::Role;
+use simulator::language::check::eras::{self, has_quorum};
+use simulator::language::check::names::ClientKind;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::cluster::Controllers;
+use simulator::language::grammar::step::program_faults::named_client_ids;
+use simulator::language::grammar::step::{Cut, Kind, SlowLink, Step};
+use simulator::language::grammar::words::Role;
+use simulator::language::syntax::source::Path;
 use std::collections::BTreeSet;
 
 /// A run has a network of its own, so all ports are free.

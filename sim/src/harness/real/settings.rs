@@ -3,7 +3,7 @@
 //! A scenario can come from anyone, and Kafka's settings can load classes, write files and open connections. So a
 //! setting passes only with a number or a boolean as its value, or if it is listed here.
 
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 
 /// The settings that the run replaces with directories of its own.
 pub(super) const DIRECTORIES: [&str; 2] = ["log.dirs", "log.dir"];

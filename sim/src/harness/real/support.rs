@@ -7,16 +7,16 @@ use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::messages::ApiKey;
 use kafka::rules::Rule;
-use kafka::rules::reassignment_tool::ReassignmentTool;
+use kafka::rules::controller::reassignment_tool::ReassignmentTool;
 use simulator::base::nodes::is_external_name;
-use simulator::scenarios::check::broker_settings::of_broker;
-use simulator::scenarios::cluster::JournalWord;
-use simulator::scenarios::condition::Condition;
-use simulator::scenarios::problem::{Found, Problem};
-use simulator::scenarios::source::Path;
-use simulator::scenarios::step::{Fault, RecordTimestamp, SIZE, Step, SurvivesWord};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::{Role, Setting, Table};
+use simulator::language::check::broker_settings::of_broker;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::cluster::JournalWord;
+use simulator::language::grammar::condition::Condition;
+use simulator::language::grammar::step::{Fault, RecordTimestamp, SIZE, Step, SurvivesWord};
+use simulator::language::grammar::words::{Role, Setting, Table};
+use simulator::language::syntax::problem::{Found, Problem};
+use simulator::language::syntax::source::Path;
 use std::path::Component;
 
 /// Each node is a JVM of its own.

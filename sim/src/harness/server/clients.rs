@@ -1,15 +1,15 @@
 //! The connections of real clients to one cluster: turns their frames into inputs, and completes their logins.
 
 use crate::gateway::Gateway;
-use crate::gateway::security::{Checked, Gate, Users};
-use crate::harness::cluster::{Input, ServiceEvent};
+use crate::gateway::authentication::{Checked, Gate, Users};
+use crate::harness::backend::{Input, ServiceEvent};
 use crate::host::ConnectionId;
 use bytes::Bytes;
 use kafka::ids::BrokerId;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::Timestamp;
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::instance::InstanceId;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use tracing::trace;

@@ -3,17 +3,17 @@
 use super::main_loop::{End, MainLoop, Shared};
 use super::options::{Event, Options, Stopped};
 use crate::gateway::Gateway;
-use crate::harness::cluster::Cluster;
-use crate::harness::faults::Injector;
-use crate::harness::history::{ClusterHistory, Recording};
+use crate::harness::backend::Cluster;
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::processes::Instances;
+use crate::harness::run_history::{ClusterHistory, Recording};
+use crate::harness::schedules::Injector;
 use crate::harness::simulated::record::Writer;
 use crate::harness::simulated::{InFile, Simulated};
-use crate::scenarios::output::report::hash_line;
+use crate::output::run_report::hash_line;
 use kafka::collections::Collect;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 
 /// Serves the cluster of `setup` until the host, the service or `options` end that. `ready` is its validated scenario.
 ///

@@ -11,25 +11,25 @@ use super::clients::{Clients, Connection};
 use super::memory_limit::{MemoryLimit, Pressure};
 use super::options::{Event, Options, Reached, Stopped};
 use super::pace::{Lag, Pace};
+use crate::gateway::authentication::without_secret_settings;
 use crate::gateway::control::{Answer, Call, Caller};
-use crate::gateway::security::without_secret_settings;
-use crate::gateway::system::{Notice, Passing};
+use crate::gateway::system_ports::{Notice, Passing};
 use crate::gateway::{Gateway, Message};
-use crate::harness::cluster::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
-use crate::harness::faults::{Injector, Opportunity, Service, steps};
-use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{ClusterHistory, Ending, Fault, has_fault};
+use crate::harness::backend::{Cluster, Input, ListError, Order, Output, ServiceEvent, Steps, SystemEvent};
 use crate::harness::phases::{Action, Busy, Conductor, Recovered, Recovery, Wait, endless, history_with};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::{Instances, Supervision};
+use crate::harness::run_history::coverage::Coverage;
+use crate::harness::run_history::{ClusterHistory, Ending, Fault, has_fault};
+use crate::harness::schedules::{Injector, Opportunity, Service, steps};
 use crate::harness::system::{Driver, Proceeded, Scope, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
 use kafka::time::{Micros, Time, Timestamp};
-use simulator::base::programs::instance::InstanceId;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::Step;
-use simulator::scenarios::words::Jump;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::language::grammar::step::Step;
+use simulator::language::grammar::words::Jump;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tracing::debug;
@@ -219,8 +219,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     fn turn_in_skip(&mut self) {
         loop {
             // A message of another kind is always handled before the next one is received, so it is the last.
-            if self.arrived.back().is_some_and(|last| !last.is_of_client()) {
-                let message = self.arrived.pop_back().expect("there is a last message");
+            if let Some(message) = self.arrived.pop_back_if(|last| !last.is_of_client()) {
                 return self.on_message(message);
             }
             // In virtual time the programs stand still during a skip.

@@ -1,10 +1,10 @@
 //! What the owner of a server gives it, and gets from it.
 
 use crate::gateway::Addresses;
-use crate::harness::cluster::ServiceEvent;
-use crate::harness::faults::Generator;
-use crate::harness::history::ClusterHistory;
+use crate::harness::backend::ServiceEvent;
 use crate::harness::processes::Program;
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::schedules::Generator;
 use crate::harness::system::Scope;
 use kafka::time::Time;
 use std::path::PathBuf;

@@ -1,22 +1,22 @@
 //! Turns the result of a simulated run into an [`Audit`].
 
-use crate::harness::history::Check;
-use crate::harness::history::audit::{
+use crate::harness::run_history::Check;
+use crate::harness::run_history::audit::{
     Application, Audit, Loss, LostRecord, Records, RefusedCommit, SkippedOffsets, TimedOut, Transactions,
     ViolationEntry,
 };
 use kafka::collections::{Collect, SharedSort};
 use kafka::ids::Offset;
-use simulator::observers::checkers::Violation;
-use simulator::observers::checkers::accounts::audit::{AuditedRecord, RecordFate};
-use simulator::observers::checkers::accounts::external::{
+use simulator::base::layout::few;
+use simulator::checkers::Violation;
+use simulator::checkers::pipeline::judged::Judgement;
+use simulator::history::accounts::audit::{AuditedRecord, RecordFate};
+use simulator::history::accounts::external::{
     ApplicationAccount, ApplicationLoss, DroppedBatch, RecordList, Skipped,
 };
-use simulator::observers::checkers::accounts::ledger::Outcome;
-use simulator::observers::checkers::checks::judged::Judgement;
-use simulator::observers::trace::layout::few;
-use simulator::scenarios::problem::near;
-use simulator::scenarios::run::RunResult;
+use simulator::history::accounts::ledger::Outcome;
+use simulator::language::syntax::problem::near;
+use simulator::runner::RunResult;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most entries of one list in the JSON form. Each list has a count beside it, which has no limit.

@@ -1,21 +1,21 @@
 //! Trial's side of `trial confirm`: runs a scenario, and collects what the real run is compared with.
 
 use super::session::Session;
-use crate::harness::history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
 use crate::harness::plan::Setup;
+use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Time;
-use simulator::observers::checkers::accounts::audit::AuditedRecord;
-use simulator::observers::checkers::accounts::ledger::Outcome;
-use simulator::observers::checkers::accounts::share_fates::Fate;
-use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{RunResult, run_watched};
-use simulator::scenarios::step::Step;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::history::accounts::audit::AuditedRecord;
+use simulator::history::accounts::ledger::Outcome;
+use simulator::history::accounts::share_fates::Fate;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::step::Step;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::observe::ClusterView;
+use simulator::runner::{RunResult, run_watched};
 use simulator::simulation::World;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -2,12 +2,12 @@
 
 use super::audit::unknown_names;
 use super::snapshot::AT_LEAST_ONCE;
-use crate::harness::history::audit::{Defect, RecordFailure};
+use crate::harness::run_history::audit::{Defect, RecordFailure};
 use kafka::ids::TopicPartition;
-use simulator::observers::checkers::accounts::external::{ApplicationAccount, FailOn, Origin};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::RunResult;
-use simulator::search::causes::failure::Failure;
+use simulator::causes::failure::Failure;
+use simulator::history::accounts::external::{ApplicationAccount, FailOn, Origin};
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::RunResult;
 use std::fmt;
 
 /// The failure of an application that has reported a record as acknowledged, which no log has.

@@ -2,19 +2,19 @@
 //! checksums. The entries of each cluster start with its [`Setup`].
 
 use super::journal::Journal;
-use crate::harness::cluster::{Input, Steps};
+use crate::harness::backend::{Input, Steps};
 use crate::harness::plan::Setup;
+use crate::input::parse::parse_with_default_format;
 use crate::migration::session::older_scenario_format;
-use crate::scenarios::text::parse::parse_with_default_format;
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
-use simulator::observers::checkers::accounts::external::{FailOn, RecordId};
-use simulator::scenarios::eras;
-use simulator::scenarios::given::Given;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::{SESSION_MAGIC, Source};
+use simulator::history::accounts::external::{FailOn, RecordId};
+use simulator::language::check::eras;
+use simulator::language::check::given::Given;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::{SESSION_MAGIC, Source};
 use simulator::simulation::resets::MOST_RESETS;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;

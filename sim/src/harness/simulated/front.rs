@@ -2,11 +2,11 @@
 //! outputs.
 
 use super::heartbeats::Heartbeats;
-use crate::gateway::security::{Login, Protocol};
-use crate::harness::cluster::{Output, Requested};
-use crate::harness::history::conduct::Trouble;
+use crate::gateway::authentication::{Login, Protocol};
+use crate::harness::backend::{Output, Requested};
 use crate::harness::observe::observer::{LONG_WAIT, ServiceObserver};
 use crate::harness::plan::Setup;
+use crate::harness::run_history::conduct::Trouble;
 use bytes::Bytes;
 use kafka::collections::Collect;
 use kafka::error::ErrorCode;
@@ -17,14 +17,14 @@ use kafka::security::ANONYMOUS;
 use kafka::time::{Micros, Time};
 use kafka::wire::{Address, Pending, Translator};
 use simulator::base::facts::EventId;
+use simulator::base::layout::abbreviated;
 use simulator::base::nodes::Status;
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::InstanceId;
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::InstanceId;
 use simulator::engine::kernel::ExternalEvent;
-use simulator::observers::trace::layout::abbreviated;
-use simulator::observers::trace::recorder::Known;
-use simulator::scenarios::run::live::{Observed, Observer};
+use simulator::runner::live::{Observed, Observer};
 use simulator::simulation::World;
+use simulator::story::recorder::Known;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -1,13 +1,13 @@
 //! Reads the state of the cluster from the brokers' memory.
 
-use crate::harness::cluster::{ClusterState, GroupOffsets, Leading, ServerHealth};
+use crate::harness::backend::{ClusterState, GroupOffsets, Leading, ServerHealth};
 use kafka::collections::Collect;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use simulator::base::nodes::{Process, Status};
 use simulator::programs::Programs;
-use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::run::live::LiveRun;
+use simulator::runner::live::LiveRun;
+use simulator::runner::observe::ClusterView;
 
 impl ClusterState for LiveRun<'_> {
     fn programs(&self) -> &Programs {

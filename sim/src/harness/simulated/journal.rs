@@ -2,12 +2,12 @@
 
 use super::session::Session;
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{Input, Output, Stepped};
+use crate::harness::backend::{Input, Output, Stepped};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::processes::Supervision;
 use kafka::time::Time;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::live::Observed;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::live::Observed;
 use simulator::simulation::World;
 use std::cell::RefCell;
 use std::collections::BTreeSet;

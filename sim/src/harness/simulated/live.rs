@@ -7,17 +7,17 @@ use super::session::Session;
 use super::snapshot::Snapshot;
 use super::{audit, state, story};
 use crate::gateway::control::{Answer, Caller, Query};
+use crate::harness::backend::{Activity, Advanced, Cluster, ClusterState, Decision, Input, Output, Stepped};
 use crate::harness::checks::SessionVerdict;
-use crate::harness::cluster::{Activity, Advanced, Cluster, ClusterState, Decision, Input, Output, Stepped};
-use crate::harness::history::{ClusterHistory, Observations, ServiceHistory};
 use crate::harness::plan::Setup;
+use crate::harness::run_history::{ClusterHistory, Observations, ServiceHistory};
 use crate::host::Clock;
 use kafka::time::Time;
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::checkers::accounts::external::FailOn;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::step_effects::StepPlace;
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::history::accounts::external::FailOn;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::step_effects::StepPlace;
 
 pub(crate) struct Simulated<'a> {
     session: Session<'a>,

@@ -4,7 +4,7 @@
 use super::journal::Journal;
 use super::story;
 use crate::gateway::control::{Answer, Caller};
-use crate::harness::cluster::Input;
+use crate::harness::backend::Input;
 use crate::harness::plan::Setup;
 use crate::host::Clock;
 use hyper::StatusCode;

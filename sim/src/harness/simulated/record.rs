@@ -6,10 +6,10 @@
 use super::file::{self, Entry, HEADER, Hashes};
 use super::journal::{Journal, Tap};
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{Input, Output};
+use crate::harness::backend::{Input, Output};
 use crate::harness::plan::Setup;
 use kafka::time::{Micros, Time};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
 use std::fs::File;
 use std::io::Write;

@@ -4,10 +4,10 @@ use super::file::{Ending, Hashes, Recorded};
 use super::journal::{Observer, Tap};
 use super::record::ResponseHash;
 use super::snapshot::Snapshot;
-use crate::harness::cluster::Output;
+use crate::harness::backend::Output;
 use kafka::time::Time;
 use serde::Serialize;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
 use std::fmt;
 

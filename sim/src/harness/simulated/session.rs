@@ -5,24 +5,24 @@
 
 use super::front::Front;
 use super::snapshot::Snapshot;
-use crate::harness::cluster::{
+use crate::harness::backend::{
     Advanced, ClusterState, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent,
 };
 use crate::harness::explain::{stall, story_of_transfer};
-use crate::harness::history::{Ending, Observations, ServiceHistory};
 use crate::harness::observe::observer::{ServiceObserver, topics_of};
 use crate::harness::plan::{ServicePlan, Setup};
-use crate::scenarios::text::step_list::parse_list;
+use crate::harness::run_history::{Ending, Observations, ServiceHistory};
+use crate::input::step_list::parse_list;
 use kafka::time::Time;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::{Hit, Transfer};
-use simulator::observers::trace::entry::Voice;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::{Hit, Transfer};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::words::Span;
+use simulator::language::syntax::problem::Problem;
 use simulator::programs::ServesPrograms;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::live::{LiveRun, Notice, Observed, Observer, Start};
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::Span;
+use simulator::runner::live::{LiveRun, Notice, Observed, Observer, Start};
 use simulator::simulation::World;
+use simulator::story::entry::Voice;
 use std::sync::Arc;
 
 pub(super) struct Session<'a> {

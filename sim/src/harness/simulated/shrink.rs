@@ -8,7 +8,7 @@
 
 use super::failure::SessionFailure;
 use super::journal::Journal;
-use crate::harness::cluster::Input;
+use crate::harness::backend::Input;
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 

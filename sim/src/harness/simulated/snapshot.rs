@@ -1,12 +1,12 @@
 //! The state of a session at its end, and the history that follows from it.
 
 use super::audit;
-use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{ClusterHistory, ServiceHistory};
-use simulator::scenarios::file::DeclaredLoss;
-use simulator::scenarios::run::RunResult;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::search::causes::failure::Failure;
+use crate::harness::run_history::coverage::Coverage;
+use crate::harness::run_history::{ClusterHistory, ServiceHistory};
+use simulator::causes::failure::Failure;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::DeclaredLoss;
+use simulator::runner::RunResult;
 
 /// The property that an application violates if its group commits past a record that it has not processed.
 pub(super) const AT_LEAST_ONCE: &str = "at-least-once";

@@ -5,7 +5,7 @@ use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::{Value, json};
 use simulator::base::groups::GroupView;
 use simulator::base::nodes::Status;
-use simulator::scenarios::observe::ClusterView;
+use simulator::runner::observe::ClusterView;
 use simulator::simulation::World;
 use std::collections::BTreeMap;
 

@@ -3,23 +3,23 @@
 use super::failure::SessionFailure;
 use super::journal::Journal;
 use super::snapshot::Snapshot;
-use crate::analysis::view;
-use crate::analysis::view::model::ViewModel;
+use crate::commands::view;
+use crate::commands::view::model::ViewModel;
+use crate::harness::backend::{Input, ServiceEvent};
 use crate::harness::checks::SessionVerdict;
-use crate::harness::cluster::{Input, ServiceEvent};
 use crate::harness::explain::{Diagram, Explanation, PrintedLine};
-use crate::harness::history::ClusterHistory;
 use crate::harness::processes::PRINTS;
-use crate::scenarios::output::report;
+use crate::harness::run_history::ClusterHistory;
+use crate::output::run_report;
 use serde_json::{Value, json};
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::harmless_page;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::harmless_page;
+use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
+use simulator::story::Zoom;
 
 /// Returns the story of a session, followed by its verdict.
 pub(crate) fn story(snapshot: &Snapshot, color: bool) -> String {
-    let story = report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
+    let story = run_report::story_until(&snapshot.ready, &snapshot.result, Zoom::Story, color);
     let verdict: String =
         SessionVerdict::of(&snapshot.history()).summary.into_iter().map(|line| line + "\n").collect();
     format!("{story}\n{}", harmless_page(&verdict, false))

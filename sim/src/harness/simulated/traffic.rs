@@ -1,21 +1,21 @@
 //! Replays a session, to collect its faults and the [`Traffic`] of one record.
 
 use super::journal::Journal;
-use crate::harness::cluster::{Input, ServiceEvent, SystemEvent};
-use crate::harness::history::traffic::{Followed, Stall, Traffic};
+use crate::harness::backend::{Input, ServiceEvent, SystemEvent};
 use crate::harness::observe::background::Background;
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
 use crate::harness::observe::traffic::Collector;
+use crate::harness::run_history::traffic::{Followed, Stall, Traffic};
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::messages::Response;
 use kafka::time::Time;
-use simulator::base::programs::incident::Incident;
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::waits::Awaited;
-use simulator::scenarios::observe::ClusterView;
-use simulator::scenarios::run::live::Observed;
-use simulator::scenarios::words::Role;
+use simulator::base::real_programs::incident::Incident;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::history::waits::Awaited;
+use simulator::language::grammar::words::Role;
+use simulator::runner::live::Observed;
+use simulator::runner::observe::ClusterView;
 use simulator::simulation::World;
 
 /// Returns `None` if the session cannot be replayed, or its records have no ids.

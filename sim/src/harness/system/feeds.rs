@@ -1,18 +1,18 @@
 //! The feeds that run a command for each id.
 
 use super::turn::{Halt, Turn};
+use crate::harness::backend::SystemEvent;
 use crate::harness::checks::after::is_accepted_again;
-use crate::harness::cluster::SystemEvent;
 use crate::harness::plan::system::{Script, System};
 use crate::harness::plan::{ServicePlan, longest_stall};
 use crate::harness::processes::{Job, Particulars, Role};
 use crate::host::{Capture, Stream};
 use kafka::time::{Micros, Time, Timestamp};
 use simulator::base::iso_date;
-use simulator::base::programs::system::Round;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::expectation::{Dataset, Guarantee};
-use simulator::scenarios::step::outline::FeedOutline;
+use simulator::base::real_programs::system::Round;
+use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
+use simulator::language::grammar::step::outline::FeedOutline;
+use simulator::language::syntax::problem::Problem;
 use std::fs::File;
 use std::io::Read;
 

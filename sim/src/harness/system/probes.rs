@@ -2,16 +2,16 @@
 
 use super::store_output::{MOST_BYTES, MOST_LINES, StoreOutput};
 use super::turn::{Halt, Turn};
+use crate::harness::backend::SystemEvent;
 use crate::harness::checks::{accepted, sent};
-use crate::harness::cluster::SystemEvent;
-use crate::harness::history::system::{CommandFailure, Item, Reading};
 use crate::harness::plan::system::{Script, System};
 use crate::harness::processes::{Job, Particulars, Role};
+use crate::harness::run_history::system::{CommandFailure, Item, Reading};
 use crate::host::{Capture, Stream};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::language::grammar::step::expectation::Dataset;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::Read;
 

@@ -1,13 +1,13 @@
 //! Waits until a server or a service can be used: it listens on its port, and its `ready` command has succeeded.
 
 use super::turn::{Halt, Turn};
-use crate::harness::history::system::CommandFailure;
 use crate::harness::plan::system::Script;
 use crate::harness::processes::{Job, Particulars, Role};
+use crate::harness::run_history::system::CommandFailure;
 use crate::host::ProcessId;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::words::Span;
+use simulator::language::grammar::words::Span;
 
 /// How often the port is examined.
 const INTERVAL: Micros = Micros(100_000);

@@ -3,14 +3,14 @@
 use super::readiness::{Progress, Readiness};
 use super::turn::{Halt, Turn};
 use crate::gateway::{Gateway, Message};
-use crate::harness::cluster::SystemEvent;
-use crate::harness::history::printed_errors::is_error;
+use crate::harness::backend::SystemEvent;
 use crate::harness::plan::system::{Companion, Daemon, TIME_FOR_DATABASE};
 use crate::harness::processes::{Job, Jobs, Particulars, Role};
+use crate::harness::run_history::printed_errors::is_error;
 use crate::host::Signal;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::words::Span;
+use simulator::language::grammar::words::Span;
 use std::time::Duration;
 use tracing::debug;
 

@@ -1,14 +1,14 @@
 //! Reads what the command of a store has printed.
 
-use crate::gateway::security::Users;
-use crate::gateway::system::listed_ids;
-use crate::harness::history::printed_errors::{is_error, is_warning};
-use crate::harness::history::system::{Item, Reading};
+use crate::gateway::authentication::Users;
+use crate::gateway::system_ports::listed_ids;
+use crate::harness::run_history::printed_errors::{is_error, is_warning};
+use crate::harness::run_history::system::{Item, Reading};
 use regex_lite::Regex;
 use simulator::base::markers::occurrences;
 use simulator::base::numeric_markers::NumericMarkers;
-use simulator::scenarios::step::id_place::TextPlace;
-use simulator::scenarios::syntax::encoding::decode;
+use simulator::language::grammar::step::id_place::TextPlace;
+use simulator::language::syntax::encoding::decode;
 use std::sync::LazyLock;
 
 /// The most bytes and lines that a store may print.

@@ -1,15 +1,15 @@
 //! What a part of a system has while it does its work.
 
 use crate::gateway::Gateway;
-use crate::harness::cluster::SystemEvent;
-use crate::harness::history::system::CommandFailure;
-use crate::harness::history::{Ending, Observations};
+use crate::harness::backend::SystemEvent;
 use crate::harness::plan::ServicePlan;
 use crate::harness::plan::system::Script;
 use crate::harness::processes::{Job, Jobs, Particulars, Role};
+use crate::harness::run_history::system::CommandFailure;
+use crate::harness::run_history::{Ending, Observations};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::client_timeouts::ClientTimeouts;
-use simulator::scenarios::problem::Problem;
+use simulator::base::real_programs::client_timeouts::ClientTimeouts;
+use simulator::language::syntax::problem::Problem;
 
 /// Why a run cannot go on.
 pub(crate) enum Halt {

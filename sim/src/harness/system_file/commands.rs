@@ -7,7 +7,7 @@ use crate::formats::shell::{command_of, quoted, words_of};
 use crate::harness::plan::system::{Form, Script, System};
 use crate::host::images::{Config, Contained};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 

@@ -7,13 +7,13 @@ use crate::formats::samples;
 use crate::harness::plan::system::{Script, System};
 use simulator::base::markers::{LENGTHS, UUID_LENGTH};
 use simulator::base::part_name::PartName;
-use simulator::observers::checkers::accounts::external::{RecordId, field_of};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
-use simulator::scenarios::step::outline::{
+use simulator::history::accounts::external::{RecordId, field_of};
+use simulator::language::grammar::step::outline::{
     FedRecords, FeedOutline, HIGHEST_RATE, ID_IN_4_BYTES, ID_IN_8_BYTES, LONGEST_VALUE, LOWEST_RATE,
 };
-use simulator::scenarios::words::Table;
+use simulator::language::grammar::words::Table;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::io::Read;
 use std::path::Path;
 

@@ -6,7 +6,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
-use simulator::scenarios::words::Table;
+use simulator::language::grammar::words::Table;
 use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;

@@ -1,9 +1,9 @@
 //! Handles what people write in a system file because Compose has it, and what `trial init` has left open.
 
+use crate::commands::new::init::TO_FILL_IN;
 use crate::formats::yaml::tree::{Value, Yaml};
-use crate::new::init::TO_FILL_IN;
-use simulator::observers::trace::layout::abbreviated;
-use simulator::scenarios::problem::Problem;
+use simulator::base::layout::abbreviated;
+use simulator::language::syntax::problem::Problem;
 
 /// The most characters of a gap that a message quotes.
 const LONGEST_QUOTE: usize = 120;

@@ -8,7 +8,7 @@ use crate::host::images::{
     Contained, Engine, Image, RUN_DIRECTORY, Reference, Source, User, Volume, VolumeSource, user_of,
 };
 use crate::host::{Clock, supervised};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;

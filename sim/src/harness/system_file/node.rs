@@ -5,7 +5,7 @@ use crate::formats::yaml::tree::Yaml;
 use crate::host::Clock;
 use crate::host::images::{Image, Loading, Reference};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fmt::Display;

@@ -8,7 +8,7 @@ use crate::harness::plan::names::{KAFKA, PartNames, Target};
 use crate::harness::plan::system::System;
 use crate::host::Clock;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeSet;
 
 /// The most names and published ports of one entry.

@@ -7,7 +7,7 @@ use crate::formats::interpolation::{Scope, interpolated};
 use crate::formats::properties::Property;
 use crate::formats::variables::Values;
 use crate::formats::yaml::tree::{Value, Yaml};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 
 const SECTIONS: [&str; 4] = ["with", "services", "feed", "stores"];
 

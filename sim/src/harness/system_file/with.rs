@@ -3,14 +3,16 @@
 use super::commands::Entry;
 use super::file::{self, Answer, TextOr};
 use super::node::Node;
-use crate::gateway::system::{FixedAnswer, IdempotencyKey, LARGEST_SCHEMA, Registry, Schema, Served, Stub};
+use crate::gateway::system_ports::{
+    FixedAnswer, IdempotencyKey, LARGEST_SCHEMA, Registry, Schema, Served, Stub,
+};
 use crate::harness::plan::system::{Companion, Daemon, System};
 use hyper::StatusCode;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::Source;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
 use std::path::Path;
 
 /// Reads a server or a set-up command. `system` has the earlier entries.

@@ -4,13 +4,13 @@ use super::handle::{Client, partition, partitions};
 use super::{Error, ErrorKind};
 use kafka::ids::BrokerId;
 use kafka::messages::Response;
-use simulator::scenarios::cluster::TopicSpec;
-use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::step::calls::{IsrRequest, Method};
-use simulator::scenarios::step::{
+use simulator::language::grammar::cluster::TopicSpec;
+use simulator::language::grammar::step::calls::{IsrRequest, Method};
+use simulator::language::grammar::step::{
     AddPartitions, CreateTopic, DeleteRecords, DeleteTopic, SetBroker, SetGroup, SetTopic, Step,
 };
-use simulator::scenarios::words::{Many, Role, Setting, Table};
+use simulator::language::grammar::words::{Many, Role, Setting, Table};
+use simulator::runner::own_clients::Value;
 use std::convert::identity;
 use std::fmt::{self, Display};
 use std::rc::Rc;

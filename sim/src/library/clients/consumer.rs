@@ -3,12 +3,12 @@
 use super::handle::{Client, Pending, names_of, offset, offsets, partition, partitions, returned, timeout};
 use super::{ApplicationResult, ClientBuilder, ConsumerRecord, Error, ErrorKind};
 use kafka::command::StartAt;
-use kafka::consumer::calls::Returned;
+use kafka::common::calls::Returned;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::ids::Offset;
-use simulator::scenarios::step::StartWord;
-use simulator::scenarios::step::calls::{Method, Subscription};
-use simulator::scenarios::words::Partition;
+use simulator::language::grammar::step::StartWord;
+use simulator::language::grammar::step::calls::{Method, Subscription};
+use simulator::language::grammar::words::Partition;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;

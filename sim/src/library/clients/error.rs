@@ -1,13 +1,13 @@
 //! The error of a client's call, which stands for the exception of Kafka's Java client.
 
 use kafka::command::{ClientError, CommitError};
-use kafka::consumer::calls::Thrown;
+use kafka::common::calls::Thrown;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
-use simulator::observers::trace::layout::harmless;
-use simulator::scenarios::grammar::exceptions;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::own_clients::Failure;
+use simulator::base::layout::harmless;
+use simulator::language::grammar::exceptions;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::own_clients::Failure;
 use std::fmt;
 
 /// The exception that a call has thrown.

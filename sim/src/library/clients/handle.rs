@@ -2,14 +2,14 @@
 
 use super::error::{Error, ErrorKind};
 use super::process::{ClientNode, Process, Reply, Request};
-use kafka::consumer::calls::Returned;
+use kafka::common::calls::Returned;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
-use simulator::scenarios::check::settings::check_own_client;
-use simulator::scenarios::run::driven::callers::Membership;
-use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::step::calls::{ADMIN, Method, NewClient, OwnKind};
-use simulator::scenarios::words::{LONGEST_SPAN, Partition, Span};
+use simulator::language::check::settings::check_own_client;
+use simulator::language::grammar::step::calls::{ADMIN, Method, NewClient, OwnKind};
+use simulator::language::grammar::words::{LONGEST_SPAN, Partition, Span};
+use simulator::runner::driven::callers::Membership;
+use simulator::runner::own_clients::Value;
 use std::cell::{Cell, RefCell};
 use std::fmt;
 use std::pin::Pin;

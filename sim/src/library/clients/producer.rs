@@ -2,8 +2,8 @@
 
 use super::handle::{Client, Pending, offsets};
 use super::{ClientBuilder, Error, GroupMetadata, ProducerRecord, RecordMetadata};
-use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::step::calls::{GroupOffsets, Method};
+use simulator::language::grammar::step::calls::{GroupOffsets, Method};
+use simulator::runner::own_clients::Value;
 use std::fmt;
 use std::rc::Rc;
 

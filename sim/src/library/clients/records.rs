@@ -2,9 +2,9 @@
 
 use super::error::{Error, ErrorKind};
 use bytes::Bytes;
-use kafka::consumer::calls::PolledRecord;
+use kafka::common::calls::PolledRecord;
 use kafka::ids::TopicPartition;
-use simulator::scenarios::step::calls::{Data, SentRecord};
+use simulator::language::grammar::step::calls::{Data, SentRecord};
 use std::fmt;
 
 /// A record to send. Its key, its value and its headers may have any bytes.

@@ -3,9 +3,9 @@
 use super::consumer::{poll_within, records_in, subscription};
 use super::handle::{Client, Pending, returned};
 use super::{ClientBuilder, ConsumerRecord, Error};
-use kafka::consumer::calls::Returned;
-use simulator::scenarios::step::calls::{AcknowledgeWord, Method};
-use simulator::scenarios::words::Partition;
+use kafka::common::calls::Returned;
+use simulator::language::grammar::step::calls::{AcknowledgeWord, Method};
+use simulator::language::grammar::words::Partition;
 use std::cell::RefCell;
 use std::fmt;
 use std::future::poll_fn;

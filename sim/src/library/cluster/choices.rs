@@ -5,7 +5,7 @@
 use crate::library::seeds::variable;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::fmt;
 
 /// The stream of the test's random numbers. The simulation and the plans of `trial explore` use the same seed with

@@ -1,11 +1,11 @@
 //! The violations and losses that a Rust test expects, and their comparison with a run.
 
-use simulator::observers::checkers::Violation;
-use simulator::observers::checkers::accounts::audit::RecordFate;
-use simulator::observers::trace::layout::few;
-use simulator::scenarios::file::Batches;
-use simulator::scenarios::run::RunResult;
-use simulator::search::causes::failure::Failure;
+use simulator::base::layout::few;
+use simulator::causes::failure::Failure;
+use simulator::checkers::Violation;
+use simulator::history::accounts::audit::RecordFate;
+use simulator::language::grammar::file::Batches;
+use simulator::runner::RunResult;
 use std::collections::BTreeSet;
 
 /// The most lost records whose loss a message explains one by one.

@@ -5,11 +5,11 @@ use super::names::Node;
 use super::own_code::ProcessFault;
 use super::state::{State, valid};
 use super::steps::one;
-use simulator::scenarios::problem::{Problem, near};
-use simulator::scenarios::step::{
+use simulator::language::grammar::step::{
     Cut, Link, LogDirFault, LogDirStep, Messages, PATIENCE, PowerOff, RestartWith, Step, SurvivesWord,
 };
-use simulator::scenarios::words::{Many, Role, Setting, Span, Table};
+use simulator::language::grammar::words::{Many, Role, Setting, Span, Table};
+use simulator::language::syntax::problem::{Problem, near};
 use std::fmt::Display;
 use std::time::Duration;
 

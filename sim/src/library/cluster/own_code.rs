@@ -9,10 +9,10 @@ use crate::library::executor::{Application, BODY, Executor, MOST_POLLS, Purpose,
 use kafka::config::{self, ConfigKind};
 use kafka::time::Micros;
 use simulator::base::nodes::Status;
-use simulator::scenarios::check::client_kinds::check_application_name;
-use simulator::scenarios::step::Step;
-use simulator::scenarios::step::calls::OwnKind;
-use simulator::scenarios::words::{Role, Span};
+use simulator::language::check::client_kinds::check_application_name;
+use simulator::language::grammar::step::Step;
+use simulator::language::grammar::step::calls::OwnKind;
+use simulator::language::grammar::words::{Role, Span};
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;

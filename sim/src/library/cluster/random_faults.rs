@@ -8,11 +8,11 @@ use crate::library::executor::Purpose;
 use crate::library::executor::moments::Moment;
 use kafka::time::{Micros, Time};
 use simulator::base::nodes::Status;
-use simulator::scenarios::grammar::step_words::in_words;
-use simulator::scenarios::run::driven::DrivenView;
-use simulator::scenarios::step::{Step, Victim};
-use simulator::scenarios::words::{Role, Span};
-use simulator::search::explore::draw::{Draws, Random};
+use simulator::language::grammar::step::{Step, Victim};
+use simulator::language::grammar::step_words::in_words;
+use simulator::language::grammar::words::{Role, Span};
+use simulator::runner::driven::DrivenView;
+use simulator::trials::draw::{Draws, Random};
 use std::time::Duration;
 
 /// On average, a fault starts at most this often.

@@ -7,17 +7,17 @@ use super::choices::{Choices, VARIABLE};
 use super::driver::{Cluster, TestFailure};
 use super::setup::TITLE;
 use super::shrinking::Simplest;
+use crate::commands::shrink::diagnose;
 use crate::library::aftermath::{Aftermath, Finding, Saved, last_events};
-use crate::scenarios::output::report;
-use crate::search::shrink::diagnose;
-use simulator::observers::trace::Zoom;
-use simulator::observers::trace::layout::{PAGE, counted, harmless, harmless_page, wrapped};
-use simulator::scenarios::check::notes::POLLED_IS_PROCESSED;
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::{Budget, RunResult, run_within, seed_of};
-use simulator::scenarios::step::{Sentence, Step};
-use simulator::scenarios::validate::ValidScenario;
+use crate::output::run_report;
+use simulator::base::layout::{PAGE, counted, harmless, harmless_page, wrapped};
+use simulator::language::check::notes::POLLED_IS_PROCESSED;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::step::{Sentence, Step};
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::{Budget, RunResult, run_within, seed_of};
+use simulator::story::Zoom;
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -59,7 +59,7 @@ pub struct Report {
 pub fn story(scenario: Scenario) -> Result<String, Problem> {
     let ready = ValidScenario::of(scenario, TITLE)?;
     let result = run_within(&ready, &ready.eras[0], seed_of(&ready, None), true, Budget::default())?;
-    Ok(report::story(&ready, &result, Zoom::Story, false))
+    Ok(run_report::story(&ready, &result, Zoom::Story, false))
 }
 
 impl Report {
@@ -225,11 +225,11 @@ fn describe_run(
     let Ok(result) = run_within(&ready, era, cluster.seed(), false, Budget::default()) else {
         return (text + "the saved scenario stops at the impossible step too\n", None);
     };
-    let mut lines = report::damage_lines(&result, &result.experience());
+    let mut lines = run_report::damage_lines(&result, &result.experience());
     if !lines.is_empty() && cluster.has_own_consumer() {
         lines.push(POLLED_IS_PROCESSED.to_owned());
     }
-    lines.push(format!("verdict of the run up to here: {}", report::judged(&result)));
+    lines.push(format!("verdict of the run up to here: {}", run_report::judged(&result)));
     if has_stopped_early {
         lines.extend(
             cluster.without_effect(&cluster.run.ended(), 0).iter().map(|step| format!("until then, {step}")),

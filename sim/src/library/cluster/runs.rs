@@ -7,10 +7,10 @@ use super::setup::{Setup, Start, TITLE};
 use super::shrinking::{Attempt, quietly, simplify};
 use crate::library::aftermath::Aftermath;
 use crate::library::seeds;
-use simulator::observers::trace::layout::{harmless, harmless_page};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::driven::{DrivenRun, StepError, Tracking};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::base::layout::{harmless, harmless_page};
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::driven::{DrivenRun, StepError, Tracking};
 use std::collections::BTreeSet;
 use std::ops::Range;
 

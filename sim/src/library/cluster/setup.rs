@@ -2,21 +2,21 @@
 //!
 //! The options are written as a scenario file and parsed, so that they have the same meaning and the same errors.
 
-use crate::scenarios::text::parse::parse;
+use crate::input::parse::parse;
 use kafka::config::{self, ConfigKind};
 use serde_json::{Map, Value, json};
-use simulator::scenarios::cluster::ClientSpec;
-use simulator::scenarios::eras::{self, Override};
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::given::{Given, belongs_to_somebody, of_all_clients};
-use simulator::scenarios::names::ClientKind;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::driven::READER;
-use simulator::scenarios::run::validation::validate_with;
-use simulator::scenarios::source::Source;
-use simulator::scenarios::syntax::format;
-use simulator::scenarios::validate::ValidScenario;
-use simulator::scenarios::words::{Setting, Table};
+use simulator::language::check::eras::{self, Override};
+use simulator::language::check::given::{Given, belongs_to_somebody, of_all_clients};
+use simulator::language::check::names::ClientKind;
+use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::cluster::ClientSpec;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::words::{Setting, Table};
+use simulator::language::syntax::format;
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Source;
+use simulator::runner::driven::READER;
+use simulator::runner::validation::validate_with;
 use std::sync::Arc;
 
 /// The title of every run. It does not depend on the test, so that renaming a test changes no snapshot.

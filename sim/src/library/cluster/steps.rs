@@ -4,11 +4,11 @@
 use super::driver::{Cluster, span_of};
 use super::names::Record;
 use super::state::valid;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::step::{
+use simulator::language::grammar::step::{
     ClientExpectation, Consume, Produce, RecordValue, SendOffsets, StartWord, Step, Subscribe, Workload,
 };
-use simulator::scenarios::words::{Destination, Many, Partition};
+use simulator::language::grammar::words::{Destination, Many, Partition};
+use simulator::language::syntax::problem::Problem;
 use std::time::Duration;
 
 /// The longest wait for a transactional call. It is above the default of `max.block.ms`, after which a call throws.

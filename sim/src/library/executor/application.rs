@@ -7,7 +7,7 @@ use crate::library::clients::process::{Environment, Process};
 use crate::library::clients::{ApplicationResult, Error, ErrorKind, Kafka};
 use kafka::time::{Micros, Time};
 use simulator::base::nodes::Status;
-use simulator::scenarios::step::calls::{Method, NewClient, OwnKind};
+use simulator::language::grammar::step::calls::{Method, NewClient, OwnKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::rc::Rc;

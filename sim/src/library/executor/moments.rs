@@ -1,9 +1,9 @@
 //! The moments in an application's loop at which a crash or a pause is most likely to show a bug.
 
 use crate::library::clients::Error;
-use kafka::consumer::calls::Returned;
-use simulator::scenarios::run::own_clients::Value;
-use simulator::scenarios::step::calls::Method;
+use kafka::common::calls::Returned;
+use simulator::language::grammar::step::calls::Method;
+use simulator::runner::own_clients::Value;
 use std::fmt;
 
 /// A moment at which a fault stops an application. Those of a consumer follow a `poll` that has returned records.

@@ -4,10 +4,10 @@
 
 use super::replacements::Replacements;
 use serde_json::Value;
-use simulator::scenarios::file::strict_schema;
-use simulator::scenarios::grammar::numbers::{forms, forms_of_part};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::{Positions, Segment, Source, ValueSpan};
+use simulator::language::grammar::file::strict_schema;
+use simulator::language::grammar::numbers::{forms, forms_of_part};
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::{Positions, Segment, Source, ValueSpan};
 use std::sync::{Arc, LazyLock};
 
 /// Each old key with its new name.

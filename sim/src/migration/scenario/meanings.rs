@@ -6,12 +6,12 @@
 //! | 3 | clients create missing topics, and from Kafka 2.4 on `reassign` uses the admin API with ZooKeeper too |
 
 use kafka::rules::Rule;
-use kafka::rules::reassignment_tool::ReassignmentTool;
+use kafka::rules::controller::reassignment_tool::ReassignmentTool;
 use kafka::time::Micros;
-use simulator::scenarios::cluster::ControllerKind;
-use simulator::scenarios::file::{EventOrder, Scenario};
-use simulator::scenarios::step::{Delay, Step, each_step, has_step};
-use simulator::scenarios::words::Span;
+use simulator::language::grammar::cluster::ControllerKind;
+use simulator::language::grammar::file::{EventOrder, Scenario};
+use simulator::language::grammar::step::{Delay, Step, each_step, has_step};
+use simulator::language::grammar::words::Span;
 
 /// The longest duration that a step could specify in format 1: 24 hours.
 const LONGEST_SPAN_OF_FORMAT_1: Micros = Micros(24 * 3600 * 1_000_000);

@@ -12,11 +12,11 @@ mod remarks;
 mod replacements;
 
 use replacements::Replacements;
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::grammar::parsed::{Parsed, Remarks};
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::source::{Positions, Segment, Source};
-use simulator::scenarios::syntax::format::{CURRENT, KEY};
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::parsed::{Parsed, Remarks};
+use simulator::language::syntax::format::{CURRENT, KEY};
+use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::{Positions, Segment, Source};
 use std::ops::Range;
 use std::sync::Arc;
 

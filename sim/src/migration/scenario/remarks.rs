@@ -2,11 +2,11 @@
 
 use super::meanings::{Additions, leaves_reassignment_tool_open};
 use kafka::rules::Rule;
-use kafka::rules::reassignment_tool::ReassignmentTool;
-use simulator::scenarios::eras;
-use simulator::scenarios::file::Scenario;
-use simulator::scenarios::step::{Step, has_step};
-use simulator::scenarios::syntax::format::CURRENT;
+use kafka::rules::controller::reassignment_tool::ReassignmentTool;
+use simulator::language::check::eras;
+use simulator::language::grammar::file::Scenario;
+use simulator::language::grammar::step::{Step, has_step};
+use simulator::language::syntax::format::CURRENT;
 
 /// Returns the note that a file has got a key or a rule that matters to its steps, because of its older format.
 pub(super) fn on_additions(file_name: &str, number: u64, added: &Additions) -> Option<String> {

@@ -2,6 +2,7 @@
 
 mod histogram;
 mod iso_date;
+pub mod layout;
 mod markers;
 mod numeric_markers;
 mod record_name;

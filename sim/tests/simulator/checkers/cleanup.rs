@@ -12,12 +12,12 @@ use super::*;
 use kafka::config::TopicConfig;
 use kafka::log::records::ControlRecord;
 use kafka::time::Micros;
-use simulator::observers::checkers::observation::cleanup::{CleanupHistory, Stored};
-use simulator::observers::checkers::observation::clocks::Clock;
-use simulator::observers::checkers::observation::contents::Content;
-use simulator::observers::checkers::observation::logical_log;
-use simulator::observers::checkers::observation::logical_log::rebuild;
-use simulator::observers::checkers::properties::compaction_keeps_latest::Cleaning;
+use simulator::checkers::properties::compaction_keeps_latest::Cleaning;
+use simulator::history::observation::cleanup::{CleanupHistory, Stored};
+use simulator::history::observation::clocks::Clock;
+use simulator::history::observation::contents::Content;
+use simulator::history::observation::logical_log;
+use simulator::history::observation::logical_log::rebuild;
 
 const PRODUCER: (i64, i16) = (7, 0);
 

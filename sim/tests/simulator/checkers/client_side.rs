@@ -1,8 +1,8 @@
-//! Tests of `simulator::observers::checkers::accounts::client_side`.
+//! Tests of `simulator::history::accounts::client_side`.
 
 use super::*;
-use simulator::observers::checkers::Violation;
-use simulator::observers::checkers::accounts::client_side::{Anomaly, Kind};
+use simulator::checkers::Violation;
+use simulator::history::accounts::client_side::{Anomaly, Kind};
 
 #[test]
 fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {

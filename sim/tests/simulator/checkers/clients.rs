@@ -126,7 +126,7 @@ fn a_definitely_failed_record_must_not_be_committed_at_the_end() {
         small.deliver(4, &failed(1, !certain));
         let (batch, _) = given("m");
         small.committed_log().replicas[0].batches =
-            [simulator::observers::trace::names::info(&batch)].into_iter().collect();
+            [simulator::story::names::info(&batch)].into_iter().collect();
         let on_disk = |node, _| if node == NodeId(1) { vec![batch.clone()] } else { Vec::new() };
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);
         let Small { nodes, history, ledger, force, findings, .. } = &mut small;

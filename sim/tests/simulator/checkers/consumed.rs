@@ -1,7 +1,7 @@
-//! Tests of `simulator::observers::checkers::accounts::consumed`.
+//! Tests of `simulator::history::accounts::consumed`.
 
 use kafka::ids::NodeId;
-use simulator::observers::checkers::accounts::consumed::{Reader, Reads};
+use simulator::history::accounts::consumed::{Reader, Reads};
 
 #[test]
 fn a_record_counts_once_however_often_it_is_read() {

@@ -2,11 +2,11 @@
 
 use kafka::era::Era;
 use serde_json::{Value, json};
-use simulator::scenarios::run::RunResult;
-use simulator::scenarios::source::Source;
-use simulator::search::causes::attribution::causes;
-use simulator::search::causes::case::Case;
-use simulator::search::causes::failure::names_of;
+use simulator::causes::attribution::causes;
+use simulator::causes::case::Case;
+use simulator::causes::failure::names_of;
+use simulator::language::syntax::source::Source;
+use simulator::runner::RunResult;
 use trial::internal::parse::parse;
 
 const LATE_COMMIT: &str = r#"{ "title": "The commit of a removed member arrives after that of its successor",

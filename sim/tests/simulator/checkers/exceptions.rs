@@ -1,7 +1,7 @@
 //! Tests of the exceptions to the properties.
 
 use super::*;
-use simulator::observers::checkers::findings::exception::Declared as Exception;
+use simulator::checkers::findings::exception::Declared as Exception;
 
 /// Each exception is a place where a bug can hide, so their number is limited.
 const MOST_EXCEPTIONS: usize = 120;

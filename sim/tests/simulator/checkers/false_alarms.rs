@@ -4,10 +4,10 @@ use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
 use kafka::messages::Request;
-use simulator::observers::checkers::observation::late_heartbeats::LateHeartbeats;
-use simulator::scenarios::run::Budget;
-use simulator::scenarios::source::Source;
-use simulator::search::causes::case::Case;
+use simulator::causes::case::Case;
+use simulator::history::observation::late_heartbeats::LateHeartbeats;
+use simulator::language::syntax::source::Source;
+use simulator::runner::Budget;
 use simulator::simulation::World;
 use trial::internal::parse::parse;
 
@@ -61,7 +61,7 @@ fn an_offset_may_expire_in_the_step_that_loads_it() {
 
 #[test]
 fn a_coordinator_may_refuse_to_load_a_damaged_log() {
-    assert_no_violation(include_str!("../../suite/safety_cases/group-second-owner-in-log.json"));
+    assert_no_violation(include_str!("../../suite/kafka/safety_cases/group-second-owner-in-log.json"));
 }
 
 #[test]

@@ -155,7 +155,7 @@ fn the_audit_searches_the_logs_for_unacknowledged_records() {
     small.send(1, "m");
     small.send(2, "n");
     let written = records::build(&[(Timestamp(7), record("m"))]);
-    let info = simulator::observers::trace::names::info(&written);
+    let info = simulator::story::names::info(&written);
     small.committed_log().replicas[0].batches = [info].into_iter().collect();
     let on_disk = |node, _| if node == NodeId(1) { vec![written.clone()] } else { Vec::new() };
     let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &on_disk);

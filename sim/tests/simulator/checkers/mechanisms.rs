@@ -1,10 +1,10 @@
 //! Tests of the checkers that inspect a single state transition: a restart, a controller request, a position reset.
 
 use super::*;
-use kafka::broker::control::CarriedOut;
+use kafka::broker::control_plane::CarriedOut;
 use kafka::ids::BrokerEpoch;
-use simulator::observers::checkers::observation::committed_log::Deletion;
-use simulator::observers::checkers::observation::{restarts, stale_stops};
+use simulator::history::observation::committed_log::Deletion;
+use simulator::history::observation::{restarts, stale_stops};
 
 #[test]
 fn a_restart_keeps_the_records_that_are_safely_on_disk() {

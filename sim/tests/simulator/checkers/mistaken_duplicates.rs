@@ -1,10 +1,10 @@
 //! Tests of the records that a leader acknowledges as duplicates of another batch.
 
 use kafka::era::Era;
-use simulator::observers::checkers::accounts::audit::RecordFate;
-use simulator::scenarios::run::RunResult;
-use simulator::scenarios::source::Source;
-use simulator::search::causes::case::Case;
+use simulator::causes::case::Case;
+use simulator::history::accounts::audit::RecordFate;
+use simulator::language::syntax::source::Source;
+use simulator::runner::RunResult;
 use trial::internal::parse::parse;
 
 /// The first batch is written and fails. The producer of 2.4 then retries the second with the same sequence number.

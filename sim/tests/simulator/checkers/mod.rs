@@ -5,8 +5,8 @@
 //! written as text: `"a0 b0 c1"` has the records `a`, `b` and `c` at offsets 0, 1 and 2. The digit after each letter is
 //! the record's leader epoch.
 //!
-//! `sim/tests/suite/checkers.rs` tests the checkers on running clusters. Those tests inject bugs, and recompute every
-//! property from scratch.
+//! `sim/tests/suite/checkers/running.rs` tests the checkers on running clusters. Those tests inject bugs, and recompute
+//! every property from scratch.
 
 use bytes::Bytes;
 use kafka::broker::replica::view::Role;
@@ -22,17 +22,17 @@ use simulator::base::facts::{EventId, Handed};
 use simulator::base::nodes::{NodeSlot, Nodes, Process, Status};
 use simulator::base::record_name::RecordName;
 use simulator::base::spec::{NodeKind, WorldSpec};
+use simulator::checkers::findings::{Context, Findings, PropertyKind};
+use simulator::checkers::properties::list::PROPERTIES;
+use simulator::checkers::properties::*;
 use simulator::engine::schedule::entropy::mix;
-use simulator::observers::checkers::accounts::audit::{Audit, AuditedRecord, RecordFate};
-use simulator::observers::checkers::accounts::ledger::Ledger;
-use simulator::observers::checkers::accounts::positions::Positions;
-use simulator::observers::checkers::findings::{Context, Findings, PropertyKind};
-use simulator::observers::checkers::observation::committed_log::{
+use simulator::history::accounts::audit::{Audit, AuditedRecord, RecordFate};
+use simulator::history::accounts::ledger::Ledger;
+use simulator::history::accounts::positions::Positions;
+use simulator::history::observation::committed_log::{
     Committed, CommittedLog, Declared, Drop, Log, Seen, StateSeen, first_disagreement,
 };
-use simulator::observers::checkers::observation::history::{Change, History};
-use simulator::observers::checkers::properties::list::PROPERTIES;
-use simulator::observers::checkers::properties::*;
+use simulator::history::observation::history::{Change, History};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -40,21 +40,13 @@ mod cleanup;
 mod client_side;
 mod clients;
 mod consumed;
-mod consumption_rebalances;
 mod contracts;
 mod exception_bounds;
 mod exceptions;
 mod external;
-mod external_frameworks;
-mod external_record_id;
-mod external_reused_sequences;
-mod external_skipped;
 mod false_alarms;
 mod losses;
 mod mechanisms;
-mod memory_clocks;
-mod memory_shared_index;
-mod memory_shared_list;
 mod mistaken_duplicates;
 mod properties_bounded_poll_rate;
 mod properties_coordinator_loads;
@@ -66,7 +58,6 @@ mod quorum;
 mod replication;
 mod server_steps;
 mod share_ranges;
-mod spans;
 mod states;
 mod transactions;
 

@@ -1,7 +1,7 @@
-//! Tests of `simulator::observers::checkers::properties::bounded_poll_rate`.
+//! Tests of `simulator::checkers::properties::bounded_poll_rate`.
 
 use kafka::time::Time;
-use simulator::observers::checkers::properties::bounded_poll_rate::Iterations;
+use simulator::checkers::properties::bounded_poll_rate::Iterations;
 
 #[test]
 fn the_limit_is_ten_thousand_iterations_a_second() {

@@ -1,7 +1,7 @@
-//! Tests of `simulator::observers::checkers::properties::coordinator_loads`.
+//! Tests of `simulator::checkers::properties::coordinator_loads`.
 
 use kafka::ids::Offset;
-use simulator::observers::checkers::properties::coordinator_loads::is_forgotten;
+use simulator::checkers::properties::coordinator_loads::is_forgotten;
 
 #[test]
 fn a_commit_in_the_log_must_be_loaded() {

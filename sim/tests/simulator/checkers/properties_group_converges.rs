@@ -1,8 +1,8 @@
-//! Tests of `simulator::observers::checkers::properties::group_converges`.
+//! Tests of `simulator::checkers::properties::group_converges`.
 
 use kafka::group::metadata::GroupState;
 use kafka::time::Time;
-use simulator::observers::checkers::properties::group_converges::has_converged;
+use simulator::checkers::properties::group_converges::has_converged;
 
 #[test]
 fn a_group_that_rebalances_or_has_just_done_so_has_not_converged() {

@@ -1,6 +1,6 @@
-//! Tests of `simulator::observers::checkers::properties::one_member_per_instance`.
+//! Tests of `simulator::checkers::properties::one_member_per_instance`.
 
-use simulator::observers::checkers::properties::one_member_per_instance::{Name, is_older};
+use simulator::checkers::properties::one_member_per_instance::{Name, is_older};
 
 #[test]
 fn the_process_that_joined_last_is_the_member() {

@@ -1,14 +1,14 @@
-//! Tests of `simulator::observers::checkers::properties::producer_order`.
+//! Tests of `simulator::checkers::properties::producer_order`.
 
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Time;
 use simulator::base::facts::Handed;
 use simulator::base::record_name::RecordName;
-use simulator::observers::checkers::accounts::ledger::Ledger;
-use simulator::observers::checkers::observation::committed_log::CommittedLog;
-use simulator::observers::checkers::observation::history::History;
-use simulator::observers::checkers::properties::producer_order::prune_sent;
+use simulator::checkers::properties::producer_order::prune_sent;
+use simulator::history::accounts::ledger::Ledger;
+use simulator::history::observation::committed_log::CommittedLog;
+use simulator::history::observation::history::History;
 
 #[test]
 fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {

@@ -19,11 +19,11 @@ use kafka::messages::{Request, Response};
 use kafka::node::{Channel, Effect, Input, ReplyTo};
 use kafka::time::{Micros, Timestamp};
 use simulator::base::facts::EventId;
+use simulator::causes::case::Case;
+use simulator::checkers::properties::protocols::ALL;
 use simulator::engine::disk::SimDisk;
-use simulator::observers::checkers::observation::steps::FinishedStep;
-use simulator::observers::checkers::properties::protocols::ALL;
-use simulator::scenarios::source::Source;
-use simulator::search::causes::case::Case;
+use simulator::history::observation::steps::FinishedStep;
+use simulator::language::syntax::source::Source;
 use simulator::simulation::World;
 use trial::internal::parse::parse;
 

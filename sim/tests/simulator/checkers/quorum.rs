@@ -1,7 +1,7 @@
 //! Tests of the checkers of the metadata quorum.
 
 use super::*;
-use simulator::observers::checkers::observation::quorum_seen::{Leading, QuorumSeen};
+use simulator::history::observation::quorum_seen::{Leading, QuorumSeen};
 
 /// A test fixture: the checkers' view of a KRaft metadata quorum whose controllers are on nodes 1, 2 and 3.
 struct Quorum {

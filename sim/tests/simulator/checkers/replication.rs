@@ -1,7 +1,7 @@
 //! Tests of the properties of one partition: its logs, its leader, its high watermark, and what clients read.
 
 use super::*;
-use simulator::observers::checkers::Checks;
+use simulator::checkers::Checks;
 
 #[test]
 fn a_healthy_partition_violates_nothing() {

@@ -2,9 +2,9 @@
 //! and with one wrong rule for each property.
 
 use kafka::era::Era;
-use simulator::observers::checkers::properties::protocols::ALL;
-use simulator::scenarios::source::Source;
-use simulator::search::causes::case::Case;
+use simulator::causes::case::Case;
+use simulator::checkers::properties::protocols::ALL;
+use simulator::language::syntax::source::Source;
 use simulator::simulation::World;
 use trial::internal::parse::parse;
 

@@ -1,6 +1,6 @@
-//! Tests of `simulator::observers::checkers::observation::ranges`.
+//! Tests of `simulator::history::observation::ranges`.
 
-use simulator::observers::checkers::observation::ranges::Ranges;
+use simulator::history::observation::ranges::Ranges;
 
 #[test]
 fn ranges_agree_with_a_value_for_each_offset() {

@@ -2,7 +2,7 @@
 
 use super::*;
 use kafka::ids::ControllerEpoch;
-use simulator::observers::checkers::observation::committed_log::StateChange;
+use simulator::history::observation::committed_log::StateChange;
 
 fn ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()

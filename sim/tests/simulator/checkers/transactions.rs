@@ -6,7 +6,7 @@ use kafka::error::ErrorCode;
 use kafka::log::records::{ControlRecord, transactional};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
-use simulator::observers::checkers::accounts::transactions::{Decided, End, Transactions, decided};
+use simulator::history::accounts::transactions::{Decided, End, Transactions, decided};
 
 const PRODUCER: NodeId = NodeId(4);
 const SUCCESSOR: NodeId = NodeId(5);

@@ -1,8 +1,8 @@
 //! Tests of `simulator::simulation::figures`.
 
 use kafka::time::Micros;
-use simulator::scenarios::run::{RunResult, run_measured};
-use simulator::scenarios::validate::ValidScenario;
+use simulator::language::check::validate::ValidScenario;
+use simulator::runner::{RunResult, run_measured};
 use simulator::simulation::figures::Figures;
 
 /// A test helper that runs scenario steps on a cluster of three Kafka 3.9 brokers. One partition is replicated on

@@ -2,8 +2,8 @@
 
 use kafka::time::Time;
 use simulator::base::facts::MessageRuleId;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::{Caller, Direction, ExchangeFault, Hit, Transfer};
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::{Caller, Direction, ExchangeFault, Hit, Transfer};
 use simulator::programs::system::Waiting;
 
 /// Returns the position of the word that a fault hits. A word is the digit of its caller and connection, `>` for a

@@ -1,7 +1,8 @@
 //! A test fixture: the replica manager of broker 1, with replicas of `t-0` and `t-1`.
 
-use crate::broker::control::zookeeper::isr_writer::IsrWriter;
+use crate::broker::control_plane::zk::isr_writer::IsrWriter;
 use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::common::znode::ZnodeData;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::ErrorCode;
@@ -25,7 +26,6 @@ use crate::note::Note;
 use crate::testing::{self, TestEnv};
 use crate::time::Micros;
 use crate::zookeeper::session::{Session, SessionEvent, SessionUser};
-use crate::zookeeper::znode::ZnodeData;
 use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;

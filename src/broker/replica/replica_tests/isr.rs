@@ -1,13 +1,13 @@
 //! Tests of the ISR, the high watermark, role changes, and the state that survives a restart.
 
 use super::bench::{Bench, ids, stat, t};
+use crate::common::znode::{PartitionState, ZnodeData};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, ZkVersion};
 use crate::messages::produce::Acks;
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::Decided;
-use crate::rules::truncation::Truncation;
-use crate::zookeeper::znode::{PartitionState, ZnodeData};
+use crate::rules::replica::truncation::Truncation;
 
 fn set(version: i32) -> Result<OpResult, ZkError> {
     Ok(OpResult::Set(stat(version)))

@@ -2,8 +2,8 @@
 
 use super::{Experience, Figures};
 use crate::base::damage::Damage;
-use crate::observers::checkers::accounts::audit::Audit;
-use crate::observers::consumption::SkipCause;
+use crate::history::accounts::audit::Audit;
+use crate::history::consumption::SkipCause;
 use crate::simulation::World;
 
 impl Damage {

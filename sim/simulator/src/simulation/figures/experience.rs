@@ -3,12 +3,12 @@
 
 use super::Unfinished;
 use crate::base::histogram::Histogram;
-use crate::observers::checkers::accounts::audit::Audit;
-use crate::observers::checkers::accounts::share_account::ShareAccount;
-use crate::observers::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
-use crate::observers::trace::layout::counted;
-use crate::observers::trace::{duration, share_lines};
+use crate::base::layout::counted;
+use crate::history::accounts::audit::Audit;
+use crate::history::accounts::share_account::ShareAccount;
+use crate::history::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
 use crate::simulation::World;
+use crate::story::{duration, share_lines};
 use kafka::collections::{SharedSort, SortedMap};
 use kafka::command::SendId;
 use kafka::time::Micros;

@@ -5,9 +5,9 @@
 
 use super::{Figures, LONG_WAIT};
 use crate::base::nodes::{Process, Status};
-use crate::observers::checkers::accounts::audit::{Audit, RecordFate};
-use crate::observers::checkers::accounts::ledger::{Outcome, Send};
-use crate::observers::checkers::accounts::transactions::End;
+use crate::history::accounts::audit::{Audit, RecordFate};
+use crate::history::accounts::ledger::{Outcome, Send};
+use crate::history::accounts::transactions::End;
 use crate::simulation::World;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::config::ProducerConfig;

@@ -1,9 +1,9 @@
 //! Kinds of services that keep their guarantee, and that no check may fail.
 
 use super::run::{ALL, AT_LEAST_AS, AT_LEAST_ONCE, EXACTLY_ONCE, IN_ORDER, Run, SAME};
-use crate::harness::history::{Removal, State};
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::Exit;
+use crate::harness::run_history::{Removal, State};
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::Exit;
 
 fn copiers() -> Vec<(&'static str, Run, u64)> {
     vec![

@@ -2,15 +2,15 @@
 
 use super::run::{ALL, AT_LEAST_ONCE, IN_ORDER, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
-use crate::harness::history::State;
-use crate::harness::history::conduct::{TopicUse, Trouble, Work};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
+use crate::harness::run_history::State;
+use crate::harness::run_history::conduct::{TopicUse, Trouble, Work};
 use kafka::error::ErrorCode;
 use kafka::ids::Topic;
 use kafka::messages::produce::Acks;
 use kafka::time::Micros;
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::{Exit, InstanceId};
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::{Exit, InstanceId};
 
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 const TOPIC_AUTHORIZATION_FAILED: i16 = 29;

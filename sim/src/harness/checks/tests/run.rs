@@ -2,21 +2,21 @@
 
 use crate::harness::checks::baseline::learn;
 use crate::harness::checks::service::ServiceVerdict;
-use crate::harness::history::audit::{Audit, LostRecord, Records, Transactions};
-use crate::harness::history::conduct::Work;
-use crate::harness::history::{
+use crate::harness::plan::{Quotas, Role, ServicePlan, Strictness, WrittenFaults};
+use crate::harness::run_history::audit::{Audit, LostRecord, Records, Transactions};
+use crate::harness::run_history::conduct::Work;
+use crate::harness::run_history::{
     ClusterHistory, Ending, Entry, InKafka, Lane, Log, Observations, Position, Positions, Removal,
     ServiceHistory, State,
 };
-use crate::harness::plan::{Quotas, Role, ServicePlan, Strictness, WrittenFaults};
 use bytes::Bytes;
 use kafka::era::Era;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::incident::{Incident, What};
-use simulator::base::programs::instance::InstanceId;
-use simulator::observers::checkers::accounts::external::RecordId;
-use simulator::scenarios::step::expectation::Dataset;
+use simulator::base::real_programs::incident::{Incident, What};
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::history::accounts::external::RecordId;
+use simulator::language::grammar::step::expectation::Dataset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

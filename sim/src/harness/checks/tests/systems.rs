@@ -2,13 +2,13 @@
 
 use super::run::{ALL, AT_LEAST_ONCE, INSTANCE, Run, second};
 use crate::harness::checks::failure::Kind;
-use crate::harness::history::system::{CommandFailure, Reading};
-use crate::harness::history::{Ending, Entry, Lane, Log, Position, State};
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::Exit;
-use simulator::base::programs::system::{Caller, Direction, ExchangeFault};
-use simulator::scenarios::step::expectation::Dataset;
-use simulator::scenarios::step::outline::{FeedOutline, Outline};
+use crate::harness::run_history::system::{CommandFailure, Reading};
+use crate::harness::run_history::{Ending, Entry, Lane, Log, Position, State};
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::Exit;
+use simulator::base::real_programs::system::{Caller, Direction, ExchangeFault};
+use simulator::language::grammar::step::expectation::Dataset;
+use simulator::language::grammar::step::outline::{FeedOutline, Outline};
 use std::sync::Arc;
 
 pub fn posts() -> Dataset {

@@ -2,9 +2,9 @@
 
 use super::run::{ALL, AT_LEAST_AS, AT_LEAST_ONCE, EXACTLY_ONCE, IN_ORDER, INSTANCE, Run, SAME};
 use crate::harness::checks::failure::Kind;
-use crate::harness::history::{Ending, Removal, State};
-use simulator::base::programs::incident::What;
-use simulator::base::programs::instance::Exit;
+use crate::harness::run_history::{Ending, Removal, State};
+use simulator::base::real_programs::incident::What;
+use simulator::base::real_programs::instance::Exit;
 
 /// A description, a run, and the kind and a part of the message of its only failure.
 type Case = (&'static str, Run, Kind, &'static str);

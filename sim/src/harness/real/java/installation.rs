@@ -8,7 +8,7 @@ use super::releases::{
 use super::tools::{Jdk, of_file, run};
 use crate::host::cache_directory;
 use kafka::era::Release;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};

@@ -3,7 +3,7 @@
 use super::releases::artifacts;
 use super::tools::{entries, failure, of_file};
 use kafka::era::Release;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind};

@@ -2,7 +2,7 @@
 
 use super::releases::runs_on_java;
 use kafka::era::Release;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

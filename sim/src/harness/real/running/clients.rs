@@ -1,12 +1,12 @@
 //! What the drivers of the clients have reported.
 
-use crate::harness::history::facts::{Consumed, Read};
 use crate::harness::real::layout::NodeId;
+use crate::harness::run_history::facts::{Consumed, Read};
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use serde_json::Value;
-use simulator::scenarios::words::Partition;
+use simulator::language::grammar::words::Partition;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// A line of a driver.

@@ -19,7 +19,7 @@ use kafka::time::{Micros, Time};
 use kafka::wire::peer::Struct;
 use serde_json::Value;
 use simulator::base::spec::DiskSpec;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{Display, Write};
 use std::io;

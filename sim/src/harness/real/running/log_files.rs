@@ -1,7 +1,7 @@
 //! Reads the log of one partition from a real directory. All processes are stopped meanwhile.
 
-use crate::harness::history::facts::LogRecord;
 use crate::harness::real::java::tools::entries;
+use crate::harness::run_history::facts::LogRecord;
 use bytes::Bytes;
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use std::fs::{self, File};

@@ -4,7 +4,7 @@ use super::quorum_log::QuorumLog;
 use super::zookeeper_log::ZooKeeperLog;
 use kafka::ids::{BrokerId, Topic, TopicId, TopicPartition};
 use serde_json::Value;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 
 const TOPICS: &str = "/brokers/topics/";
 

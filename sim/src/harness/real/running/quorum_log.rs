@@ -8,7 +8,7 @@ use kafka::metadata::image::MetadataImage;
 use kafka::metadata::record_serde::MetadataParseError;
 use kafka::metadata::records::MetadataRecord;
 use serde_json::Value;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -1,8 +1,8 @@
 //! The state of a share-partition, from what its leaders have read from the share coordinator and written to it.
 
-use crate::harness::history::facts::RecordKind;
+use crate::harness::run_history::facts::RecordKind;
 use kafka::wire::peer::Struct;
-use simulator::observers::checkers::accounts::share_fates::Fate;
+use simulator::history::accounts::share_fates::Fate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 

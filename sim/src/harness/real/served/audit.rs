@@ -2,14 +2,14 @@
 
 use super::committed::has_only_records_of;
 use super::state::RealState;
-use crate::harness::history::audit::{LostRecord, Records};
+use crate::harness::run_history::audit::{LostRecord, Records};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::CONTROL;
 use kafka::messages::produce::Acks;
 use kafka::messages::{Request, Response};
-use simulator::observers::checkers::accounts::external::{DroppedBatch, RecordId, TransactionalBatches};
-use simulator::scenarios::file::DeclaredLoss;
+use simulator::history::accounts::external::{DroppedBatch, RecordId, TransactionalBatches};
+use simulator::language::grammar::file::DeclaredLoss;
 
 /// A batch of the user's programs, with the offset that its producer has got.
 pub(super) struct Acknowledged {

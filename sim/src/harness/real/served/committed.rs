@@ -3,7 +3,7 @@
 use crate::harness::real::running::log_files::LogFiles;
 use kafka::ids::Offset;
 use kafka::log::batch::RecordBatch;
-use simulator::base::programs::log_change::LogChange;
+use simulator::base::real_programs::log_change::LogChange;
 use std::collections::BTreeSet;
 
 #[derive(Default)]

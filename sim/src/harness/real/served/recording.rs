@@ -1,21 +1,21 @@
 //! The [`Recording`] of a real cluster. A second run would take minutes, so the messages stay in memory.
 
 use super::frames::TopicIds;
-use crate::harness::cluster::GroupOffsets;
-use crate::harness::history::Recording;
-use crate::harness::history::traffic::{FaultSpan, Followed, Stall, Traffic};
+use crate::harness::backend::GroupOffsets;
 use crate::harness::observe::background::Background;
 use crate::harness::observe::traffic::Collector;
+use crate::harness::run_history::Recording;
+use crate::harness::run_history::traffic::{FaultSpan, Followed, Stall, Traffic};
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, Topic, TopicId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::time::Time;
-use simulator::base::programs::incident::Incident;
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Transfer;
-use simulator::observers::checkers::accounts::external::{ApplicationReport, RecordId};
-use simulator::observers::waits::Awaited;
-use simulator::search::causes::failure::Failure;
+use simulator::base::real_programs::incident::Incident;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::Transfer;
+use simulator::causes::failure::Failure;
+use simulator::history::accounts::external::{ApplicationReport, RecordId};
+use simulator::history::waits::Awaited;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

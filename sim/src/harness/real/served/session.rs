@@ -8,27 +8,27 @@ use super::recording::{InMemory, Recorded};
 use super::relay::Relay;
 use super::state::RealState;
 use crate::gateway::control::{Answer, Caller, Query};
-use crate::harness::cluster::{
+use crate::harness::backend::{
     Activity, Advanced, Cluster, ClusterState, Decision, Input, ListError, Output, ServiceEvent, Stepped,
     Steps, SystemEvent,
 };
-use crate::harness::history::audit::Audit;
-use crate::harness::history::conduct::Trouble;
-use crate::harness::history::coverage::Coverage;
-use crate::harness::history::{ClusterHistory, Ending, Observations, ServiceHistory};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::real::layout::NodeKind;
-use crate::harness::real::play::player::Player;
-use crate::harness::real::play::service_state::Notice;
+use crate::harness::real::playing::player::Player;
+use crate::harness::real::playing::service_state::Notice;
+use crate::harness::run_history::audit::Audit;
+use crate::harness::run_history::conduct::Trouble;
+use crate::harness::run_history::coverage::Coverage;
+use crate::harness::run_history::{ClusterHistory, Ending, Observations, ServiceHistory};
 use crate::host::Clock;
 use hyper::StatusCode;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::{Micros, Time};
-use simulator::base::programs::instance::InstanceId;
-use simulator::base::programs::system::Hit;
+use simulator::base::real_programs::instance::InstanceId;
+use simulator::base::real_programs::system::Hit;
+use simulator::language::syntax::problem::Problem;
 use simulator::programs::ServesPrograms;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::run::step_effects::StepPlace;
+use simulator::runner::step_effects::StepPlace;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 

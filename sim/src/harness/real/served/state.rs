@@ -1,14 +1,14 @@
 //! The state of a real cluster, as it was last read. Reading takes virtual time, so no question of the harness does it.
 
 use super::committed::CommittedLog;
-use crate::harness::cluster::{ClusterState, GroupOffsets, Leading, ServerHealth};
+use crate::harness::backend::{ClusterState, GroupOffsets, Leading, ServerHealth};
 use crate::harness::real::layout::{NodeId, NodeKind};
-use crate::harness::real::play::player::Player;
+use crate::harness::real::playing::player::Player;
 use crate::harness::real::running::metadata::PartitionState;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
 use simulator::base::nodes::Status;
-use simulator::base::programs::log_change::LogChange;
+use simulator::base::real_programs::log_change::LogChange;
 use simulator::programs::Programs;
 use std::collections::BTreeMap;
 use std::sync::Arc;

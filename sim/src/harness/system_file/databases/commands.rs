@@ -42,7 +42,7 @@ impl Database {
             Product::MongoDb => self.of_mongodb(),
         };
         commands.serve += &format!(" {}", self.options);
-        commands.fill = Some(self.fill()).filter(|_| !self.scripts.is_empty());
+        commands.fill = (!self.scripts.is_empty()).then_some(self.fill());
         commands
     }
 

@@ -1,7 +1,7 @@
 //! Finds the programs of a database on this machine.
 
 use crate::harness::plan::system::extended;
-use simulator::scenarios::problem::Problem;
+use simulator::language::syntax::problem::Problem;
 use std::path::{Path, PathBuf};
 
 /// Where packages put servers that are not in a user's PATH.

@@ -13,8 +13,8 @@ use super::file::{Companion, TextOr};
 use super::node::Node;
 use installed::{Installed, Product};
 use simulator::base::part_name::PartName;
-use simulator::scenarios::problem::Problem;
-use simulator::scenarios::words::Table;
+use simulator::language::grammar::words::Table;
+use simulator::language::syntax::problem::Problem;
 use std::path::PathBuf;
 
 pub(super) struct Databases(Vec<Database>);

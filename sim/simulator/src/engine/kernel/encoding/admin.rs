@@ -7,6 +7,7 @@ use super::{
     RunningHash, api_header, brokers, by_debug_text, commands, option_bytes, topic, topic_partition,
 };
 use kafka::command::{OperatorError, Placement};
+use kafka::common::znode::ReplicaAssignment;
 use kafka::ids::BrokerId;
 use kafka::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use kafka::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
@@ -20,7 +21,6 @@ use kafka::messages::update_features::UpdateFeaturesRequest;
 use kafka::messages::{ApiKey, Response};
 use kafka::security::CLIENT_ID;
 use kafka::time::Micros;
-use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
 
 /// Returns the item, if there is exactly one.

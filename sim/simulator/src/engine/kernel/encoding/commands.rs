@@ -3,10 +3,10 @@
 use super::{brokers, groups, head, option_bytes, quorum, topic, topic_partition, transactions, with_id};
 use crate::engine::kernel::hash::RunningHash;
 use kafka::command::{MemberCommand, NodeCommand, Placement, ProducerRecord, StartAt, TransactionCommand};
-use kafka::consumer::calls::ConsumerCall;
+use kafka::common::calls::ConsumerCall;
+use kafka::common::znode::ReplicaAssignment;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::time::Timestamp;
-use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
 
 #[inline]

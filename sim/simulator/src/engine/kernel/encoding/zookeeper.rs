@@ -3,10 +3,10 @@
 use super::commands::assignment;
 use super::{brokers, head, option, option_bytes, topic_partition};
 use crate::engine::kernel::hash::RunningHash;
+use kafka::common::znode::ZnodeData;
 use kafka::messages::zookeeper::{
     Op, OpResult, Stat, ZkError, ZooKeeperAnswer, ZooKeeperRequest, ZooKeeperResponse,
 };
-use kafka::zookeeper::znode::ZnodeData;
 
 pub(super) fn request(hash: &mut RunningHash, request: &ZooKeeperRequest) {
     const KEY: u8 = 254;

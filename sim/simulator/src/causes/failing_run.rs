@@ -1,0 +1,95 @@
+//! The run of a test case that is to be explained, with its story and the cause of each event.
+
+use super::case::{Case, era_of};
+use crate::base::facts::EventId;
+use crate::language::check::validate::ValidScenario;
+use crate::language::syntax::problem::Problem;
+use crate::runner::{Going, Gone, Keep, Onlooker, RunResult, go, go_prepared};
+use crate::simulation::World;
+use crate::story::entry::{Entry, Line};
+use crate::story::kept::Kept;
+use kafka::controller::{PartitionState, ReplicaState};
+use std::collections::BTreeMap;
+
+/// The kinds of logged events that are left out of the explanation of a failure, because they precede almost every
+/// failure.
+const ROUTINE: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
+
+/// A recorded run of a test case.
+pub struct FailingRun<'a> {
+    pub(super) case: &'a Case,
+    pub(super) ready: ValidScenario,
+    /// The run, with a snapshot before each step.
+    pub(super) gone: Gone,
+    /// The event that directly caused each event.
+    pub(super) causes: BTreeMap<EventId, EventId>,
+}
+
+impl<'a> FailingRun<'a> {
+    /// Runs a test case, and records it.
+    ///
+    /// # Errors
+    /// If the case is invalid.
+    pub fn record(case: &'a Case) -> Result<FailingRun<'a>, Problem> {
+        let ready = case.ready()?;
+        let mut causes = BTreeMap::new();
+        let mut note = |world: &World| {
+            causes.insert(EventId(world.events() - 1), world.cause());
+            true
+        };
+        let going = Going {
+            record: true,
+            forgiving: true,
+            keep: Keep::Steps,
+            onlooker: Some(&mut note),
+            ..Going::default()
+        };
+        let gone = go(&ready, era_of(&ready), case.seed, going);
+        Ok(FailingRun { case, ready, gone, causes })
+    }
+
+    pub fn result(&self) -> &RunResult {
+        &self.gone.result
+    }
+
+    /// Repeats the run without its story, after `prepare` was called on the new cluster.
+    pub(super) fn repeat(&self, prepare: &dyn Fn(&mut World), onlooker: Onlooker<'_>) -> World {
+        let going = Going { forgiving: true, onlooker: Some(onlooker), ..Going::default() };
+        go_prepared(&self.ready, era_of(&self.ready), self.case.seed, going, None, prepare).result.world
+    }
+
+    /// Returns the heading that the story has for a step, unless it has none.
+    pub(super) fn heading_of(&self, step: usize) -> Option<usize> {
+        let length = |step: usize| Some(self.gone.forks.get(step)?.world.recorder.entries().len());
+        let entries = self.result().world.recorder.entries();
+        (length(step)?..length(step + 1)?).find(|index| matches!(entries[*index], Entry::Step { .. }))
+    }
+
+    /// Returns the lines of the story that report an event of this kind, such as `PollTimedOut`.
+    pub(super) fn lines_of(&self, kind: &'static str) -> impl Iterator<Item = &Line> {
+        lines(self.result()).map(|(_, line)| line).filter(move |line| line.is_of(&[kind]))
+    }
+}
+
+/// Returns the lines that a run has recorded, each with its index among the recorder's entries.
+pub(super) fn lines(result: &RunResult) -> impl DoubleEndedIterator<Item = (usize, &Line)> {
+    result.world.recorder.entries().iter().enumerate().filter_map(|(index, entry)| match entry {
+        Entry::Line(line) => Some((index, line)),
+        _ => None,
+    })
+}
+
+/// Returns whether a line of the run's event log is too common to help explain a failure. For example, a partition or
+/// replica goes online after every election.
+pub fn is_routine(line: &Line) -> bool {
+    let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
+    let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
+    line.is_of(ROUTINE) || line.facts.iter().any(is_online)
+}
+
+/// Returns whether a line of the run's event log reports something that can remove a record from a replica: a
+/// truncation, a power failure or disk damage.
+pub(super) fn is_removal(line: &Line) -> bool {
+    let drops = |fact: &Kept| fact.kind == "Truncated" && fact.field("from") != fact.field("to");
+    line.is_of(&["LostPower", "DiskDamaged"]) || line.facts.iter().any(drops)
+}

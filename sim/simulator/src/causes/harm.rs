@@ -1,0 +1,171 @@
+//! Chooses one occurrence of a run's damage, at which the damage can be explained.
+
+use super::failure::Failure;
+use super::longest_waits::longest_of_readers;
+use crate::base::damage::Damage;
+use crate::base::facts::EventId;
+use crate::history::accounts::audit::RecordFate;
+use crate::history::accounts::consumed::Reader;
+use crate::history::accounts::ledger::{Outcome, Send};
+use crate::history::consumption::{Call, ReaderFigures};
+use crate::history::unmet_steps::{Awaited, UnmetStep};
+use crate::history::waits::{Wait, Waiter};
+use crate::runner::RunResult;
+use kafka::command::SendId;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::time::Time;
+
+/// A record whose life shows a damage.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Record {
+    Sent(SendId),
+    /// The record at an offset, and the reader that it matters to. Without one, it matters to all.
+    Stored {
+        partition: TopicPartition,
+        offset: Offset,
+        reader: Option<Reader>,
+    },
+}
+
+/// One occurrence of a damage.
+#[derive(Clone, Debug)]
+pub struct Harm {
+    /// When it showed. That is the end of the run if the time is not known.
+    pub at: Time,
+    /// The event in which a call has failed, if that is the damage.
+    pub event: Option<EventId>,
+    pub record: Option<Record>,
+    /// The wait that ended in the damage, or that is the damage.
+    pub wait: Option<Wait>,
+}
+
+impl Harm {
+    /// Returns an occurrence of a failure that is not part of the verdict. An unmet step has one only if it is about
+    /// the clients' records or about a leader.
+    pub fn of(result: &RunResult, failure: &Failure) -> Option<Harm> {
+        if failure.is_of_verdict() {
+            return None;
+        }
+        let at_end = Harm { at: result.ended, event: None, record: None, wait: None };
+        let harm = match (failure.unmet_step(result), Harm::damage_of(result, failure)) {
+            (Some(unmet), _) if !matches!(unmet.awaited, Awaited::NoDamage(_)) => {
+                Harm::of_step(result, unmet)
+            }
+            (_, Some(damage)) => Harm::of_damage(result, damage, at_end.clone()),
+            (_, None) => None,
+        };
+        Some(harm.unwrap_or(at_end))
+    }
+
+    /// Returns the damage that a failure is, or that has kept its step from being met.
+    pub fn damage_of(result: &RunResult, failure: &Failure) -> Option<Damage> {
+        if let Failure::Damage(damage) = failure {
+            return Some(*damage);
+        }
+        let awaited = &failure.unmet_step(result)?.awaited;
+        let has_failed = |send: &SendId| {
+            result.world.checks.ledger.get(*send).is_some_and(|it| matches!(it.outcome, Outcome::Failed(..)))
+        };
+        result.damage().into_iter().find(|damage| match awaited {
+            Awaited::NoDamage(names) => names.contains(&damage.name()),
+            Awaited::Acknowledged(send) | Awaited::Read(send) if has_failed(send) => {
+                *damage == Damage::FailedSends
+            }
+            Awaited::Read(_) | Awaited::Progress => matches!(damage, Damage::Skipped | Damage::NoProgress),
+            Awaited::Acknowledged(_) | Awaited::QuickWrites(_) | Awaited::Leader(_) | Awaited::Other => false,
+        })
+    }
+
+    fn of_step(result: &RunResult, unmet: &UnmetStep) -> Option<Harm> {
+        let ledger = &result.world.checks.ledger;
+        let (record, wait) = match unmet.awaited {
+            Awaited::Acknowledged(id) | Awaited::Read(id) => {
+                let send = ledger.get(id)?;
+                match (&unmet.awaited, &send.outcome) {
+                    (Awaited::Read(_), Outcome::Acked(_, Some(offset))) => {
+                        let stored =
+                            Record::Stored { partition: send.partition, offset: *offset, reader: None };
+                        (Some(stored), oldest_unprocessed(result).filter(|it| it.partition == send.partition))
+                    }
+                    _ => (Some(Record::Sent(id)), Some(Wait::of_send(send, result.ended))),
+                }
+            }
+            Awaited::QuickWrites(partition) => {
+                let sends = ledger.sends().filter(|send| send.partition == partition && !send.is_external());
+                (None, sends.map(|send| Wait::of_send(send, result.ended)).max_by_key(|wait| wait.lasted))
+            }
+            Awaited::Progress => (None, oldest_unprocessed(result)),
+            Awaited::Leader(partition) => (None, current_outage(result, partition)),
+            Awaited::NoDamage(_) | Awaited::Other => return None,
+        };
+        Some(Harm { at: unmet.at, event: None, record, wait: wait.filter(|wait| wait.began <= unmet.at) })
+    }
+
+    fn of_damage(result: &RunResult, damage: Damage, at_end: Harm) -> Option<Harm> {
+        let world = &result.world;
+        let ledger = &world.checks.ledger;
+        let of_send = |send: &Send| {
+            let wait = Wait::of_send(send, result.ended);
+            Harm { at: wait.ended(), event: None, record: Some(Record::Sent(send.id)), wait: Some(wait) }
+        };
+        let of_call = |call: Call| {
+            let (event, at) = world.consumption.first_error(call)?;
+            Some(Harm { at, event: Some(event), ..at_end.clone() })
+        };
+        let stored = |(partition, offset): (TopicPartition, Offset), reader: Option<Reader>| Harm {
+            record: Some(Record::Stored { partition, offset, reader }),
+            ..at_end.clone()
+        };
+        let of_reader = |select: fn(&ReaderFigures) -> Option<(TopicPartition, Offset)>| {
+            let readers = result.experience().readers;
+            readers.into_iter().find_map(|reader| Some(stored(select(&reader)?, Some(reader.reader))))
+        };
+        match damage {
+            Damage::FailedSends => {
+                let failed = ledger.sends().filter(|send| matches!(send.outcome, Outcome::Failed(..)));
+                // A later failure can be the consequence of the first one, such as an aborted transaction.
+                failed.min_by_key(|send| send.at + send.waited(result.ended)).map(of_send)
+            }
+            Damage::Unanswered => ledger.open().min_by_key(|send| send.at).map(of_send),
+            Damage::OpenTransaction => {
+                let mut records = result.audit.records.ids().zip(result.audit.records.all());
+                let (send, _) = records.find(|(_, record)| record.fate == RecordFate::Open)?;
+                Some(Harm { record: Some(Record::Sent(send)), ..at_end })
+            }
+            Damage::Skipped => of_reader(|reader| reader.skips.first),
+            Damage::ProcessedAgain => of_reader(|reader| reader.first_repeated),
+            Damage::Duplicated => Some(stored(world.checks.accounts().first_duplicate()?, None)),
+            Damage::OutOfOrder => Some(stored(world.checks.accounts().first_reordered()?, None)),
+            Damage::NoProgress => {
+                let stuck =
+                    |reader: &ReaderFigures| reader.oldest_unprocessed.filter(|_| !reader.stalls.is_empty());
+                Some(Harm { wait: longest_of_readers(result, stuck), ..at_end })
+            }
+            Damage::Leaderless => {
+                let partition = *result.figures.left_leaderless.first()?;
+                Some(Harm { wait: current_outage(result, partition), ..at_end })
+            }
+            Damage::Halted => Some(Harm { at: world.halted().map(|halt| halt.at).min()?, ..at_end }),
+            Damage::PollThrew => of_call(Call::Poll),
+            Damage::FailedCommits => of_call(Call::Commit),
+            Damage::FailedCalls => of_call(Call::Transactional),
+            Damage::KeptKeys | Damage::NeverSent => None,
+        }
+    }
+}
+
+fn oldest_unprocessed(result: &RunResult) -> Option<Wait> {
+    longest_of_readers(result, |reader| reader.oldest_unprocessed)
+}
+
+/// Returns the wait of a partition that has no leader at the end of the run.
+fn current_outage(result: &RunResult, partition: TopicPartition) -> Option<Wait> {
+    let began = result.world.outages.leaderless_since(partition, result.ended)?.1?;
+    Some(Wait {
+        waiter: Waiter::Partition,
+        partition,
+        began,
+        lasted: result.ended.since(began),
+        is_open: true,
+    })
+}

@@ -1,0 +1,95 @@
+//! Finds the longest wait of each kind in a run.
+//!
+//! Clients also wait when they start, for example 3 s for the first rebalance of their group. A wait that ended before
+//! the run's first fault or operation therefore counts only if nothing has waited later.
+
+use super::case::{Case, era_of};
+use crate::history::consumption::{NOTABLE_WAIT, NotableWaits, ReaderFigures, RecordWait};
+use crate::history::waits::{Wait, WaitKind, WaitPart, Waiter};
+use crate::runner::{Going, RunResult, go_prepared};
+use crate::simulation::World;
+use kafka::collections::{SharedSort, SortedMap};
+use kafka::time::Micros;
+use std::cmp::Reverse;
+
+/// A shorter wait is normal. It is explained only if the run has nothing else to explain, or if the user asks for it.
+pub const NOTABLE: Micros = NOTABLE_WAIT;
+
+/// Returns whether a wait ended after the first fault or operation of its run.
+fn is_of_incident(wait: &Wait, result: &RunResult) -> bool {
+    result.world.incident_began.is_some_and(|began| wait.ended() > began)
+}
+
+fn longest_of(waits: impl Iterator<Item = Wait>, result: &RunResult) -> Option<Wait> {
+    waits.min_by_key(|wait| Reverse((is_of_incident(wait, result), wait.lasted)))
+}
+
+/// Returns the longest wait of a kind, unless nothing has waited in that way.
+pub fn longest(result: &RunResult, kind: WaitKind) -> Option<Wait> {
+    let wait = match kind {
+        WaitKind::Write => {
+            let sends = result.world.checks.ledger.sends().filter(|send| !send.is_external());
+            longest_of(sends.map(|send| Wait::of_send(send, result.ended)), result)?
+        }
+        WaitKind::Read => longest_of_readers(result, |reader| reader.longest_wait)?,
+        WaitKind::Leader => {
+            let outages = &result.world.outages;
+            let (partition, outage) = outages.longest_leaderless(result.ended)?;
+            let (began, current) = outages.leaderless_since(partition, result.ended)?;
+            let lasted = outage.longest_leaderless;
+            Wait { waiter: Waiter::Partition, partition, began, lasted, is_open: current == Some(began) }
+        }
+    };
+    (wait.lasted > Micros::ZERO).then_some(wait)
+}
+
+/// Returns the longest wait of each kind, the longest first. A partition's time without a leader counts a tenth less,
+/// because a write that has waited for about as long says more.
+pub fn all(result: &RunResult) -> Vec<Wait> {
+    let mut waits = Vec::from_iter(WaitKind::ALL.into_iter().filter_map(|kind| longest(result, kind)));
+    if waits.iter().any(|wait| is_of_incident(wait, result)) {
+        waits.retain(|wait| is_of_incident(wait, result));
+    }
+    waits.shared_sort_by_key(|wait| {
+        Reverse(wait.lasted.0 * if wait.kind() == WaitKind::Leader { 9 } else { 10 })
+    });
+    waits
+}
+
+/// Returns the longest of the waits that `select` takes from each reader.
+pub(super) fn longest_of_readers(
+    result: &RunResult,
+    select: fn(&ReaderFigures) -> Option<RecordWait>,
+) -> Option<Wait> {
+    let wait_of = |reader: &ReaderFigures| Some(Wait::of_record(&reader.reader, select(reader)?));
+    longest_of(result.experience().readers.iter().filter_map(wait_of), result)
+}
+
+/// Returns the [`NotableWaits`] of all producers and readers, in the order in which they began.
+pub fn notable(result: &RunResult, readers: &[ReaderFigures]) -> Vec<Wait> {
+    let mut of_producers: SortedMap<_, NotableWaits<Wait>> = SortedMap::new();
+    for send in result.world.checks.ledger.sends().filter(|send| !send.is_external()) {
+        let waits = of_producers.entry((send.producer, send.partition)).or_default();
+        waits.add(Wait::of_send(send, result.ended), send.at, send.waited(result.ended));
+    }
+    let mut waits = Vec::from_iter(of_producers.values().flat_map(NotableWaits::all));
+    for reader in readers {
+        waits.extend(reader.notable_waits.iter().map(|record| Wait::of_record(&reader.reader, *record)));
+    }
+    waits.shared_sort_by_key(|wait| wait.began);
+    waits
+}
+
+/// Repeats the run of a valid test case, and returns the parts of one of its waits.
+pub fn parts(case: &Case, wait: &Wait) -> Vec<WaitPart> {
+    let ready = case.ready().expect("the test case has run before");
+    let prepare = |world: &mut World| world.follow_wait(wait);
+    let mut is_waiting = |world: &World| world.now() < wait.ended();
+    let going = Going { forgiving: true, onlooker: Some(&mut is_waiting), ..Going::default() };
+    go_prepared(&ready, era_of(&ready), case.seed, going, None, &prepare).result.world.wait_parts()
+}
+
+/// Returns the first of the longest parts.
+pub fn main_part(parts: &[WaitPart]) -> Option<&WaitPart> {
+    parts.iter().min_by_key(|part| Reverse(part.lasted))
+}

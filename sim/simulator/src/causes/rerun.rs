@@ -1,0 +1,115 @@
+//! Reruns a changed test case, and says whether it still has a failure, and which other failures it has.
+
+use super::case::Case;
+use super::failure::Failure;
+use super::limit::Limit;
+use crate::runner::{Budget, Going, RunResult};
+use crate::simulation::World;
+
+/// The result of a rerun, with regard to one failure.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum RerunOutcome {
+    /// The failure occurs again.
+    Fails,
+    /// The failure does not occur.
+    Prevented {
+        /// The violations and losses of the rerun.
+        remaining: Vec<Failure>,
+    },
+    /// The changed test case is invalid, or its run does not reach the end of the scenario.
+    Impossible,
+}
+
+impl RerunOutcome {
+    /// Returns whether the failure occurs again, or `None` if the rerun is impossible.
+    pub fn breaks(&self) -> Option<bool> {
+        match self {
+            RerunOutcome::Fails => Some(true),
+            RerunOutcome::Prevented { .. } => Some(false),
+            RerunOutcome::Impossible => None,
+        }
+    }
+
+    /// Returns the other failures of a rerun that does not have the failure.
+    pub fn into_remaining(self) -> Option<Vec<Failure>> {
+        match self {
+            RerunOutcome::Prevented { remaining } => Some(remaining),
+            RerunOutcome::Fails | RerunOutcome::Impossible => None,
+        }
+    }
+}
+
+/// The limits of reruns.
+#[derive(Copy, Clone, Debug)]
+pub struct Reruns<'a> {
+    /// The resources of each rerun.
+    pub budget: Budget,
+    /// The processor time of all reruns together.
+    pub limit: Limit<'a>,
+}
+
+impl<'a> Reruns<'a> {
+    /// Returns the limits for reruns that may take any time.
+    pub fn unlimited(budget: Budget) -> Reruns<'static> {
+        Reruns { budget, limit: Limit::NONE }
+    }
+
+    /// Returns the limits for reruns that stop after this percentage of the time.
+    pub fn until_percent(self, percent: u64) -> Reruns<'a> {
+        Reruns { limit: self.limit.percent(percent), ..self }
+    }
+
+    /// Runs a test case until it has `failure`, or else to its end. Returns `None` if the time is used up first.
+    pub fn outcome(self, case: &Case, failure: &Failure) -> Option<RerunOutcome> {
+        if self.limit.is_reached() {
+            return None;
+        }
+        let mut watch = ViolationWatch::of(failure);
+        let mut onlooker = |world: &World| !watch.sees_it(world) && !self.limit.is_reached();
+        let gone = case.watched(self.budget, &mut onlooker);
+        if self.limit.is_reached() {
+            return None;
+        }
+        Some(match gone {
+            Some(_) if watch.has_seen => RerunOutcome::Fails,
+            Some(gone) if gone.result.unmet.is_some() => RerunOutcome::Impossible,
+            Some(gone) if failure.is_in(&gone.result) => RerunOutcome::Fails,
+            Some(gone) => RerunOutcome::Prevented { remaining: Failure::in_verdict(&gone.result) },
+            None => RerunOutcome::Impossible,
+        })
+    }
+
+    /// Runs a test case to its end. Returns `None` if that is impossible, or if the time is used up first.
+    pub(super) fn finish(self, case: &Case, record: bool) -> Option<RunResult> {
+        if self.limit.is_reached() {
+            return None;
+        }
+        let going = Going { record, budget: self.budget, ..Going::default() };
+        let gone = case.go(going, &mut |_| !self.limit.is_reached(), None)?;
+        (gone.result.unmet.is_none() && !self.limit.is_reached()).then_some(gone.result)
+    }
+}
+
+/// Looks for the violation of one property after each event, so that a rerun can stop there.
+pub struct ViolationWatch<'a> {
+    failure: &'a Failure,
+    /// The number of violations that have been examined.
+    examined: usize,
+    pub has_seen: bool,
+}
+
+impl<'a> ViolationWatch<'a> {
+    pub fn of(failure: &'a Failure) -> ViolationWatch<'a> {
+        ViolationWatch { failure, examined: 0, has_seen: false }
+    }
+
+    /// Returns whether the failure has occurred by now. A loss of records shows only at the end of a run.
+    pub fn sees_it(&mut self, world: &World) -> bool {
+        let violations = world.checks.violations();
+        for violation in &violations[self.examined..] {
+            self.has_seen |= *self.failure == Failure::Violates(violation.property);
+        }
+        self.examined = violations.len();
+        self.has_seen
+    }
+}

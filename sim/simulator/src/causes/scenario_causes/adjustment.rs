@@ -1,0 +1,107 @@
+//! The changes to a scenario that may prevent its failure.
+
+use crate::causes::case::Case;
+use crate::causes::prevention::{replace_steps, without_steps};
+use crate::language::check::given::Given;
+use crate::language::grammar::step::{AfterExceptionWord, Application, Step};
+use crate::language::grammar::words::Table;
+
+/// One change to a scenario.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Adjustment {
+    /// A setting has another value. The name and the value are those that `--set` takes.
+    Set(Given),
+    /// Every step that equals this one is removed.
+    WithoutStep(Step),
+    /// The step `old` is replaced with the steps `new`. It is at `index`, or within the `when` step there.
+    InPlaceOf { index: usize, old: Step, new: Vec<Step> },
+    /// This step follows the last one.
+    FinalStep(Step),
+    /// The consumers use Kafka's assignors instead of the scenario's own.
+    WithoutOwnAssignor,
+    /// The applications that handle an exception do so in this way.
+    AfterException(AfterExceptionWord),
+    /// Each partition of this topic has one more replica.
+    AnotherReplica(String),
+    /// All nodes run the release of the cluster.
+    OneRelease,
+}
+
+impl Adjustment {
+    /// Returns the change of a setting of one topic, broker or client.
+    pub(super) fn set(owner: &str, setting: &str, value: impl ToString) -> Adjustment {
+        Adjustment::Set((format!("{owner}.{setting}"), value.to_string()))
+    }
+}
+
+/// Returns the test case with these changes, or `None` if they do not apply to it.
+pub fn adjusted(case: &Case, adjustments: &[Adjustment]) -> Option<Case> {
+    let (case, settings) = with_settings_apart(case, adjustments)?;
+    case.with_settings(&settings).ok()
+}
+
+/// Returns the test case with those of these changes that are no settings, and the settings as `--set` takes them.
+pub fn with_settings_apart(case: &Case, adjustments: &[Adjustment]) -> Option<(Case, Vec<Given>)> {
+    let mut case = case.clone();
+    // Kafka checks some settings against each other, so all are changed at once.
+    let mut settings = Vec::new();
+    for adjustment in adjustments {
+        match adjustment {
+            Adjustment::Set(given) => settings.push(given.clone()),
+            Adjustment::WithoutStep(removed) => case = without_steps(&case, |step| step.bare() == removed)?,
+            Adjustment::InPlaceOf { index, old, new } => {
+                let mut replace =
+                    |step: &Step| if step.bare() == old { new.clone() } else { vec![step.clone()] };
+                let replaced = replace_steps(case.plan.steps.get(*index..=*index)?, &mut replace);
+                case.plan.steps.splice(*index..=*index, replaced);
+            }
+            Adjustment::FinalStep(step) => case.plan.steps.push(step.clone()),
+            Adjustment::WithoutOwnAssignor => remove_own_assignors(&mut case),
+            Adjustment::AfterException(handling) => handle_exceptions(&mut case, *handling),
+            Adjustment::AnotherReplica(topic) => add_replica(&mut case, topic)?,
+            Adjustment::OneRelease => case.plan.cluster.eras = Table::default(),
+        }
+    }
+    Some((case, settings))
+}
+
+fn remove_own_assignors(case: &mut Case) {
+    let cluster = &mut case.plan.cluster;
+    cluster.consumers.assignor = None;
+    for (_, client) in &mut cluster.clients.0 {
+        client.assignor = None;
+    }
+}
+
+fn handle_exceptions(case: &mut Case, handling: AfterExceptionWord) {
+    let change = |application: &mut Application| {
+        let throws = application.throws_on.is_some() || application.throws_every.is_some();
+        if throws || application.after_exception.is_some() {
+            application.after_exception = Some(handling);
+            application.attempts = None;
+        }
+    };
+    case.plan.cluster.application.0.iter_mut().for_each(change);
+    case.plan.steps = replace_steps(&case.plan.steps, &mut |step| {
+        let mut step = step.clone();
+        if let Step::Application(application) = &mut step {
+            change(application);
+        }
+        vec![step]
+    });
+}
+
+/// Adds a replica to each partition of a topic of `cluster.topics`. Returns `None` if there is no broker for it.
+fn add_replica(case: &mut Case, topic: &str) -> Option<()> {
+    let brokers = Vec::from_iter(case.ready().ok()?.names.brokers.iter().map(|broker| broker.id));
+    let (_, spec) = case.plan.cluster.topics.0.iter_mut().find(|(name, _)| name == topic)?;
+    let Some(assignment) = &mut spec.assignment else {
+        spec.replication_factor = Some(spec.replication_factor.unwrap_or(1) + 1);
+        return Some(());
+    };
+    for replicas in assignment {
+        let free = brokers.iter().find(|broker| !replicas.contains(broker))?;
+        replicas.push(*free);
+    }
+    Some(())
+}

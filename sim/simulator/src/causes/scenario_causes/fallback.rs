@@ -1,0 +1,193 @@
+//! Looks for a cause in the scenario by trying changes, without knowing why they might help.
+//!
+//! Any change also shifts the timing of a run. So a change that applies to the whole run counts only if it passes the
+//! same test under other timing as a fix of Kafka does.
+
+use super::adjustment::{Adjustment, adjusted};
+use super::defaults::{ChangedDefault, default_in, is_set_on_servers};
+use super::suspect::{ScenarioCause, Suspect};
+use crate::base::layout::enumerated;
+use crate::base::nodes::{Process, Status};
+use crate::causes::change::later;
+use crate::causes::failing_run::FailingRun;
+use crate::causes::failure::Failure;
+use crate::causes::prevention::all_steps;
+use crate::causes::rerun::{RerunOutcome, Reruns};
+use crate::causes::search::CauseSearch;
+use crate::language::check::eras;
+use crate::language::check::names::ClientKind;
+use crate::language::grammar::step::{Link, Step};
+use crate::language::grammar::words::{Role, Setting, Span, Table};
+use kafka::config::{ConfigKind, has_an_effect, names};
+use kafka::era::{Era, Release};
+use kafka::time::Micros;
+
+/// The time that a cluster gets to recover after the last step. It is longer than the default of every session and
+/// request timeout.
+const RECOVERY: Span = Span(Micros::from_millis(120_000));
+
+/// The search for the cause of one failure by trial.
+pub struct Fallback<'a> {
+    pub run: &'a FailingRun<'a>,
+    pub failure: &'a Failure,
+    pub reruns: Reruns<'a>,
+    /// The search for a fix of the same failure, which makes the tests under other timing.
+    pub search: &'a CauseSearch<'a>,
+}
+
+impl Fallback<'_> {
+    /// Finds the default that explains why the failure does not occur from `fixed_in` on.
+    pub fn by_changed_default(&self, fixed_in: Release) -> Option<ScenarioCause> {
+        let release = self.run.case.release;
+        let mut suspects = Vec::new();
+        for kind in [ConfigKind::Broker, ConfigKind::Producer, ConfigKind::Consumer] {
+            for setting in names(kind, &Era::of(release)).filter(|name| has_an_effect(kind, name)) {
+                let Some(change) = ChangedDefault::before(fixed_in, kind, setting) else { continue };
+                let Some(value) = default_in(release, kind, setting).filter(|_| change.since == fixed_in)
+                else {
+                    continue;
+                };
+                suspects.push(Suspect {
+                    explanation: format!("The {} setting {setting}={value}.", kind.name()),
+                    changed_default: Some(change),
+                    changes: vec![self.where_unset(kind, setting, change.to)],
+                });
+            }
+        }
+        suspects.into_iter().find_map(|suspect| self.confirmed(suspect))
+    }
+
+    /// Returns the change that gives a setting a value on the nodes for which the scenario has none.
+    fn where_unset(&self, kind: ConfigKind, setting: &str, value: &str) -> Vec<Adjustment> {
+        let names = &self.run.ready.names;
+        if kind != ConfigKind::Broker {
+            let clients = names.clients.iter().filter(|client| config_kind(client.kind) == kind);
+            let unset = clients.filter(|client| client.spec.settings.get(setting).is_none());
+            return unset.map(|client| Adjustment::set(&client.name, setting, value)).collect();
+        }
+        if is_set_on_servers(&self.run.case.plan, setting) {
+            return Vec::new();
+        }
+        names.brokers.iter().map(|broker| Adjustment::set(&broker.name, setting, value)).collect()
+    }
+
+    /// Finds out whether the failure needs the nodes that run an older release than the cluster, and which of the
+    /// changes that they lack it needs.
+    pub fn by_older_nodes(&self) -> Option<ScenarioCause> {
+        let case = self.run.case;
+        let releases = case.plan.cluster.eras.0.iter();
+        let releases = releases.filter_map(|(node, era)| Some((node, eras::read(era).ok()?.release)));
+        let (node, oldest) = releases.filter(|(_, own)| *own < case.release).min_by_key(|(_, own)| *own)?;
+        let explanation = format!("The release of {node} is {oldest}.");
+        let mut cause = self.confirmed(Suspect::new(explanation, vec![vec![Adjustment::OneRelease]]))?;
+        let upgraded = adjusted(case, &[Adjustment::OneRelease])?;
+        for change in later(&upgraded.in_release(oldest)) {
+            let reverted = upgraded.with(&[(change.rule.to_owned(), change.from.to_owned())]);
+            if change.since <= case.release
+                && self.reruns.outcome(&reverted, self.failure) == Some(RerunOutcome::Fails)
+            {
+                let behaviour = change.value_before().about.trim();
+                cause.explanation += &format!(" It lacks the change {change}. Its behaviour: {behaviour}");
+            }
+        }
+        Some(cause)
+    }
+
+    /// Finds out whether the cluster recovers from a failure of liveness if it gets more time, or if the faults that
+    /// are still in force at the end of the run are ended.
+    pub fn by_missing_recovery(&self) -> Option<ScenarioCause> {
+        let waits = Adjustment::FinalStep(Step::RunFor(RECOVERY));
+        let explanation = "The scenario ends before the cluster has recovered.".to_owned();
+        let too_short = Suspect::new(explanation, vec![vec![waits.clone()]]);
+        if let Some(cause) = too_short.test(self.run, self.failure, self.reruns) {
+            return Some(cause);
+        }
+        let ends = Vec::from_iter(self.steps_that_end_faults().into_iter().map(Adjustment::FinalStep));
+        let mut changes = Vec::from_iter(ends.iter().map(|end| vec![end.clone(), waits.clone()]));
+        if ends.len() > 1 {
+            changes.push([ends, vec![waits]].concat());
+        }
+        let explanation = match self.run.result().world.halted().find(|halted| !halted.has_restarted) {
+            Some(halted) => format!("{} has halted, and is not restarted: {}.", halted.node, halted.reason),
+            None => "A fault of the scenario is still in force at the end of the run.".to_owned(),
+        };
+        Suspect::new(explanation, changes).test(self.run, self.failure, self.reruns)
+    }
+
+    fn steps_that_end_faults(&self) -> Vec<Step> {
+        let mut ends = Vec::new();
+        for step in all_steps(&self.run.case.plan.steps) {
+            let end = match step {
+                Step::Hold(_) | Step::Delay(_) | Step::Drop(_) => Step::Release("all".to_owned()),
+                Step::Cut(cut) => Step::Heal(Link { from: cut.from, to: cut.to }),
+                Step::StopPolling(consumers) => Step::PollAgain(consumers),
+                Step::PauseReading(partitions) => Step::ResumeReading(partitions),
+                _ => continue,
+            };
+            if !ends.contains(&end) {
+                ends.push(end);
+            }
+        }
+        for slot in &self.run.result().world.nodes.slots {
+            let node = Role::Node(slot.name.to_string());
+            match slot.status {
+                Status::Paused => ends.push(Step::Resume(node)),
+                Status::Down if matches!(*slot.process, Process::Broker(_)) => ends.push(Step::Restart(node)),
+                Status::Down | Status::Up => {}
+            }
+        }
+        ends
+    }
+
+    /// Finds a setting of the scenario with whose default the failure does not occur.
+    pub fn by_own_setting(&self) -> Option<ScenarioCause> {
+        let names = &self.run.ready.names;
+        let cluster = &self.run.case.plan.cluster;
+        let mut tables: Vec<(ConfigKind, Vec<&str>, &Table<Setting>)> = Vec::new();
+        let brokers = Vec::from_iter(names.brokers.iter().map(|broker| &*broker.name));
+        tables.push((ConfigKind::Broker, brokers, &cluster.settings));
+        tables.extend(cluster.brokers.0.0.iter().map(|(name, own)| (ConfigKind::Broker, vec![&**name], own)));
+        tables.extend(
+            cluster.topics.0.iter().map(|(name, it)| (ConfigKind::Topic, vec![&**name], &it.settings)),
+        );
+        tables.extend(
+            names.clients.iter().map(|it| (config_kind(it.kind), vec![&*it.name], &it.spec.settings)),
+        );
+        // The nodes that have the same value get the default together, because any one of them may be enough.
+        let mut settings: Vec<(ConfigKind, &(String, Setting), Vec<&str>)> = Vec::new();
+        for (kind, owners, table) in tables {
+            for setting in &table.0 {
+                match settings.iter_mut().find(|known| (known.0, known.1) == (kind, setting)) {
+                    Some((_, _, known_owners)) => known_owners.extend(&owners),
+                    None => settings.push((kind, setting, owners.clone())),
+                }
+            }
+        }
+        settings.into_iter().find_map(|(kind, (name, Setting(value)), owners)| {
+            let default = default_in(self.run.case.release, kind, name).filter(|default| default != value)?;
+            let explanation = format!(
+                "The failure depends on the setting {name}={value} of {owners}, whose default is {default}.",
+                owners = enumerated(&owners)
+            );
+            let change = owners.iter().map(|owner| Adjustment::set(owner, name, default)).collect();
+            self.confirmed(Suspect::new(explanation, vec![change]))
+        })
+    }
+
+    /// Tests a suspect that has one change. The change must cause no new failure, and must also help under other
+    /// timing.
+    fn confirmed(&self, suspect: Suspect) -> Option<ScenarioCause> {
+        let cause = suspect.test(self.run, self.failure, self.reruns)?;
+        let remedy = &cause.remedies[0];
+        let is_new = |failure: &Failure| !failure.is_in(self.run.result());
+        let changed = adjusted(self.run.case, &remedy.adjustments)?;
+        (!remedy.remaining.iter().any(is_new) && self.search.confirms(&changed)).then_some(cause)
+    }
+}
+
+fn config_kind(kind: ClientKind) -> ConfigKind {
+    match kind {
+        ClientKind::Producer => ConfigKind::Producer,
+        ClientKind::Consumer => ConfigKind::Consumer,
+    }
+}

@@ -1,0 +1,16 @@
+//! What happened in a run. Nothing here judges it, or changes it.
+//!
+//! The [`observation`] turns events into facts: it compares each changed replica and group with its last observed
+//! state, and keeps each partition's committed log. The [`accounts`] keep what clients have sent and read, and find the
+//! final state of every record. [`outages`] and [`consumption`] measure what clients would see, and [`waits`] finds out
+//! where the time of one wait went.
+
+pub mod accounts;
+pub mod consumption;
+pub(crate) mod majority;
+pub mod marks;
+pub mod observation;
+pub mod outages;
+pub mod simplified;
+pub mod unmet_steps;
+pub mod waits;

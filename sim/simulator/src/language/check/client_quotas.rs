@@ -1,0 +1,52 @@
+//! Reports client quotas and quota settings that have no effect in a scenario.
+
+use super::names::ClientKind;
+use super::valid::ValidScenario;
+use crate::language::grammar::step::{Step, each_step};
+use kafka::broker::ClientQuota;
+
+impl ValidScenario {
+    /// Returns a warning if the scenario sets `request_percentage`, but does not simulate the thread time of requests.
+    pub(super) fn unmeasured_request_quota(&self) -> Option<String> {
+        (!self.names.has_machines() && self.sets_quota(&[ClientQuota::Request])).then(|| {
+            format!(
+                "warning: {file}: the quota request_percentage has no effect: requests take no thread time unless \
+                 the scenario has a `machines` step or field",
+                file = self.parsed.source.name
+            )
+        })
+    }
+
+    /// Returns a message for each setting that only client quotas use, if the scenario has no client quota.
+    pub(super) fn unused_quota_settings(&self) -> Vec<String> {
+        let cluster = &self.scenario().cluster;
+        let of_brokers = |name: &&str| {
+            cluster.settings.get(name).is_some()
+                || cluster.brokers.0.0.iter().any(|(_, own)| own.get(name).is_some())
+        };
+        let mut given: Vec<&str> =
+            ["quota.window.num", "quota.window.size.seconds"].into_iter().filter(of_brokers).collect();
+        let mut producers = self.names.clients.iter().filter(|client| client.kind == ClientKind::Producer);
+        given.extend(
+            producers.any(|client| client.spec.settings.get("client.id").is_some()).then_some("client.id"),
+        );
+        if given.is_empty()
+            || ["quota.producer.default", "quota.consumer.default"].iter().any(of_brokers)
+            || self.sets_quota(ClientQuota::ALL)
+        {
+            return Vec::new();
+        }
+        given.iter().map(|name| format!("{name} has no effect: the scenario sets no client quota")).collect()
+    }
+
+    /// Returns whether any step of the scenario sets one of the given client quotas.
+    fn sets_quota(&self, quotas: &[ClientQuota]) -> bool {
+        let mut is_set = false;
+        each_step(&mut self.scenario().steps.clone(), &mut |step| {
+            if let Step::SetQuota(set) = step {
+                is_set |= quotas.iter().any(|quota| set.sets(*quota));
+            }
+        });
+        is_set
+    }
+}

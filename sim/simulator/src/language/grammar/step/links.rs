@@ -1,0 +1,80 @@
+//! The arguments of the steps that cut, heal or slow down network links, or reset their connections.
+
+use crate::language::grammar::short_forms::As;
+use crate::language::grammar::words::{Bandwidth, Many, Role, Span};
+use crate::language::syntax::strict::objects;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A network partition between two sets of nodes.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Cut {
+    /// The nodes on one side of the link.
+    pub from: Many<Role>,
+    /// The nodes on the other side of the link.
+    pub to: Many<Role>,
+    /// If true, only traffic from `from` to `to` is blocked. Default: both directions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub one_way: bool,
+}
+
+/// The links between two sets of nodes, in both directions.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Link {
+    /// The nodes on one side of the link.
+    pub from: Many<Role>,
+    /// The nodes on the other side of the link.
+    pub to: Many<Role>,
+}
+
+/// The argument of a `reset` step: the two nodes whose connections are reset.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct Between {
+    /// The two nodes whose connections are reset.
+    pub between: [Role; 2],
+}
+
+/// New network parameters for the links between two sets of nodes. Omitted keys keep their values.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct SlowLink {
+    /// The nodes on one side of the link.
+    pub from: Many<Role>,
+    /// The nodes on the other side of the link.
+    pub to: Many<Role>,
+    /// The one-way latency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub latency: Option<Span>,
+    /// The maximum random delay that is added to the latency.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jitter: Option<Span>,
+    /// The bandwidth, such as `1MB/s`.
+    #[schemars(extend("minimum" = 1))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(default, with = "As::<Option<Bandwidth>>")]
+    pub bandwidth: Option<u64>,
+    /// If true, only the direction from `from` to `to` changes. Default: both directions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub one_way: bool,
+}
+
+/// The argument of the scenario step `drop_idle`, which makes the network drop idle connections.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct DropIdle {
+    /// The nodes that open the connections.
+    pub from: Many<Role>,
+    /// The nodes that they connect to.
+    pub to: Many<Role>,
+    /// How long a connection may be idle.
+    pub after: Span,
+    /// Whether the next packet on a dropped connection is answered with a reset. By default it is lost silently.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reset: bool,
+}
+
+objects!(Cut, Link, Between, SlowLink, DropIdle);

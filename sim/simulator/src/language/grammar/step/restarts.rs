@@ -1,0 +1,72 @@
+//! The arguments of the steps that restart nodes with another release or other settings.
+
+use crate::language::grammar::words::{Role, Setting, Span, Table};
+use crate::language::syntax::strict::objects;
+use kafka::time::Micros;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// How long a node is down by default, which stands for the start of its JVM.
+pub const DOWN_FOR: Micros = Micros(5_000_000);
+/// How long a rolling restart waits by default for one node to stop or to catch up.
+pub const WITHIN: Micros = Micros(600_000_000);
+
+/// The argument of the scenario step `restart_with`, which starts a node with another release or other settings.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct RestartWith {
+    /// The broker, controller or client, or a rack or a list of them.
+    pub node: Role,
+    /// The Kafka release that the node runs from now on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
+    /// The settings that change. `null` restores the default.
+    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    pub settings: Table<Option<Setting>>,
+}
+
+/// The argument of the scenario step `rolling_restart`, which restarts nodes one at a time.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[non_exhaustive]
+pub struct RollingRestart {
+    /// `brokers`, `controllers`, `consumers` (all group members), a rack, or a list of nodes.
+    pub of: Role,
+    /// How long each node is down. Default: 5 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub down_for: Option<Span>,
+    /// A fixed time from one node's start until the next node is stopped. By default the step waits until a broker is
+    /// in all its ISRs, a controller has caught up, or a consumer's group is stable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait: Option<Span>,
+    /// How long one node may take to stop or to catch up. After that, the step fails. Default: 10 minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub within: Option<Span>,
+    /// The time after which a node that has not exited is killed, like `terminationGracePeriodSeconds` in Kubernetes.
+    /// Default: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub grace_period: Option<Span>,
+    /// The Kafka release that the nodes run from now on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
+    /// The settings that change. `null` restores the default.
+    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    pub settings: Table<Option<Setting>>,
+}
+
+objects!(RestartWith, RollingRestart);
+
+impl RollingRestart {
+    /// Returns the step with all its defaults.
+    pub fn of(of: Role) -> RollingRestart {
+        RollingRestart {
+            of,
+            down_for: None,
+            wait: None,
+            within: None,
+            grace_period: None,
+            release: None,
+            settings: Table::default(),
+        }
+    }
+}

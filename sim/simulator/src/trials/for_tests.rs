@@ -1,0 +1,165 @@
+//! Draws single faults of the search for the running cluster of a Rust test (`Cluster::random_faults`).
+//!
+//! These are the faults that can be healed, and after which Kafka still has every acknowledged record. So none changes
+//! a setting or an assignment, deletes records, or cuts the power of a broker.
+
+use super::base_cluster::{minimum, update_timeouts};
+use super::budget::Budget;
+use super::draw::Random;
+use super::random_faults::builder::{About, FaultBuilder};
+use super::random_faults::fault::{Fault, Stop};
+use super::random_faults::table::FaultKind;
+use super::shape::{Shape, broker, is_internal};
+use super::workload::Planned;
+use crate::language::check::names::{Client, ClientKind};
+use crate::language::grammar::cluster::{Cluster, TopicSpec};
+use crate::language::grammar::step::Step;
+use crate::language::grammar::words::Role;
+use crate::runner::driven::{DrivenView, READER};
+use kafka::era::Era;
+use kafka::time::Micros;
+
+/// The kinds of fault, each with its weight.
+const KINDS: [(FaultKind, u32); 19] = [
+    (FaultKind::Kill, 8),
+    (FaultKind::Pause, 4),
+    (FaultKind::Shutdown, 5),
+    (FaultKind::ExpireSession, 3),
+    (FaultKind::SlowDisk, 1),
+    (FaultKind::HoldFetch, 2),
+    (FaultKind::Delay, 2),
+    (FaultKind::Drop, 3),
+    (FaultKind::Cut, 3),
+    (FaultKind::CutOneWay, 1),
+    (FaultKind::CutFromZooKeeper, 2),
+    (FaultKind::Reset, 1),
+    (FaultKind::ClientLinkFails, 8),
+    (FaultKind::CoordinatorGoes, 6),
+    (FaultKind::TransactionCoordinatorGoes, 5),
+    (FaultKind::LateInTransaction, 6),
+    (FaultKind::ControllerDies, 2),
+    (FaultKind::ControllerStandsStill, 1),
+    (FaultKind::ControllerIsCutOff, 1),
+];
+
+/// The source of the faults of one run.
+#[derive(Clone, Default)]
+pub struct ClusterFaults {
+    /// `None` until the first fault.
+    budget: Option<Budget>,
+}
+
+impl ClusterFaults {
+    /// Returns the steps of one fault, each with its delay, or none if the cluster has no topic. A step that holds
+    /// messages gets the `name`.
+    ///
+    /// A step that ends the fault may name more nodes than the fault has hit, and may be impossible at first.
+    pub fn draw(
+        &mut self,
+        view: DrivenView<'_>,
+        cluster: &Cluster,
+        era: &Era,
+        random: &Random,
+        name: String,
+    ) -> Vec<Planned> {
+        let shape = shape_of(view, cluster, era);
+        if shape.partitions.is_empty() {
+            return Vec::new();
+        }
+        let values_of = |setting: &str| -> Vec<String> {
+            let clients = view.names.clients.iter();
+            clients.filter_map(|client| Some(client.spec.settings.get(setting)?.0.clone())).collect()
+        };
+        let groups = values_of("group.id");
+        let transactional_ids = values_of("transactional.id");
+        let has_zookeeper = view.world.nodes.has_zookeeper();
+        let controllers = if has_zookeeper { &[][..] } else { &view.names.controllers };
+        let is_possible = |(kind, _): &(FaultKind, u32)| match kind {
+            FaultKind::CoordinatorGoes => !groups.is_empty(),
+            FaultKind::TransactionCoordinatorGoes | FaultKind::LateInTransaction => {
+                !transactional_ids.is_empty()
+            }
+            FaultKind::ControllerDies | FaultKind::ControllerStandsStill | FaultKind::ControllerIsCutOff => {
+                !controllers.is_empty()
+            }
+            // These choose two brokers.
+            FaultKind::HoldFetch
+            | FaultKind::Delay
+            | FaultKind::Drop
+            | FaultKind::Cut
+            | FaultKind::CutOneWay
+            | FaultKind::Reset => shape.brokers > 1,
+            _ => true,
+        };
+        let kinds: Vec<(FaultKind, u32)> = KINDS.into_iter().filter(is_possible).collect();
+        let coordinator = match random.weighed(&kinds) {
+            FaultKind::CoordinatorGoes => Role::GroupCoordinator(random.of(&groups)),
+            FaultKind::TransactionCoordinatorGoes => {
+                Role::TransactionCoordinator(random.of(&transactional_ids))
+            }
+            kind => {
+                let budget = self.budget.get_or_insert_with(|| Budget::of(&shape, false));
+                let mut builder = FaultBuilder::new(&shape, random, name, About::ANY, budget);
+                builder.controllers = controllers;
+                builder.make(kind);
+                let mut planned = Vec::new();
+                for (after, mut step) in builder.planned {
+                    // The step that ends a slow link has the default latency, which the cluster may have changed.
+                    if let Step::SlowLink(link) = &mut step
+                        && after > Micros::ZERO
+                    {
+                        link.latency = cluster.network.latency.or(link.latency);
+                    }
+                    add_without_condition(after, step, has_zookeeper, &mut planned);
+                }
+                return planned;
+            }
+        };
+        let stop = random.of::<Stop>(&[Fault::kill, Fault::pause, Fault::shut_down]);
+        stop(&coordinator).ended_on(&shape.broker_roles()).between(Micros::ZERO, shape.outage(random))
+    }
+}
+
+/// Adds a step to a fault. A `when` step is replaced by its steps, so that nothing of the fault outlasts its end.
+fn add_without_condition(after: Micros, step: Step, has_zookeeper: bool, planned: &mut Vec<Planned>) {
+    match step {
+        Step::When(when) => {
+            let after = after + when.after.map_or(Micros::ZERO, |delay| delay.0);
+            for step in when.steps {
+                add_without_condition(after, step, has_zookeeper, planned);
+            }
+        }
+        Step::ExpireSession(broker) if !has_zookeeper => planned.push((after, Step::Fence(broker))),
+        step => planned.push((after, step)),
+    }
+}
+
+/// Summarizes a running cluster, as the generator of a plan summarizes the one that it has drawn.
+fn shape_of(view: DrivenView<'_>, cluster: &Cluster, era: &Era) -> Shape {
+    let names = view.names;
+    let numbered = (0..).take_while(|id| names.brokers.iter().any(|known| known.name == broker(*id)));
+    let mut shape = Shape { brokers: numbered.count() as u32, ..Shape::default() };
+    for partition in view.world.nodes.control_plane().partitions() {
+        let replicas: Vec<i32> = view.cluster().assigned(partition).iter().map(|id| id.0).collect();
+        if shape.brokers > 0 && !replicas.is_empty() && !is_internal(partition.topic.name()) {
+            shape.partitions.push((partition, replicas));
+        }
+    }
+    // A topic that the test creates later may have the brokers' value.
+    let of_brokers = minimum(cluster, &Default::default(), era);
+    let of_topic = |(_, spec): &(String, TopicSpec)| {
+        let replicas = names.with_defaults(spec).replication_factor.map_or(u32::MAX, |factor| factor as u32);
+        let assigned = spec.assignment.iter().flatten().map(|replicas| replicas.len() as u32);
+        assigned.fold(minimum(cluster, spec, era).min(replicas), u32::min)
+    };
+    shape.min_isr = cluster.topics.0.iter().map(of_topic).fold(of_brokers, u32::min).max(1);
+    let is_used = |client: &&Client| client.name != READER;
+    for client in names.clients.iter().filter(is_used) {
+        match client.kind {
+            ClientKind::Producer => shape.producers.push((client.name.clone(), true)),
+            ClientKind::Consumer => shape.members.push((client.name.clone(), Default::default())),
+        }
+    }
+    update_timeouts(cluster, era, &mut shape);
+    shape
+}

@@ -1,0 +1,209 @@
+//! Carries the release, the names, the settings and the topics of a project's Kafka over to Trial's cluster.
+
+use super::addresses::LOCAL_HOSTS;
+use super::members::Member;
+use super::roles::Role;
+use super::selection::OF_CLUSTER;
+use super::topics;
+use super::words::is_host_name;
+use crate::commands::new::compose::Service;
+use crate::commands::new::import::{Importer, Settings};
+use crate::commands::new::notes::{Notes, joined};
+use crate::formats::budget::Budget;
+use crate::formats::properties::Property;
+use kafka::config::ConfigKind;
+use kafka::era::Era;
+use simulator::language::check::eras;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+/// The number of Trial's brokers, and the most partitions of a topic in a system file.
+const BROKERS: usize = 3;
+const MOST_PARTITIONS: u64 = 100;
+
+const PARTITIONS_SETTING: &str = "num.partitions";
+
+/// Parts of the names of the settings that describe one node: its addresses, its place and its disks.
+const OF_NODE: [&str; 9] = [
+    "listener",
+    "advertised.",
+    "zookeeper.",
+    "broker.rack",
+    "log.dir",
+    "inter.broker.",
+    "jmx",
+    "log4j",
+    "cluster.id",
+];
+
+/// The same for the settings of logins and rights, and for those that a cluster of one broker must lower.
+const OF_SECURITY: [&str; 6] = ["sasl", "ssl.", "authorizer", "allow.everyone", "super.users", "principal."];
+const OF_REPLICATION: [&str; 3] = ["replication.factor", "min.isr", "min.insync.replicas"];
+
+#[derive(Default)]
+pub(super) struct Cluster {
+    /// The release of the project's own Kafka.
+    pub era: Option<String>,
+    pub names: Vec<String>,
+    pub published: Vec<String>,
+    pub settings: Settings,
+    /// The number of partitions of each topic that Compose creates.
+    pub topics: BTreeMap<String, u64>,
+    /// The topics that a feed or an expectation may need.
+    pub known_topics: BTreeSet<String>,
+}
+
+fn has_any(setting: &Property, parts: &[&str]) -> bool {
+    parts.iter().any(|part| setting.name.contains(part))
+}
+
+fn settings_of(member: &Member) -> &[Property] {
+    member.container.broker.as_deref().unwrap_or_default()
+}
+
+fn is_broker(member: &Member) -> bool {
+    let is_only_controller =
+        settings_of(member).iter().any(|own| own.name == "process.roles" && !own.value.contains("broker"));
+    member.role == Role::Broker && !is_only_controller
+}
+
+/// Returns the settings of the first of `count` brokers that Trial's cluster can have.
+fn import(member: &mut Member, count: usize, era: Era) -> Settings {
+    let mut settings = settings_of(member).to_vec();
+    let uses_kraft = !settings.iter().any(|own| own.name == "zookeeper.connect");
+    let has_protocol = |own: &Property| {
+        own.name.contains("listener") && (own.value.contains("SASL_") || own.value.contains("SSL"))
+    };
+    if settings.iter().any(|own| {
+        has_any(own, &OF_SECURITY) || own.name != "listener.security.protocol.map" && has_protocol(own)
+    }) {
+        member
+            .note("its TLS, logins and ACLs are not carried over; see `--tls` and `--user` of `trial test`");
+    }
+    // `topics` reads KAFKA_CREATE_TOPICS.
+    settings
+        .retain(|own| !has_any(own, &OF_NODE) && !has_any(own, &OF_SECURITY) && own.name != "create.topics");
+    let fits =
+        |own: &Property| count >= BROKERS && own.value.parse().is_ok_and(|value: usize| value <= BROKERS);
+    let of_replication =
+        Vec::from_iter(settings.extract_if(.., |own| has_any(own, &OF_REPLICATION) && !fits(own)));
+    let written = joined(of_replication.iter().filter(|own| own.variable.is_some()).map(|own| &own.name));
+    if !written.is_empty() {
+        member.note(&format!(
+            "these settings are not carried over, because Trial's cluster has {BROKERS} brokers: {written}"
+        ));
+    }
+    let mut importer =
+        Importer { eras: vec![era], uses_kraft, notes: Notes::default(), origins: BTreeMap::new() };
+    let imported = importer.simulated(&settings, ConfigKind::Broker);
+    member.notes.append(importer.notes);
+    imported.unwrap_or_else(|problem| {
+        member.note(&format!("its settings are not carried over: {}", problem.what));
+        Settings::new()
+    })
+}
+
+/// Returns the hosts and ports that a broker advertises.
+fn advertised(member: &Member) -> Vec<(String, Option<u16>)> {
+    let listeners = settings_of(member)
+        .iter()
+        .filter(|own| own.name.starts_with("advertised.") && own.name != "advertised.port");
+    let address_of = |listener: &str| {
+        let address = listener.trim().rsplit("://").next().unwrap_or_default();
+        let (host, port) = address.split_once(':').unwrap_or((address, ""));
+        (host.to_owned(), port.parse().ok())
+    };
+    listeners.flat_map(|own| own.value.split(',')).map(address_of).collect()
+}
+
+impl Cluster {
+    /// Lets every address under which a service knows Kafka lead to Trial's cluster, and so never to a real one.
+    fn add_addresses(&mut self, members: &[Member]) {
+        let (brokers, others): (Vec<&Member>, Vec<&Member>) =
+            members.iter().partition(|own| own.role == Role::Broker);
+        let mut addresses = Vec::new();
+        for member in brokers {
+            let own = [&member.name].into_iter().chain(&member.place.names);
+            addresses.extend(own.map(|name| (name.clone(), None)).chain(advertised(member)));
+            self.published.extend(member.place.published.iter().flatten().cloned());
+        }
+        addresses.extend(
+            others.iter().flat_map(|own| &own.calls.of_kafka).map(|(host, port)| (host.clone(), Some(*port))),
+        );
+        let with_entry = Vec::from_iter(others.into_iter().filter(|own| own.role.has_entry()));
+        for (host, port) in addresses {
+            if LOCAL_HOSTS.contains(&host.as_str()) {
+                let Some(port) = port.filter(|port| !OF_CLUSTER.contains(port)) else { continue };
+                let has_port = |own: &&Member| {
+                    own.place.port == Some(port)
+                        || own.container.ports.iter().any(|own| own.published == Some(port))
+                };
+                if !with_entry.iter().any(has_port) && !self.published.contains(&port.to_string()) {
+                    self.published.push(port.to_string());
+                }
+                continue;
+            }
+            let is_same = |name: &str| name.eq_ignore_ascii_case(&host);
+            let is_taken = is_same("kafka")
+                || self.names.iter().any(|name| is_same(name))
+                || with_entry.iter().any(|own| is_same(&own.name) || own.container.hosts().any(is_same));
+            if is_host_name(&host) && host.parse::<IpAddr>().is_err() && !is_taken {
+                self.names.push(host);
+            }
+        }
+    }
+
+    fn add_settings(&mut self, members: &mut [Member]) {
+        let brokers = Vec::from_iter(members.iter().filter(|member| is_broker(member)));
+        let count = brokers.iter().map(|member| usize::from(member.container.replicas)).sum();
+        let comparable = |member: &&Member| {
+            let own = settings_of(member)
+                .iter()
+                .filter(|own| !has_any(own, &OF_NODE) && !own.name.ends_with(".id"));
+            BTreeMap::from_iter(own.map(|own| (own.name.clone(), own.value.clone())))
+        };
+        let are_equal = BTreeSet::from_iter(brokers.iter().map(comparable)).len() <= 1;
+        let Some(first) = members.iter_mut().find(|member| is_broker(member)) else { return };
+        self.era = Service::release_of(first.base_image());
+        if self.era.is_none() {
+            first.note(
+                "its image names no release that Trial has, so the draft has the newest; set `era` to yours",
+            );
+        }
+        if first.container.broker.is_none() {
+            first.note(
+                "Kafka replaces it, without the settings of its command, and without its Schema Registry; for that, \
+                 add `registry: { registry: 8081 }` to `with`, and give your services http://registry:8081",
+            );
+        }
+        if !are_equal {
+            first.note("all brokers get its settings, although the other ones have different settings");
+        }
+        let newest = || Era::of(eras::can_run().next_back().expect("there are releases"));
+        let era = self.era.as_deref().and_then(|release| eras::read(release).ok()).unwrap_or_else(newest);
+        self.settings = import(first, count, era);
+        // Kafka's default is 1, and Trial's for the topics that it creates is 3.
+        let usual = self.settings.entry(PARTITIONS_SETTING.to_owned()).or_insert_with(|| "1".to_owned());
+        if !usual.parse().is_ok_and(|count: u64| count <= MOST_PARTITIONS) {
+            *usual = MOST_PARTITIONS.to_string();
+            first.note(&format!("a topic can have only {MOST_PARTITIONS} partitions here"));
+        }
+    }
+}
+
+pub(super) fn of(members: &mut [Member], budget: &Budget) -> Cluster {
+    let mut cluster = Cluster::default();
+    cluster.add_addresses(members);
+    cluster.add_settings(members);
+    let usual = cluster.settings.get(PARTITIONS_SETTING).and_then(|count| count.parse().ok()).unwrap_or(1);
+    for (topic, partitions) in topics::created(members, budget) {
+        let wanted = partitions.unwrap_or(usual);
+        let count = wanted.clamp(1, MOST_PARTITIONS);
+        if let Some(member) = members.iter_mut().find(|member| count != wanted && member.role.is_of_kafka()) {
+            member.note(&format!("the topic {topic} gets {count} partitions in place of {wanted}"));
+        }
+        cluster.topics.insert(topic, count);
+    }
+    cluster.known_topics = topics::named(members).into_iter().chain(cluster.topics.keys().cloned()).collect();
+    cluster
+}

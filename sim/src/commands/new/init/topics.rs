@@ -1,0 +1,124 @@
+//! Finds the topics that a project's containers create, and those that the settings of its services name.
+
+use super::containers::MountSource;
+use super::members::Member;
+use super::paths::Files;
+use super::projects::text_of;
+use super::roles::Role;
+use crate::commands::new::compose::is_secret_in_file;
+use crate::formats::budget::Budget;
+use crate::formats::shell::{values_of_option, words_of};
+use simulator::language::grammar::step::expectation::topic_named;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Words in the name of a setting that is about topics, but has no topic's name.
+const OF_SETTING: [&str; 10] =
+    ["CREATE", "AUTO", "PREFIX", "SUFFIX", "PATTERN", "POLICY", "GROUP", "ENABLE", "STRATEGY", "FACTOR"];
+
+/// The tools that change a cluster in another way than by creating a topic.
+const OTHER_TOOLS: [&str; 5] =
+    ["kafka-configs", "kafka-acls", "kafka-console-producer", "kafka-consumer-groups", "--alter"];
+
+/// The number of partitions of each topic. `None` is the default of the brokers.
+pub(super) type Created = BTreeMap<String, Option<u64>>;
+
+fn is_topic(name: &str) -> bool {
+    let is_other_value = name.parse::<f64>().is_ok() || matches!(name, "true" | "false");
+    topic_named(name).is_ok() && !is_other_value
+}
+
+/// Returns the command of a member, and the scripts of the repository that it names.
+fn scripts_of(member: &Member, budget: &Budget) -> String {
+    let command = member.container.values.resolved(&member.command().join(" "));
+    let files = Files::new(&member.dockerfile, &member.container.mounts);
+    let directory = member.dockerfile.stage.absolute(member.container.directory.as_deref().unwrap_or("."));
+    let mut paths = BTreeSet::from_iter(
+        command
+            .split_whitespace()
+            .filter(|word| word.ends_with(".sh"))
+            .filter_map(|word| files.existing(&directory.join(word))),
+    );
+    // The working directory of Kafka's image is not known, so a mounted script counts in any case.
+    for mount in member
+        .container
+        .mounts
+        .iter()
+        .filter(|mount| member.role.is_of_kafka() && mount.target.ends_with(".sh"))
+    {
+        if let MountSource::Path(path) = &mount.source {
+            paths.insert(path.clone());
+        }
+    }
+    paths.iter().fold(command, |text, path| text + "\n" + &text_of(path, budget))
+}
+
+/// Adds the topics that one command of a shell creates. Returns whether it is understood.
+fn add_of_command(command: &str, created: &mut Created) -> bool {
+    // A script is cut into commands without regard to its quotes, so the last word may lack its closing one.
+    let words_of = |text: &str| ["", "\"", "'"].iter().find_map(|quote| words_of(&format!("{text}{quote}")));
+    let Some(words) = words_of(command) else { return false };
+    let option = |names: &'static [&str]| values_of_option(&words, names).next();
+    let (names, partitions) = if let Some((_, rest)) = command.split_once("topic create ") {
+        let names = words_of(rest).into_iter().flatten().take_while(|word| !word.starts_with('-'));
+        (names.collect(), option(&["-p", "--partitions"]))
+    } else if words.iter().any(|word| word == "--create") {
+        (Vec::from_iter(option(&["--topic"]).map(str::to_owned)), option(&["--partitions"]))
+    } else {
+        return !OTHER_TOOLS.iter().any(|tool| command.contains(tool));
+    };
+    let Ok(partitions) = partitions.map(str::parse).transpose() else { return false };
+    let is_understood = !names.is_empty() && names.iter().all(|name| is_topic(name));
+    created.extend(names.into_iter().filter(|name| is_topic(name)).map(|name| (name, partitions)));
+    is_understood
+        && values_of_option(&words, &["--config", "-c", "--topic-config", "--replica-assignment"])
+            .all(|value| !value.contains(['=', ':']))
+}
+
+/// Returns the topics that the containers create which Trial replaces. A job creates its own when it runs.
+pub(super) fn created(members: &mut [Member], budget: &Budget) -> Created {
+    let mut created = Created::new();
+    for member in members.iter_mut().filter(|member| member.role.is_of_kafka()) {
+        let before = created.len();
+        let mut is_understood = true;
+        let script = scripts_of(member, budget).replace("\\\n", " ");
+        for command in script.split(['\n', ';', '&', '|']).filter(|own| !own.trim_start().starts_with('#')) {
+            is_understood &= add_of_command(command, &mut created);
+        }
+        let listed = member.container.variable(&["KAFKA_CREATE_TOPICS"]).unwrap_or_default();
+        for entry in
+            member.container.values.resolved(&listed).split([',', '\n']).filter(|own| !own.trim().is_empty())
+        {
+            // An entry is NAME:PARTITIONS:REPLICAS, and may have a cleanup policy too.
+            let parts = Vec::from_iter(entry.trim().split(':'));
+            is_understood &= is_topic(parts[0]) && parts.len() <= 3;
+            created.extend(
+                is_topic(parts[0])
+                    .then(|| (parts[0].to_owned(), parts.get(1).and_then(|own| own.parse().ok()))),
+            );
+        }
+        if !is_understood || member.role == Role::KafkaTool && created.len() == before {
+            member.note("it is not run, and not all that it does is in `topics`; add what your services need there, or in a scenario file");
+        }
+    }
+    created
+}
+
+/// Returns the topics in the settings of the services.
+pub(super) fn named(members: &[Member]) -> BTreeSet<String> {
+    let mut topics = BTreeSet::new();
+    for member in members.iter().filter(|member| member.role == Role::Service) {
+        for property in member.properties() {
+            let name = property.name.to_ascii_uppercase();
+            let is_other_setting = name.split(['_', '.', '-']).any(|word| OF_SETTING.contains(&word));
+            if (name.contains("TOPIC") || name.ends_with("DESTINATION"))
+                && !is_other_setting
+                && !is_secret_in_file(&property)
+            {
+                topics.extend(
+                    property.value.split(',').map(str::trim).filter(|own| is_topic(own)).map(str::to_owned),
+                );
+            }
+        }
+    }
+    topics
+}

@@ -1,0 +1,24 @@
+//! Makes the scenario of `trial new`: the user's cluster, with a common incident.
+//!
+//! 1. `sources/` reads the user's files into nodes and topics, and `options` has what the command line adds.
+//! 2. `description` combines both, with the modules for the release, the brokers, the controllers and the topics.
+//! 3. `template` adds the steps of a template, and runs the scenario once for its verdict.
+//!
+//! `init/` makes the system file of `trial init` with the same readers. `compose/` reads Compose files for both.
+
+mod brokers;
+pub mod cluster_size;
+mod compose;
+mod controllers;
+pub mod description;
+mod import;
+pub mod init;
+mod notes;
+pub mod options;
+mod release;
+mod servers;
+mod sources;
+pub mod template;
+mod topics;
+
+pub use template::{NOTE, RISK, random_keys};

@@ -1,0 +1,55 @@
+//! The request `play`: the trace from which the page draws a session, and then what the session has cost.
+
+use super::costs;
+use super::search::Tell;
+use super::session::{Prepared, Session};
+use super::switches::switches;
+use crate::commands::view::model::ViewModel;
+use crate::commands::view::trace::trace;
+use kafka::time::{Micros, Time};
+use serde_json::{Value, json};
+use simulator::language::grammar::step::Step;
+use simulator::language::syntax::problem::Problem;
+use simulator::runner::played::{Action, Observe, Played};
+
+/// The trace has the messages and timers of this much time. The page asks again before it has played them.
+const WINDOW: Micros = Micros(24_000_000);
+
+/// Reports the picture of a session from the time `from`, and returns its costs. The picture comes first because the
+/// costs need a second run. Without `from`, only the costs are wanted.
+pub(super) fn play(session: &Session, from: Option<Time>, report: Tell<'_>) -> Result<Value, Problem> {
+    let prepared = session.prepare()?;
+    let window = from.map_or(Time::ZERO..Time::ZERO, |from| from..Time(from.0.saturating_add(WINDOW.0)));
+    let played = prepared.play(Observe { window: Some(window.clone()), ..Observe::default() })?;
+    let actions = played.actions.iter().map(|action| {
+        let nodes = Vec::from_iter(action.nodes.iter().map(|node| node.0));
+        let Action { at, heading, verb, is_repair, .. } = action;
+        json!({ "at_us": at.0, "text": heading, "verb": verb, "nodes": nodes, "is_repair": is_repair })
+    });
+    let mut picture = json!({
+        "era": prepared.ready.eras[0].to_string(),
+        "switches": switches(&prepared),
+        "actions": Value::from_iter(actions),
+        "breaks": breaks(&prepared, &played),
+        "window_us": [window.start.0, window.end.0],
+    });
+    if from.is_some() {
+        picture["trace"] = trace(&ViewModel::of_state(&played.result));
+    }
+    // The callback ends searches that take too long. The costs are no search, so its result does not apply.
+    report(&picture);
+    costs::costs(&prepared, &played)
+}
+
+/// Lists the places at which the learner's faults can follow the file's steps. Each has the number of steps before it,
+/// its time, and whether the file then only waits, which a fault can interrupt. The last is the end of those steps.
+fn breaks(prepared: &Prepared, played: &Played) -> Value {
+    let steps = &prepared.ready.scenario().steps;
+    let describe = |keeps: usize| {
+        let waits =
+            keeps == prepared.keeps || matches!(steps[keeps].bare(), Step::RunFor(_) | Step::RunUntil(_));
+        let at = played.step_times.get(keeps).copied().unwrap_or(played.result.ended);
+        json!({ "keeps": keeps, "at_us": at.0, "waits": waits })
+    };
+    (prepared.setup..=prepared.keeps).map(describe).collect()
+}

@@ -1,0 +1,249 @@
+//! Tests the sessions of learners: their challenges, their costs, and the files in which they are saved.
+
+use super::answer;
+use crate::commands::view::tour;
+use serde_json::{Value, json};
+use simulator::language::builtin;
+
+fn ask(question: &Value) -> Value {
+    answer(&question.to_string(), &mut |_| true)
+}
+
+fn answer_to(question: &Value) -> Value {
+    let mut response = ask(question);
+    assert!(response["problems"].is_null(), "{}", response["text"]);
+    response["answer"].take()
+}
+
+fn text_of(name: &str) -> &'static str {
+    builtin::text(&builtin::path_of(name)).unwrap()
+}
+
+/// Returns the session that does what `actions` says, in the format of a challenge's solution, and then waits.
+fn session(name: &str, actions: &Value) -> Value {
+    let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let settings = actions["set"].as_object().into_iter().flatten();
+    let set = Value::from_iter(settings.map(|(name, value)| format!("{name}={}", plain(value))));
+    let mut steps = actions["steps"].as_array().cloned().unwrap_or_default();
+    steps.push(json!({ "run_for": "40s" }));
+    let era = actions["era"].as_str().unwrap_or_default();
+    json!({ "subject": { "name": name, "text": text_of(name), "era": era, "set": set }, "steps": steps })
+}
+
+fn solution_of(name: &str) -> Value {
+    text_of(name).parse::<Value>().unwrap()["challenge"]["solution"].take()
+}
+
+fn is_solved(name: &str, actions: &Value) -> bool {
+    answer_to(&json!({ "do": "judge", "session": session(name, actions) }))["is_solved"] == true
+}
+
+/// Returns steps from words such as `2s, kill broker-0, cut broker-0 broker-1`.
+fn steps(words: &str) -> Value {
+    let step = |words: &str| match words.split(' ').collect::<Vec<_>>()[..] {
+        [time] => json!({ "run_for": time }),
+        [verb, node] => json!({ verb: node }),
+        [verb, from, to] => json!({ verb: { "from": from, "to": to } }),
+        _ => panic!("{words}"),
+    };
+    words.split(", ").map(step).collect()
+}
+
+/// For each challenge, a mistake that a learner is likely to make.
+fn attempts() -> [Value; 14] {
+    let with_steps = |words: &str| json!({ "steps": steps(words) });
+    [
+        with_steps("2s, kill broker-2"),
+        with_steps("2s, cut broker-0 broker-1, 50s, heal broker-0 broker-1"),
+        with_steps("2s, kill broker-1, 15s, restart broker-1"),
+        with_steps(
+            "2s, kill broker-0, 1s, restart broker-0, 15s, kill broker-1, 1s, restart broker-1, 15s, \
+             kill broker-2, 1s, restart broker-2",
+        ),
+        with_steps("2s, kill broker-0"),
+        json!({
+            "set": { "unclean.leader.election.enable": true },
+            "steps": steps("2500ms, kill broker-1, 13s, kill broker-0, 12s, restart broker-1"),
+        }),
+        with_steps("3s, kill broker-0, 9s, kill broker-1"),
+        with_steps("25s, kill producer-1"),
+        with_steps("2s, pause consumer-1, 3s, resume consumer-1"),
+        json!({ "set": { "partition.assignment.strategy": "RangeAssignor" } }),
+        with_steps("2s, kill broker-0"),
+        with_steps("2s, pause consumer-1, 8s, resume consumer-1"),
+        with_steps("2s, restart consumer-3"),
+        with_steps("2500ms, kill consumer-1"),
+    ]
+}
+
+#[test]
+fn each_challenge_has_a_solution_that_passes_and_an_attempt_that_does_not() {
+    let lessons = tour::lessons();
+    assert_eq!(lessons.len(), attempts().len());
+    for (lesson, attempt) in lessons.iter().zip(attempts()) {
+        let name = lesson.challenge_name();
+        assert!(is_solved(&name, &solution_of(&name)), "the solution of {name}");
+        assert!(!is_solved(&name, &attempt), "the attempt at {name}");
+        assert!(!is_solved(&name, &json!({})), "{name} without an action");
+    }
+}
+
+#[test]
+fn the_switch_that_a_solved_challenge_suggests_prevents_the_loss() {
+    for (name, key, change) in [
+        ("challenges/05-acks", "set", json!({ "acks": "all" })),
+        ("challenges/07-high-watermark-truncation", "era", json!("0.11.0")),
+        ("challenges/12-retention", "set", json!({ "retention.ms": 600_000 })),
+    ] {
+        let mut actions = solution_of(name);
+        actions[key] = change;
+        assert!(!is_solved(name, &actions), "{name}");
+    }
+}
+
+#[test]
+fn a_goal_that_is_about_to_fail_does_not_solve_a_challenge() {
+    let name = "challenges/02-high-watermark";
+    let mut session = session(name, &json!({}));
+    session["steps"] = steps("2s, cut broker-0 broker-1, 20s");
+    let judgement = answer_to(&json!({ "do": "judge", "session": session }));
+    assert_eq!((&judgement["goals"], &judgement["is_solved"]), (&json!(["met", "met"]), &json!(false)));
+}
+
+#[test]
+fn a_challenge_refuses_what_it_does_not_allow() {
+    for (name, actions, error) in [
+        ("01-replicas", json!({ "steps": steps("kill broker-0") }), "only in broker-1, broker-2"),
+        ("01-replicas", json!({ "steps": steps("pause broker-1") }), "`pause` is not allowed"),
+        ("02-high-watermark", json!({ "steps": steps("cut broker-0 producer-1") }), "only in broker-1"),
+        ("01-replicas", json!({ "era": "3.9" }), "does not offer Kafka 3.9"),
+        ("05-acks", json!({ "set": { "acks": 0 } }), "does not offer `acks=0`"),
+        (
+            "10-rebalance-livelock",
+            json!({ "set": { "max.poll.records": 4, "session.timeout.ms": 45_000 } }),
+            "2 switches are changed",
+        ),
+    ] {
+        let response =
+            ask(&json!({ "do": "judge", "session": session(&format!("challenges/{name}"), &actions) }));
+        assert!(response["text"].as_str().is_some_and(|text| text.contains(error)), "{response}");
+    }
+}
+
+#[test]
+fn a_mistake_in_a_challenge_is_reported_at_its_line() {
+    let text = text_of("challenges/05-acks");
+    for (right, wrong, error) in [
+        (r#""lost-records""#, r#""lost-record""#, "there is no failure `lost-record`"),
+        (r#", "causes": "lost-records""#, "", "nothing decides whether this goal is met"),
+        (r#""acks": [1, "all"]"#, r#""acks": [1, "most"]"#, "`most` is not a valid value"),
+        (r#""lost-records""#, r#""group-converges""#, "cannot be judged in a run that ends at any time"),
+        (r#""nodes": ["broker-0""#, r#""nodes": ["broker-9""#, "broker-9"),
+        (r#"{ "kill": "broker-0" }"#, r#"{ "pause": "broker-0" }"#, "`pause` is not allowed"),
+    ] {
+        let line = text[..text.find(right).unwrap()].matches('\n').count() + 1;
+        let response = ask(&json!({ "do": "open", "subject": { "text": text.replace(right, wrong) } }));
+        let problem = &response["problems"][0];
+        assert!(problem["what"].as_str().is_some_and(|what| what.contains(error)), "{response}");
+        assert_eq!(problem["line"], line, "{response}");
+    }
+}
+
+#[test]
+fn a_challenge_that_needs_no_action_is_refused_and_a_wrong_solution_is_noted() {
+    let open = |right: &str, wrong: &str| {
+        ask(
+            &json!({ "do": "open", "subject": { "text": text_of("challenges/05-acks").replace(right, wrong) } }),
+        )
+    };
+    assert_eq!(open("", "")["answer"]["notes"], json!([]));
+    assert!(open("causes", "avoids")["text"].to_string().contains("own steps decide the goal"));
+    assert!(
+        open(r#""kill": "broker-0""#, r#""run_for": "1s""#)["answer"]["notes"]
+            .to_string()
+            .contains("does not solve")
+    );
+}
+
+#[test]
+fn a_session_checks_the_safety_properties_of_its_file_and_says_what_it_cannot_judge() {
+    let session = session("producer/default-idempotence-not-applied", &json!({}));
+    let judgement = answer_to(&json!({ "do": "judge", "session": session }));
+    assert_eq!(judgement["violates"][0]["name"], "exactly-once-append");
+    let subject = json!({ "text": text_of("tour/10-rebalance-livelock") });
+    let notes = answer_to(&json!({ "do": "open", "subject": subject }))["notes"].to_string();
+    assert!(notes.contains("Not judged here") && notes.contains("group-converges"), "{notes}");
+}
+
+#[test]
+fn every_built_in_scenario_makes_a_valid_session() {
+    for (name, text) in builtin::scenarios() {
+        let subject = super::Subject { name: name.to_owned(), text: text.to_owned(), ..Default::default() };
+        let problem = super::Session { subject, ..Default::default() }.prepare().err();
+        assert_eq!(problem.map(|problem| problem.what), None, "{name}");
+    }
+}
+
+#[test]
+fn a_record_counts_as_skipped_from_its_deletion_on() {
+    let session = session("challenges/12-retention", &json!({ "steps": steps("2s, pause consumer-1") }));
+    let costs = answer_to(&json!({ "do": "play", "session": session }));
+    let times =
+        Vec::from_iter(costs["records"].as_array().unwrap().iter().map(|it| it["at_us"].as_u64().unwrap()));
+    // The consumer is paused at 7.5 s, and the topic keeps each record for 15 s.
+    assert!(times[0] > 22_500_000 && times[0] < times[times.len() - 1], "{times:?}");
+}
+
+#[test]
+fn the_costs_of_a_session_are_those_that_trial_run_finds_in_its_file() {
+    let isolated =
+        "3s, cut broker-0 broker-1, cut broker-0 broker-2, 4s, kill broker-0, 2s, kill consumer-2, 30s";
+    let mut sessions = vec![
+        session("tour/hands-on", &json!({ "steps": steps(isolated), "set": { "acks": 1 } })),
+        session("tour/hands-on", &json!({ "steps": steps(isolated), "era": "0.10.2" })),
+        session("challenges/10-rebalance-livelock", &json!({})),
+        session("tour/06-unclean-election", &json!({})),
+        // The steps of this story wait for an election that the switch prevents.
+        session("tour/06-unclean-election", &json!({ "set": { "unclean.leader.election.enable": false } })),
+    ];
+    sessions.extend(
+        ["challenges/09-consumer-groups", "challenges/12-retention"].map(|it| session(it, &solution_of(it))),
+    );
+    let mut kinds = Vec::new();
+    for session in sessions {
+        let costs = answer_to(&json!({ "do": "play", "session": session }));
+        let saved = answer_to(&json!({ "do": "save", "session": session }));
+        let ready = super::Subject { text: saved["text"].as_str().unwrap().to_owned(), ..Default::default() };
+        let ready = ready.validated().unwrap();
+        let result = simulator::runner::run(&ready, &ready.eras[0], 0, false).unwrap();
+        assert_eq!(saved["hash"], format!("{:016x}", result.hash));
+        assert_eq!((Some(&result.verdict), &result.unmet), (ready.verdict(&result.era), &None));
+
+        let readers = result.experience().readers;
+        let expected = [
+            ("lost", result.audit.losses().map(|(record, _)| record.count).sum()),
+            ("failed", result.figures.failed()),
+            ("skipped", readers.iter().map(|reader| reader.skipped).sum()),
+        ];
+        let records = costs["records"].as_array().unwrap();
+        for (kind, count) in expected {
+            let own = records.iter().filter(|record| record["kind"] == kind);
+            assert_eq!(own.map(|record| record["count"].as_u64().unwrap()).sum::<u64>(), count, "{kind}");
+        }
+        let has_repeated = records.iter().any(|record| record["kind"] == "repeated");
+        assert_eq!(has_repeated, readers.iter().any(|reader| reader.processed_again > 0));
+        kinds.extend(records.iter().map(|record| record["kind"].clone()));
+
+        let longest_read = readers.iter().filter_map(|reader| Some(reader.longest_wait?.lasted)).max();
+        for (kind, longest) in
+            [("write-wait", result.longest_wait.map(|it| it.1)), ("read-wait", longest_read)]
+        {
+            let waits = costs["waits"].as_array().unwrap().iter().filter(|wait| wait["kind"] == kind);
+            let expected = longest.map(|longest| longest.0).filter(|longest| *longest >= 1_000_000);
+            assert_eq!(waits.filter_map(|wait| wait["lasted_us"].as_u64()).max(), expected, "{kind}");
+        }
+    }
+    for kind in ["lost", "failed", "skipped", "repeated"] {
+        assert!(kinds.contains(&json!(kind)), "no session has {kind} records");
+    }
+}

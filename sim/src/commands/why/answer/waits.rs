@@ -1,0 +1,131 @@
+//! The parts of a wait, and its length with each change, as text and as JSON.
+
+use super::events::hanging;
+use super::what_if::{self, remaining_in_words};
+use crate::commands::why::analysis::Overview;
+use crate::commands::why::waits::{Attempt, ExplainedWait, Fault};
+use crate::commands::why::what_if::WhatIf;
+use crate::output::waits::{length, wait_json};
+use kafka::time::{Micros, Time};
+use serde_json::{Value, json};
+use simulator::base::layout::{counted, milliseconds, page, wrapped};
+use simulator::causes::longest_waits::NOTABLE;
+use simulator::history::waits::{CauseKind, Setting, Wait, WaitPart};
+
+/// The text lists at most this many parts, and sums up the shortest of the others.
+const MOST_PARTS: usize = 7;
+
+const TIME_WIDTH: usize = 9;
+const GAP: usize = 3;
+
+fn seconds(time: Time) -> String {
+    format!("{} s", milliseconds(Micros(time.millis()), 1))
+}
+
+/// Returns the heading of a wait, and its parts.
+pub(super) fn parts(explained: &ExplainedWait) -> Vec<String> {
+    let ExplainedWait { wait, words, parts, fault, .. } = explained;
+    let mut lines = wrapped(&format!("From {}, {words}.", seconds(wait.began)), page());
+    if let Some(Fault { name, at, .. }) = fault {
+        let relation = if *at <= wait.began { "follows" } else { "continues after" };
+        let sentence = format!("It {relation} {name} at {}.", seconds(*at));
+        lines.extend(wrapped(&sentence, page()));
+    }
+    let mut by_length = Vec::from_iter(parts.iter().map(|part| part.lasted));
+    by_length.sort();
+    let shortest_listed =
+        by_length[by_length.len().saturating_sub(MOST_PARTS)..].first().copied().unwrap_or_default();
+    // A part that would be printed as 0.0 says nothing, except that the election itself is quick.
+    let election = parts.iter().find(|part| part.kind == CauseKind::PartitionChange);
+    let is_listed = |part: &&WaitPart| {
+        let is_visible = length(part.lasted, wait.lasted) != length(Micros::ZERO, wait.lasted);
+        part.lasted >= shortest_listed && is_visible || Some(*part) == election
+    };
+    let (listed, others): (Vec<&WaitPart>, Vec<&WaitPart>) = parts.iter().partition(is_listed);
+    let mut rows = Vec::new();
+    for part in listed {
+        let periods = if part.periods > 1 { format!(" ({} times)", part.periods) } else { String::new() };
+        rows.push((row(part.lasted, wait, &format!("{}{periods}", part.sentence)), part.setting.as_ref()));
+    }
+    let rest = Micros(others.iter().map(|part| part.lasted.0).sum());
+    match others[..] {
+        [only] => rows.push((row(rest, wait, &only.sentence), None)),
+        _ if length(rest, wait.lasted) == length(Micros::ZERO, wait.lasted) => {}
+        _ => {
+            rows.push((row(rest, wait, &counted(others.len() as u64, "shorter part", "shorter parts")), None))
+        }
+    }
+    lines.extend(with_settings(rows));
+    lines
+}
+
+/// Adds its setting to each row. The settings form a column if all fit, and are otherwise below their rows.
+fn with_settings(rows: Vec<(Vec<String>, Option<&Setting>)>) -> Vec<String> {
+    let of_settings = rows.iter().filter(|(_, setting)| setting.is_some());
+    let column =
+        of_settings.flat_map(|(row, _)| row).map(|line| line.chars().count() + GAP).max().unwrap_or(0);
+    let mut settings = rows.iter().filter_map(|(_, setting)| *setting);
+    let all_fit = settings.all(|setting| column + setting.to_string().len() <= page());
+    let mut lines = Vec::new();
+    for (row, setting) in rows {
+        lines.extend(row);
+        match (setting, lines.last_mut()) {
+            (Some(setting), Some(last)) if all_fit => *last = format!("{last:column$}{setting}"),
+            (Some(setting), _) => {
+                lines.extend(hanging(&" ".repeat(TIME_WIDTH + 2 * GAP), &setting.to_string()))
+            }
+            (None, _) => {}
+        }
+    }
+    lines
+}
+
+fn row(time: Micros, wait: &Wait, text: &str) -> Vec<String> {
+    hanging(&format!("{:>TIME_WIDTH$}{:GAP$}", length(time, wait.lasted), ""), text)
+}
+
+/// Returns a row for each change, with the longest wait of the same kind in the changed run.
+pub(super) fn with_changes(explained: &ExplainedWait, overview: &Overview) -> Vec<String> {
+    let wait = &explained.wait;
+    let mut lines = Vec::new();
+    for Attempt { run: WhatIf { change, ending, .. }, helps, hidden_part } in &explained.what_if {
+        let lasted = ending.length_of_longest(wait.kind());
+        let mut clauses = vec![change.words.clone()];
+        let other =
+            ending.longest(wait.kind()).filter(|it| it.began >= wait.ended() || it.ended() <= wait.began);
+        let other = other.filter(|other| other.lasted >= NOTABLE);
+        match other {
+            Some(other) => {
+                clauses.push(format!("that is another wait, from {}", seconds(other.began)));
+            }
+            _ if !helps => clauses.push(match hidden_part {
+                Some(part) => format!("that does not help, because then {}", part.sentence),
+                None => "that does not help".to_owned(),
+            }),
+            _ => {}
+        }
+        if *helps || other.is_some() {
+            clauses.extend(change.cost.clone());
+            if !ending.passes() {
+                clauses.push(remaining_in_words(ending, &overview.subject));
+            } else if !overview.failures.is_empty() {
+                clauses.push("the run passes".to_owned());
+            }
+        }
+        lines.extend(row(lasted, wait, &clauses.join("; ")));
+    }
+    lines
+}
+
+pub(super) fn data(explained: &ExplainedWait, overview: &Overview) -> Value {
+    let ExplainedWait { wait, words, parts, fault, what_if } = explained;
+    let with_length = |Attempt { run: it, .. }: &Attempt| {
+        let mut object = what_if::data(it, &overview.subject);
+        object["longest_wait_us"] = it.ending.length_of_longest(wait.kind()).0.into();
+        object
+    };
+    let mut data = wait_json(wait, words, parts);
+    data["fault_line"] = json!(fault.as_ref().and_then(|fault| overview.subject.line(fault.index)));
+    data["what_if"] = what_if.iter().map(with_length).collect();
+    data
+}

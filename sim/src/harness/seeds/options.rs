@@ -1,0 +1,88 @@
+//! What a search is asked to do.
+
+use crate::commands::jobs::Jobs;
+use crate::harness::explain::FailureReport;
+use crate::harness::plan::TestPlan;
+use crate::harness::run_history::Fault;
+use crate::harness::schedules::{Chaos, Feed, Schedule};
+use crate::harness::server::Reached;
+use simulator::language::limits::SERVED_FILE_BYTES;
+use simulator::language::syntax::problem::Problem;
+use simulator::trials::part::Part;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// One part of a range of seeds.
+#[derive(Copy, Clone)]
+pub(crate) struct Seeds {
+    pub first: u64,
+    /// `None` if seeds run until the budget is used up.
+    pub count: Option<u64>,
+    pub part: Part,
+}
+
+/// How far a run has come.
+#[derive(Copy, Clone)]
+pub(crate) struct Status {
+    pub seed: u64,
+    /// Whether the seed has run before.
+    pub is_repeated: bool,
+    pub reached: Reached,
+}
+
+/// A failure that the long wait for missing output has not confirmed yet.
+pub(crate) struct Suspected<'a> {
+    pub seed: u64,
+    pub report: &'a FailureReport,
+    /// Whether the faults are shrunk before that wait.
+    pub is_shrunk_first: bool,
+}
+
+pub(crate) struct SeedSearch<'a> {
+    pub plan: TestPlan,
+    pub chaos: Chaos,
+    pub seeds: Seeds,
+    /// The real time after which no further seed begins.
+    pub budget: Option<Duration>,
+    /// The number of runs that take place at once.
+    pub jobs: usize,
+    /// Whether every seed runs twice in virtual time. Otherwise only those do that fail.
+    pub twice: bool,
+    /// Whether the remaining seeds run after one has failed.
+    pub keep_going: bool,
+    pub shrinks: bool,
+    pub saves_passing: bool,
+    /// The directory for the files of failures.
+    pub found: PathBuf,
+    /// The name of the program, with which those files begin.
+    pub name: String,
+    /// The user's file, if it alone describes a run, so that no other scenario needs to be saved.
+    pub own_scenario: Option<PathBuf>,
+    /// Is called now and then for a seed that takes long.
+    pub on_status: Box<dyn Fn(Status) + Sync>,
+    /// Is called as soon as the output of a seed is overdue.
+    pub on_overdue: Box<dyn Fn(Suspected<'_>) + Sync>,
+    pub interrupted: &'a AtomicBool,
+}
+
+impl SeedSearch<'_> {
+    pub fn is_interrupted(&self) -> bool {
+        self.interrupted.load(Ordering::Relaxed)
+    }
+
+    pub fn pool(&self, count: usize) -> Jobs<'_> {
+        Jobs { count, threads: Some(self.jobs), at_most: None, stop: self.interrupted }
+    }
+
+    /// Returns the file that repeats a seed with these faults.
+    pub(super) fn scenario_text(&self, seed: u64, faults: &[Fault], feed: Feed) -> Result<String, Problem> {
+        let setup = Schedule::random(&self.chaos, seed).fixed(faults, feed).setup(&self.plan, seed)?;
+        let text = &setup.scenario.source.text;
+        if text.len() as u64 > SERVED_FILE_BYTES {
+            let problem = format!("the failure of seed {seed} cannot be saved in {SERVED_FILE_BYTES} bytes");
+            return Err(Problem::new(problem).help("use fewer samples, or a shorter `--for`"));
+        }
+        Ok(text.clone())
+    }
+}

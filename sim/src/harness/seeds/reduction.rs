@@ -1,0 +1,242 @@
+//! Shrinks the failure of one seed, replaces its scenario file, and saves the run with the remaining faults.
+//!
+//! The runs end as soon as their output is overdue. Only that with the remaining faults has the long wait.
+
+use super::found::{self, Found};
+use super::options::SeedSearch;
+use super::results::{SeedResult, Shrinking, ShrunkRun, Witness};
+use super::shrink::{Shrinker, Shrunk, repeated};
+use crate::commands::jobs;
+use crate::harness::checks::failure::Kind;
+use crate::harness::checks::{Judged, SeedFailure, SeedOutcome};
+use crate::harness::explain::{Explanation, FailureReport};
+use crate::harness::run::{Calls, Control, FinishedRun, Groundwork, run};
+use crate::harness::run_history::coverage::Length;
+use crate::harness::run_history::{Fault, RunHistory};
+use crate::harness::schedules::{Feed, Schedule, ordinary};
+use simulator::language::syntax::problem::Problem;
+
+/// The runs that check whether a shrunk failure comes back, if its seed does not repeat exactly.
+const CHECKS: usize = 4;
+
+/// The folder, below that of a seed's own files, with the session and the logs of its shrunk run.
+const FOLDER: &str = "shrunk";
+
+/// How long the runs wait for missing output.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Wait {
+    /// A run may end when its output is overdue.
+    Short,
+    Whole,
+}
+
+struct Reduction<'a> {
+    search: &'a SeedSearch<'a>,
+    result: &'a SeedResult,
+    groundwork: &'a Groundwork,
+    brokers: Vec<&'a str>,
+    wait: Wait,
+    /// The runs that have had the failure, each with its faults.
+    failed: Vec<(Vec<Fault>, FinishedRun)>,
+    problem: Option<Problem>,
+}
+
+/// The remaining faults of a failure, and a run with them that has had the whole wait.
+pub(super) struct Reduced {
+    shrunk: Shrunk<Fault>,
+    run: FinishedRun,
+    witness: Witness,
+    feed: Feed,
+}
+
+/// The result of shrinking.
+pub(super) enum Attempt {
+    Reduced(Box<Reduced>),
+    /// The output that the remaining faults had made overdue has arrived within the whole wait.
+    NotConfirmed,
+    /// No run has failed, or the search was interrupted.
+    NotRepeated,
+}
+
+/// # Errors
+/// If a cluster or the command does not start.
+pub(super) fn reduce(
+    search: &SeedSearch<'_>,
+    result: &SeedResult,
+    groundwork: &Groundwork,
+    wait: Wait,
+) -> Result<Attempt, Problem> {
+    let ready = search.plan.setup.validate()?;
+    let brokers = ready.names.brokers.iter().map(|broker| broker.name.as_str()).collect();
+    let mut reduction =
+        Reduction { search, result, groundwork, brokers, wait, failed: Vec::new(), problem: None };
+    let mut suspects = suspects(result);
+    let mut known = Vec::new();
+    match result.fails_without_faults {
+        Some(true) => suspects.insert(0, Vec::new()),
+        Some(false) => known.push((Vec::new(), false)),
+        None => suspects.insert(suspects.len().min(1), Vec::new()),
+    }
+    let checks = if result.repeats() == Some(true) { 1 } else { CHECKS };
+    // A second lost broker would make the cluster unavailable, which fails every service.
+    let is_repeatable = |fault: &Fault| fault.cell.length != Length::BeyondTimeouts;
+    let run = &mut |lists: &[Vec<Fault>]| reduction.fail_again(lists);
+    let mut shrunk =
+        Shrinker { run, jobs: search.jobs, checks, is_repeatable, known }.shrink(&result.faults, &suspects);
+    let mut witness = Witness::AsFound;
+    // A fault that lasts for minutes cannot be repeated until a run that varies fails.
+    if let Some(shrunk) = shrunk.as_mut().filter(|shrunk| shrunk.repetitions == 1) {
+        witness = reduction.prefer_ordinary_faults(shrunk);
+    }
+    let attempt = shrunk.map_or(Attempt::NotRepeated, |shrunk| reduction.confirm(shrunk, witness));
+    reduction.problem.map_or(Ok(attempt), Err)
+}
+
+/// Shrinks a failure that is certain.
+///
+/// # Errors
+/// If a cluster or the command does not start, or a file cannot be written.
+pub(super) fn shrink(
+    search: &SeedSearch<'_>,
+    result: &SeedResult,
+    groundwork: &Groundwork,
+) -> Result<Shrinking, Problem> {
+    let mut attempt = reduce(search, result, groundwork, Wait::Short)?;
+    if matches!(attempt, Attempt::NotConfirmed) {
+        attempt = reduce(search, result, groundwork, Wait::Whole)?;
+    }
+    match attempt {
+        Attempt::Reduced(reduced) => reduced.save(search, result),
+        _ if search.is_interrupted() => Ok(Shrinking::Interrupted),
+        _ => Ok(Shrinking::NotRepeated),
+    }
+}
+
+impl Reduced {
+    /// Replaces the saved scenario of a seed, and saves the shrunk run.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn save(self, search: &SeedSearch<'_>, result: &SeedResult) -> Result<Shrinking, Problem> {
+        let Reduced { shrunk, run, witness, feed } = self;
+        let faults = repeated(&shrunk.faults, shrunk.repetitions);
+        let path =
+            result.found.as_ref().and_then(|found| found.scenario.as_ref()).expect("the scenario was saved");
+        found::write(path, &search.scenario_text(result.seed, &faults, feed)?)?;
+        let name = path.file_stem().expect("a scenario has a name").to_string_lossy();
+        let found = Found::save(&run, None, &search.found.join(FOLDER), &name)?;
+        let report = FailureReport::of(
+            &run.history,
+            &Judged::of(&run.history),
+            result.fails_without_faults == Some(true),
+        );
+        Ok(Shrinking::Shrunk(shrunk, Box::new(ShrunkRun { report, found, witness })))
+    }
+}
+
+impl Reduction<'_> {
+    /// Returns the feed for a list of fewer faults. A baseline is about the whole feed.
+    fn feed(&self) -> Feed {
+        if self.search.plan.service.needing_baseline().next().is_some() {
+            Feed::AsPlanned
+        } else {
+            Feed::Short
+        }
+    }
+
+    /// Runs the remaining faults with the whole wait, unless that was done.
+    fn confirm(&mut self, shrunk: Shrunk<Fault>, witness: Witness) -> Attempt {
+        let faults = repeated(&shrunk.faults, shrunk.repetitions);
+        self.failed.retain(|(own, run)| *own == faults && !run.is_cut_short);
+        if self.failed.is_empty() {
+            self.wait = Wait::Whole;
+            if self.fail_again(&[faults]).is_none() {
+                return Attempt::NotRepeated;
+            }
+        }
+        let Some((_, run)) = self.failed.drain(..).next() else { return Attempt::NotConfirmed };
+        Attempt::Reduced(Box::new(Reduced { shrunk, run, witness, feed: self.feed() }))
+    }
+
+    fn replacements(&self, faults: &[Fault]) -> Vec<Vec<Fault>> {
+        ordinary::replacements(faults, &self.search.chaos, &self.brokers, self.search.plan.clock)
+    }
+
+    /// Returns whether a list is probably the result if it fails. Its run then has the whole wait at once.
+    fn may_be_last(&self, faults: &[Fault]) -> bool {
+        faults.len() <= 1 && self.result.repeats() == Some(true) && self.replacements(faults).is_empty()
+    }
+
+    /// Replaces the authorization errors of a shrunk failure by ordinary faults, if those give the same failure.
+    fn prefer_ordinary_faults(&mut self, shrunk: &mut Shrunk<Fault>) -> Witness {
+        // A longer fault causes a long delay by itself.
+        if matches!(self.result.outcome, SeedOutcome::Failed(SeedFailure::Service(Kind::Remarked(_)))) {
+            return Witness::AsFound;
+        }
+        let mut witness = Witness::AsFound;
+        for faults in self.replacements(&shrunk.faults) {
+            match self.fail_again(&vec![faults.clone(); shrunk.checks]) {
+                Some(results) if results.iter().all(|has_failed| *has_failed) => {
+                    *shrunk = Shrunk { faults, failures: shrunk.checks, ..*shrunk };
+                    return Witness::Replaced;
+                }
+                Some(_) => witness = Witness::Irreplaceable,
+                None => return Witness::AsFound,
+            }
+        }
+        witness
+    }
+
+    /// Returns for each list of faults whether it gives the same failure, or `None` after an interruption or a problem.
+    fn fail_again(&mut self, lists: &[Vec<Fault>]) -> Option<Vec<bool>> {
+        let Reduction { search, result, groundwork, .. } = *self;
+        let original = Schedule::random(&search.chaos, result.seed);
+        let feed = self.feed();
+        let may_end: Vec<bool> =
+            lists.iter().map(|list| self.wait == Wait::Short && !self.may_be_last(list)).collect();
+        let outcome = result.outcome;
+        let job = |index: usize| {
+            let schedule = original.fixed(&lists[index], feed);
+            let is_cancelled = || search.is_interrupted();
+            let on_overdue = &|history: &RunHistory| may_end[index] && Judged::of(history).outcome == outcome;
+            let control = Control { on_overdue, ..Control::until(&is_cancelled) };
+            run(&search.plan, &schedule, result.seed, groundwork, Calls::Untraced, control)
+        };
+        let mut all = Vec::new();
+        jobs::in_parallel(&search.pool(lists.len()), job, |ran, _| {
+            match ran {
+                Ok(Some(run)) => {
+                    let has_failed = Judged::of(&run.history).outcome == result.outcome;
+                    if has_failed {
+                        self.failed.push((lists[all.len()].clone(), run));
+                    }
+                    all.push(has_failed);
+                    return true;
+                }
+                Ok(None) => {}
+                Err(problem) => self.problem = Some(problem),
+            }
+            false
+        });
+        (all.len() == lists.len()).then_some(all)
+    }
+}
+
+/// Returns the different episodes of a failure. The first is the most suspicious: the last one that began before the
+/// record was last handled.
+fn suspects(result: &SeedResult) -> Vec<Vec<Fault>> {
+    let focus = result.report.explanation.as_ref().and_then(Explanation::focus);
+    let episodes: Vec<&[Fault]> =
+        result.faults.chunk_by(|previous, fault| fault.accompanies(previous)).collect();
+    let before_focus = episodes.partition_point(|episode| focus.is_none_or(|focus| episode[0].at <= focus));
+    let (earlier, later) = episodes.split_at(before_focus);
+    let mut suspects: Vec<Vec<Fault>> = Vec::new();
+    for episode in earlier.iter().rev().chain(later) {
+        let is_same =
+            |other: &Vec<Fault>| other.iter().map(|it| &it.steps).eq(episode.iter().map(|it| &it.steps));
+        if !suspects.iter().any(is_same) {
+            suspects.push(episode.to_vec());
+        }
+    }
+    suspects
+}

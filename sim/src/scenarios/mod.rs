@@ -1,4 +1,0 @@
-//! Reads scenario files ([`text`]), and prints their runs ([`output`]). The simulator validates and runs them.
-
-pub mod output;
-pub mod text;

@@ -1,0 +1,8 @@
+//! Tests the search for the cause of a failure.
+
+pub mod attribution;
+pub mod evidence;
+pub mod known;
+pub mod scenario_causes_defaults;
+pub mod scope;
+pub mod triggers;

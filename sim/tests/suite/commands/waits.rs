@@ -1,0 +1,178 @@
+//! Tests the parts into which `trial why` divides a wait: they add up, few have no cause, and each follows its
+//! setting.
+
+use crate::support::folder::Folder;
+use crate::{pages, size};
+use kafka::era::Era;
+use serde_json::{Value, json};
+use simulator::causes::case::Case;
+use simulator::causes::failure::Failure;
+use simulator::causes::harm::Harm;
+use simulator::causes::longest_waits;
+use simulator::history::waits::{CauseKind, Wait};
+use simulator::language::builtin;
+use simulator::language::syntax::source::Source;
+use simulator::runner::validation::validate;
+use simulator::runner::{first_era, seed_of};
+use simulator::trials::profile::Profile;
+use simulator::trials::trial::Question;
+use trial::internal::Variants;
+use trial::internal::run_report::summary;
+
+/// For each cause that has a setting: a story or a scenario with a wait, and a value that must shorten the part.
+const CASES: &str = "sim/tests/suite/commands/wait_cases.json";
+
+/// The time that the waits of one run have lasted, and how much of it has no cause, in microseconds.
+struct Waited {
+    run: String,
+    total: u64,
+    unknown: u64,
+}
+
+/// Explains each wait of a run that `trial why` can be asked for.
+fn waited(name: String, case: &Case) -> Waited {
+    let result = &case.first(false).unwrap().result;
+    let has_damage_line = summary(result).iter().any(|line| line.starts_with("damage:"));
+    let has_loss = result.figures.lost > 0 || result.audit.losses().next().is_some();
+    assert_eq!(has_damage_line, has_loss || !result.damage().is_empty(), "{name}: {:#?}", summary(result));
+    let mut waits: Vec<Wait> = longest_waits::all(result);
+    for failure in Failure::all(result) {
+        let of_failure = Harm::of(result, &failure).and_then(|harm| harm.wait);
+        waits.extend(of_failure.filter(|wait| !waits.contains(wait)));
+    }
+    let mut waited = Waited { run: name, total: 0, unknown: 0 };
+    for wait in waits.iter().filter(|wait| wait.lasted >= longest_waits::NOTABLE) {
+        let parts = longest_waits::parts(case, wait);
+        assert_eq!(
+            parts.iter().map(|part| part.lasted.0).sum::<u64>(),
+            wait.lasted.0,
+            "{}: {wait:?}",
+            waited.run
+        );
+        for part in
+            parts.iter().filter(|part| part.setting.is_some() && part.lasted >= longest_waits::NOTABLE)
+        {
+            let name = part.kind.name();
+            let has_case = pages::read(CASES).contains(&format!("\"{name}\""));
+            assert!(has_case, "{CASES} lacks {name}, which {} has", waited.run);
+        }
+        waited.total += wait.lasted.0;
+        waited.unknown +=
+            parts.iter().filter(|it| it.kind == CauseKind::Unknown).map(|it| it.lasted.0).sum::<u64>();
+    }
+    waited
+}
+
+fn assert_explained(count: usize, of_run: impl Fn(usize) -> Waited + Sync) {
+    let all = Variants::numbered(count, None, |index| index).map(of_run);
+    let total: u64 = all.iter().map(|waited| waited.total).sum();
+    let unknown: u64 = all.iter().map(|waited| waited.unknown).sum();
+    // The mean of the runs' shares does not depend on a few long runs.
+    let shares = Vec::from_iter(all.iter().filter(|it| it.total > 0).map(|it| it.unknown * 1000 / it.total));
+    let mean = shares.iter().sum::<u64>() / shares.len() as u64;
+    println!("{count} runs waited {total} µs, of which {unknown} have no cause; the mean share is {mean} ‰");
+    for waited in all.iter().filter(|waited| waited.unknown * 20 > waited.total) {
+        println!("{}: {} of {} ms", waited.run, waited.unknown / 1000, waited.total / 1000);
+    }
+    assert!(unknown * 20 <= total && mean <= 50);
+}
+
+#[test]
+fn the_waits_of_the_stories_have_causes() {
+    let stories = Vec::from_iter(size::sample(builtin::scenarios(), 23));
+    assert_explained(stories.len(), |index| {
+        let (name, text) = stories[index];
+        let ready =
+            validate(trial::internal::parse::parse(Source::of(name, text)).unwrap(), None, &[]).unwrap();
+        waited(name.to_owned(), &Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, None)))
+    });
+}
+
+#[test]
+fn the_waits_of_random_plans_have_causes() {
+    let releases = ["4.4", "3.9", "2.8", "4.0", "3.5", "2.1", "4.4"];
+    let seeds = Vec::from_iter(size::sample(size::seeds("WAIT_SEEDS", 0..500), 25));
+    assert_explained(seeds.len(), |index| {
+        let seed = seeds[index];
+        let era = Era::parse(releases[index % releases.len()]).unwrap();
+        let profiles = Vec::from_iter(Profile::ALL.into_iter().filter(|profile| profile.check(&era).is_ok()));
+        let profile = profiles[index / releases.len() % profiles.len()];
+        let (plan, _) = Question::new(era.clone(), profile).plan(seed);
+        waited(format!("era={era} profile={profile} seed={seed}"), &Case::of(&plan.scenario, &era, seed))
+    });
+}
+
+/// Returns the time that a cause has in a wait of a case, and the name of its setting.
+fn time_of_cause(case: &Value, options: &str) -> (u64, Option<String>) {
+    let mut cluster = json!({ "brokers": 3, "topics": { "t": { "assignment": [[0, 1, 2]] } } });
+    cluster.as_object_mut().unwrap().extend(case["cluster"].as_object().cloned().unwrap_or_default());
+    let release = case["release"].as_str().unwrap_or("4.4");
+    let file = json!({
+        "format": 3, "title": "t", "cluster": cluster, "steps": case["steps"], "verdicts": { release: "holds" },
+    });
+    let wait = case["wait"].as_str().unwrap();
+    let story = case["story"].as_str().unwrap_or("c.json");
+    // The small budget leaves out the reruns that the report makes by itself.
+    let arguments =
+        format!("why {story} --era {release} --failure {wait} --budget 1ms --format json {options}");
+    let ran = Folder::with(&[("c.json", &file.to_string())]).trial(&arguments);
+    assert_eq!(ran.code, 0, "{case}: {}", ran.errors);
+    let why: Value = serde_json::from_str(&ran.out).unwrap();
+    let parts = Vec::from_iter(
+        why["wait"]["parts"].as_array().unwrap().iter().filter(|it| it["cause"] == case["cause"]),
+    );
+    let setting = parts.first().and_then(|part| part["setting"]["name"].as_str()).map(str::to_owned);
+    (parts.iter().map(|part| part["lasted_us"].as_u64().unwrap()).sum(), setting)
+}
+
+#[test]
+fn the_named_setting_decides_how_long_its_part_lasts() {
+    let cases: Vec<Value> = serde_json::from_str(&pages::read(CASES)).unwrap();
+    for case in size::sample(&cases, 2) {
+        let (before, setting) = time_of_cause(case, "");
+        let setting = setting.unwrap_or_else(|| panic!("{case} has no such part"));
+        let changed = case["set"].as_str().unwrap();
+        assert!(changed.split(' ').next().unwrap().contains(&format!("{setting}=")), "{case}: {setting}");
+        let (after, _) = match case["steps"][0].get("set_quota") {
+            // A quota is no setting of a node, so `--set` does not take it.
+            Some(_) => {
+                let mut case = case.clone();
+                let value: u64 = changed.split_once('=').unwrap().1.parse().unwrap();
+                case["steps"][0]["set_quota"]["settings"][&setting] = value.into();
+                time_of_cause(&case, "")
+            }
+            None => time_of_cause(case, &format!("--set {}", changed.replace(' ', " --set "))),
+        };
+        // Each case halves its setting, or removes the cause.
+        assert!(after * 3 <= before * 2, "{case}: {before} µs, and then {after}");
+    }
+}
+
+#[test]
+fn a_topic_that_is_created_again_has_a_leader_although_its_former_one_learns_that_late() {
+    let file = r#"{ "format": 3, "title": "t", "verdicts": { "4.4": "holds" },
+        "cluster": { "brokers": 2, "controllers": 1, "topics": { "t": { "assignment": [[1, 0]] } } },
+        "steps": [
+            { "move_leaders": "t" }, { "run_for": "1s" },
+            { "hold": { "api": "Fetch", "from": "broker-0", "to": "controller", "response": true } },
+            { "delete_topic": { "topic": "t" } }, { "create_topic": { "topic": "t", "assignment": [[1]] } },
+            { "run_for": "1s" }, { "release": "all" }, { "run_for": "30s" }
+        ] }"#;
+    let ran = Folder::with(&[("c.json", file)]).trial("run c.json");
+    assert!(ran.code == 0 && !ran.out.contains("WITHOUT A LEADER"), "{}{}", ran.out, ran.errors);
+}
+
+#[test]
+fn the_stories_of_causes_without_a_setting_have_those_causes() {
+    for (story, wait, cause) in [
+        ("transactions/coordinator-dies", "read-wait", "coordinator-loading"),
+        ("transactions/commit-and-abort", "read-wait", "open-transaction"),
+        ("log/failed-directory-not-reported", "write-wait", "failed-directory"),
+        ("load/handler-threads", "write-wait", "slow-disk"),
+        ("quorum/two-voters-lose-one", "leader-wait", "no-majority"),
+    ] {
+        let ran =
+            Folder::with(&[]).trial(&format!("why {story} --failure {wait} --budget 1ms --format json"));
+        ran.says(0, &[&format!(r#""cause":"{cause}""#)]);
+    }
+}

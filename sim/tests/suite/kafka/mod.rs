@@ -1,0 +1,34 @@
+//! Compares the simulated Kafka with real Kafka, and tests the cases that no built-in scenario covers.
+
+pub mod api_keys;
+pub mod as_in_kafka;
+pub mod assignors;
+pub mod clients;
+pub mod config;
+pub mod controllers;
+pub mod deleted_topics;
+pub mod errors;
+pub mod group_cases;
+pub mod group_records;
+pub mod log_cases;
+pub mod log_compaction;
+pub mod log_directories;
+pub mod log_manager;
+pub mod log_partition;
+pub mod log_records;
+pub mod log_recovery;
+pub mod log_retention;
+pub mod log_scenarios;
+pub mod log_support;
+pub mod log_transactions;
+pub mod mixed_releases;
+pub mod partitioner;
+pub mod release_tables;
+pub mod replica_placement;
+pub mod request_checks;
+pub mod rules_decide;
+pub mod safety_checks;
+pub mod share_groups;
+pub mod simplifications;
+pub mod throttles;
+pub mod vectors;

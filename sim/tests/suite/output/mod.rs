@@ -1,0 +1,8 @@
+//! Tests what is printed about a run.
+
+pub mod damage;
+pub mod metrics;
+#[cfg(unix)]
+pub mod outline;
+pub mod summaries;
+pub mod trust;

@@ -1,0 +1,7 @@
+//! Tests how a run sets up its cluster and executes its steps.
+
+pub mod client_expectations;
+pub mod cluster_setup;
+pub mod operations;
+pub mod timings;
+pub mod varied_scenarios;
