@@ -17,11 +17,19 @@ pub fn command_of(words: &[String]) -> String {
     Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
 }
 
-/// Splits a command at the spaces that have neither quotes nor a backslash. Returns `None` if a quote is not closed.
+/// Why a text cannot be split into words.
+pub const UNFINISHED: &str = "a quote is not closed, or the text ends with a backslash";
+
+/// Splits a command at the spaces that have neither quotes nor a backslash. Returns `None` if it is [`UNFINISHED`].
 pub fn words_of(command: &str) -> Option<Vec<String>> {
     // Compose and Dockerfiles have no comments within a command. NUL stands in for `#`, because no argument has one.
     let words = shlex::split(&command.replace('#', "\0"))?;
     Some(words.iter().map(|word| word.replace('\0', "#")).collect())
+}
+
+/// Splits a part of a command, whose last word may lack its closing quote.
+pub fn words_of_part(text: &str) -> Option<Vec<String>> {
+    ["", "\"", "'"].iter().find_map(|quote| words_of(&format!("{text}{quote}")))
 }
 
 /// Returns each value of an option, which follows it after a space or `=`.
@@ -34,7 +42,14 @@ pub fn values_of_option<'a>(words: &'a [String], names: &'a [&str]) -> impl Iter
 
 #[cfg(test)]
 mod tests {
-    use super::{command_of, quoted, words_of};
+    use super::{command_of, quoted, words_of, words_of_part};
+
+    #[test]
+    fn a_part_of_a_command_may_end_inside_quotes() {
+        assert_eq!(words_of(r#"-o /app ./cmd""#), None);
+        assert_eq!(words_of_part(r#"-o /app ./cmd""#).unwrap(), ["-o", "/app", "./cmd"]);
+        assert_eq!(words_of_part("--port 6380 --requirepass it's").unwrap()[..2], ["--port", "6380"]);
+    }
 
     #[test]
     fn a_name_can_be_pasted_into_a_shell() {

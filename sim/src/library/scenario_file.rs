@@ -4,13 +4,13 @@ use crate::input::parse::parse;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::value::RawValue;
 use simulator::language::grammar::file;
+use simulator::language::syntax::ordered::Ordered;
 use simulator::language::syntax::source::Source;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// The contents of a scenario file. serde_json reads and writes it in the format of those files.
+/// The contents of a scenario file. serde reads and writes it in the format of those files.
 #[derive(Clone, Debug)]
 pub struct Scenario {
     /// The title of the scenario.
@@ -47,8 +47,8 @@ impl Serialize for Scenario {
 impl<'de> Deserialize<'de> for Scenario {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Scenario, D::Error> {
         // The text goes through the reader of files, so that older formats are migrated here too.
-        let text = Box::<RawValue>::deserialize(deserializer)?;
-        let parsed = parse(Source::of("scenario", text.get())).map_err(D::Error::custom)?;
+        let text = Ordered::deserialize(deserializer)?.to_string();
+        let parsed = parse(Source::of("scenario", &text)).map_err(D::Error::custom)?;
         Ok(Scenario::of(parsed.scenario))
     }
 }

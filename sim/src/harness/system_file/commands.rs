@@ -3,7 +3,7 @@
 use super::file::Environment;
 use super::images::{absolute_path, container_of, user_in};
 use super::node::{Node, check_text};
-use crate::formats::shell::{command_of, quoted, words_of};
+use crate::formats::shell::{UNFINISHED, command_of, quoted, words_of};
 use crate::harness::plan::system::{Form, Script, System};
 use crate::host::images::{Config, Contained};
 use simulator::base::part_name::PartName;
@@ -49,12 +49,12 @@ impl Node<'_> {
         self.allow(kind, &[&OF_MACHINE, further, keys].concat())
     }
 
-    /// Returns the words of a key that has a list, or a text that is split as Compose does.
+    /// Returns the words of a key that has a list, or a text that is split as a shell does.
     fn words_at(self, key: &str) -> Result<Option<Vec<String>>, Problem> {
         let Some(value) = self.yaml.get(key) else { return Ok(None) };
         if value.text().is_some() {
             let words = words_of(self.at(key).text()?);
-            return words.map(Some).ok_or_else(|| self.at(key).problem("a quote is not closed"));
+            return words.map(Some).ok_or_else(|| self.at(key).problem(UNFINISHED));
         }
         self.items(key).map(|word| Ok(word.text()?.to_owned())).collect::<Result<_, _>>().map(Some)
     }

@@ -25,6 +25,12 @@ const KEYS: [(&str, &str); 8] = [
 /// Each old value with its new name.
 const VALUES: [(&str, &str); 1] = [("mended", "repaired")];
 
+/// Each exception that `call_result` has accepted under a name that Kafka does not have, with Kafka's name.
+const EXCEPTIONS: [(&str, &str); 2] = [
+    ("OffsetMetadataTooLargeException", "OffsetMetadataTooLarge"),
+    ("StaleControllerEpochException", "ControllerMovedException"),
+];
+
 static SCHEMA: LazyLock<Value> = LazyLock::new(strict_schema);
 
 /// Adds a replacement for each old keyword in `text`, which is the text of `source` without its comments.
@@ -76,6 +82,7 @@ impl<'a> Search<'a> {
     fn may_have_old_keyword(&self, span: &ValueSpan) -> bool {
         KEYS.iter().any(|(old, _)| has_key(span, old))
             || new_names(&VALUES, self.string(span)).next().is_some()
+            || new_names(&EXCEPTIONS, self.string(span)).next().is_some()
             || span.parts.iter().any(|(_, part)| self.may_have_old_keyword(part))
     }
 
@@ -90,9 +97,23 @@ impl<'a> Search<'a> {
                 Segment::Key(key) => Segment::Key(self.key(span, key, part, allowed)?),
                 Segment::Index(index) => Segment::Index(*index),
             };
+            if matches!(&segment, Segment::Key(key) if key == "call_result") {
+                self.exception(part);
+            }
             self.value(part, &forms_of_part(&SCHEMA, allowed, &segment))?;
         }
         Ok(())
+    }
+
+    /// Replaces the name of the exception in the argument of `call_result`, if it is old.
+    fn exception(&mut self, argument: &ValueSpan) {
+        for (segment, value) in &argument.parts {
+            if matches!(segment, Segment::Key(key) if key.eq_ignore_ascii_case("error"))
+                && let Some(new) = new_names(&EXCEPTIONS, self.string(value)).next()
+            {
+                self.replacements.add(value.value.clone(), format!("\"{new}\""));
+            }
+        }
     }
 
     /// Replaces the key of `entry` in `object` if it is old. Returns the key as the schema has it.

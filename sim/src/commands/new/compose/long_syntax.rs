@@ -1,7 +1,7 @@
 //! Gives the keys of a service the long syntax of the Compose specification, and resolves their paths.
 
 use super::variables::Variables;
-use crate::formats::shell::words_of;
+use crate::formats::shell::{UNFINISHED, words_of};
 use crate::formats::yaml::tree::{Value, Yaml};
 use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
@@ -149,7 +149,7 @@ pub(super) fn lengthen_service(service: &mut Yaml, base: Base<'_>) -> Result<(),
             "networks" => as_map(value)?,
             "image" | "user" | "working_dir" | "hostname" | "container_name" => _ = text_of(value)?,
             "command" | "entrypoint" if value.text().is_some_and(|text| words_of(text).is_none()) => {
-                return Err(value.place.problem("a quote is not closed"));
+                return Err(value.place.problem(UNFINISHED));
             }
             "build" => lengthen_build(value, base)?,
             "env_file" => {

@@ -8,7 +8,7 @@ use crate::commands::new::notes::joined;
 use crate::commands::new::sources::spring::{self, Configuration};
 use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};
-use crate::formats::shell::{quoted, words_of};
+use crate::formats::shell::{quoted, words_of_part};
 use crate::formats::variables::Values;
 use regex_lite::Regex;
 use simulator::language::syntax::problem::Problem;
@@ -77,7 +77,7 @@ pub(super) fn spring_configuration(
     let command = member.container.values.resolved(&member.command().join(" "));
     let command = interpolated(&command, &mut Shell(&values)).unwrap_or(command);
     let options = WITH_OPTIONS.iter().filter_map(|name| values.get(*name)).chain([&command]);
-    for word in Vec::from_iter(options.filter_map(|text| words_of(text)).flatten()) {
+    for word in Vec::from_iter(options.filter_map(|text| words_of_part(text)).flatten()) {
         let property =
             word.strip_prefix("-D").or(word.strip_prefix("--")).and_then(|own| own.split_once('='));
         if let Some((name, value)) = property {

@@ -3,7 +3,7 @@
 use super::containers::{Mount, MountSource};
 use super::dockerfile::{Copy, Dockerfile, Origin, Run, Stage};
 use super::words::normalized;
-use crate::formats::shell::words_of;
+use crate::formats::shell::words_of_part;
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
@@ -52,7 +52,7 @@ fn sources_of(copy: &Copy, rest: &Path) -> Vec<PathBuf> {
 /// Returns the arguments of the `go build` that creates a program, without its option `-o`.
 fn go_arguments(run: &Run, program: &Path) -> Option<Vec<String>> {
     run.text.split(['&', ';']).find_map(|command| {
-        let mut words = words_of(command.split_once("go build")?.1)?.into_iter();
+        let mut words = words_of_part(command.split_once("go build")?.1)?.into_iter();
         let mut output = None;
         let mut options = Vec::new();
         let mut packages = Vec::new();

@@ -5,7 +5,7 @@ use super::members::Member;
 use super::roles::{Database, Role};
 use super::words::is_host_name;
 use crate::commands::new::notes::joined;
-use crate::formats::shell::{values_of_option, words_of};
+use crate::formats::shell::{values_of_option, words_of_part};
 use std::collections::BTreeSet;
 
 /// The ports of the debuggers of Java, Node, Python and Go.
@@ -93,7 +93,8 @@ fn unless_other(usual: u16, known: impl Iterator<Item = u16>) -> u16 {
 
 /// Returns the port that the command or a variable gives a database.
 fn port_of_database(member: &Member) -> Option<u16> {
-    let words = words_of(&member.container.values.resolved(&member.command().join(" "))).unwrap_or_default();
+    let words =
+        words_of_part(&member.container.values.resolved(&member.command().join(" "))).unwrap_or_default();
     let in_command =
         values_of_option(&words, &["-p", "-P", "--port", "port"]).find_map(|own| own.parse().ok());
     let variable = member.variables().into_iter().find(|own| PORT_VARIABLES.contains(&own.name.as_str()));

@@ -7,7 +7,7 @@ use super::projects::text_of;
 use super::roles::Role;
 use crate::commands::new::compose::is_secret_in_file;
 use crate::formats::budget::Budget;
-use crate::formats::shell::{values_of_option, words_of};
+use crate::formats::shell::{values_of_option, words_of_part};
 use simulator::language::grammar::step::expectation::topic_named;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,11 +55,10 @@ fn scripts_of(member: &Member, budget: &Budget) -> String {
 /// Adds the topics that one command of a shell creates. Returns whether it is understood.
 fn add_of_command(command: &str, created: &mut Created) -> bool {
     // A script is cut into commands without regard to its quotes, so the last word may lack its closing one.
-    let words_of = |text: &str| ["", "\"", "'"].iter().find_map(|quote| words_of(&format!("{text}{quote}")));
-    let Some(words) = words_of(command) else { return false };
+    let Some(words) = words_of_part(command) else { return false };
     let option = |names: &'static [&str]| values_of_option(&words, names).next();
     let (names, partitions) = if let Some((_, rest)) = command.split_once("topic create ") {
-        let names = words_of(rest).into_iter().flatten().take_while(|word| !word.starts_with('-'));
+        let names = words_of_part(rest).into_iter().flatten().take_while(|word| !word.starts_with('-'));
         (names.collect(), option(&["-p", "--partitions"]))
     } else if words.iter().any(|word| word == "--create") {
         (Vec::from_iter(option(&["--topic"]).map(str::to_owned)), option(&["--partitions"]))

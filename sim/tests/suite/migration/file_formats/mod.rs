@@ -279,6 +279,18 @@ fn every_scenario_that_trial_ships_states_its_format() {
 }
 
 #[test]
+fn the_older_name_of_an_exception_means_the_name_that_kafka_has() {
+    let expecting = |key: &str, exception: &str| {
+        let step =
+            format!(r#"{{ "expect": {{ "{key}": {{ "by": "producer-1", "error": "{exception}" }} }} }}"#);
+        scenario(&file_in_format(FORMAT_3, &step))
+    };
+    let current = expecting("call_result", "ControllerMovedException");
+    assert_eq!(expecting("call_result", "StaleControllerEpochException"), current);
+    assert_eq!(expecting("told", "StaleControllerEpochException"), current);
+}
+
+#[test]
 fn an_unknown_format_is_one_error() {
     let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 4 }"#);
     assert!(
