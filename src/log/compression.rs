@@ -109,11 +109,7 @@ impl CompressionType {
                 }
                 out
             }
-            CompressionType::Lz4 => {
-                let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
-                encoder.write_all(bytes).expect(WRITE_TO_MEMORY);
-                encoder.finish().expect(WRITE_TO_MEMORY)
-            }
+            CompressionType::Lz4 => compress_lz4(bytes),
             CompressionType::Zstd => zstandard::compress(bytes),
         }
     }
@@ -209,6 +205,22 @@ fn decompress_gzip(mut bytes: &[u8], limit: usize) -> Result<Vec<u8>, Decompress
         out.extend(read_all(member, limit - out.len())?);
     }
     Ok(out)
+}
+
+/// Compresses the bytes as one LZ4 frame. The size of a batch decides what a run does, so the library's defaults must
+/// not choose the layout of the frame.
+fn compress_lz4(bytes: &[u8]) -> Vec<u8> {
+    use lz4_flex::frame::{BlockSize, FrameEncoder, FrameInfo};
+    let block_size = match bytes.len() {
+        length if length <= 64 << 10 => BlockSize::Max64KB,
+        length if length <= 256 << 10 => BlockSize::Max256KB,
+        _ => BlockSize::Max4MB,
+    };
+    let mut encoder = FrameEncoder::with_frame_info(FrameInfo::new().block_size(block_size), Vec::new());
+    encoder.write_all(bytes).expect(WRITE_TO_MEMORY);
+    // A frame that begins before `finish` has no content size in its header, like those of Kafka's Java clients.
+    encoder.flush().expect(WRITE_TO_MEMORY);
+    encoder.finish().expect(WRITE_TO_MEMORY)
 }
 
 /// Decompresses an LZ4 frame as Kafka's `Lz4BlockInputStream` does. Unlike the LZ4 libraries, it requires independent
@@ -325,6 +337,15 @@ mod tests {
         for compression in [CompressionType::Gzip, CompressionType::Lz4] {
             let padded = [compression.compress(b"order 1"), vec![0; 30]].concat();
             assert_eq!(compression.decompress(&padded).unwrap(), b"order 1", "{compression:?}");
+        }
+    }
+
+    #[test]
+    fn an_lz4_frame_has_no_content_size_and_the_smallest_block_that_holds_it() {
+        for (length, block_size) in [(7, 0x40), (64 << 10, 0x40), (256 << 10, 0x50), ((256 << 10) + 1, 0x70)]
+        {
+            let frame = CompressionType::Lz4.compress(&vec![b'a'; length]);
+            assert_eq!(frame[4..6], [0x60, block_size], "{length} bytes");
         }
     }
 
