@@ -14,9 +14,12 @@ const BY_PROTOCOL_NAME: [i16; 39] = [
     110, 111, 112, 113, 114, 115, 121, 122, 123, 124, 128, 129, 133, 136,
 ];
 
-/// The protocol names of those codes, by their `Debug` text.
-static PROTOCOL_NAMES: LazyLock<BTreeMap<String, &str>> = LazyLock::new(|| {
-    BTreeMap::from(BY_PROTOCOL_NAME.map(ErrorCode::of).map(|code| (format!("{code:?}"), code.newest_name())))
+/// The hashed names of those codes and of one that is shortened, by their `Debug` text.
+static HASHED_NAMES: LazyLock<BTreeMap<String, &str>> = LazyLock::new(|| {
+    let names = BY_PROTOCOL_NAME.map(ErrorCode::of).map(|code| (format!("{code:?}"), code.newest_name()));
+    let mut names = BTreeMap::from(names);
+    names.insert(format!("{:?}", ErrorCode::INVALID_TOPIC_EXCEPTION), "InvalidTopic");
+    names
 });
 
 /// The text that is hashed. `Debug` writes each name in one piece.
@@ -25,8 +28,8 @@ struct HashedText(String);
 impl Write for HashedText {
     fn write_str(&mut self, piece: &str) -> fmt::Result {
         let is_name = piece.starts_with(|first: char| first.is_ascii_uppercase());
-        let protocol_name = is_name.then(|| PROTOCOL_NAMES.get(piece).copied()).flatten();
-        self.0.write_str(protocol_name.unwrap_or(piece))
+        let hashed_name = is_name.then(|| HASHED_NAMES.get(piece).copied()).flatten();
+        self.0.write_str(hashed_name.unwrap_or(piece))
     }
 }
 

@@ -10,6 +10,7 @@ mod commands;
 mod debug_text;
 mod groups;
 mod quorum;
+mod refinements;
 mod transactions;
 mod zookeeper;
 
@@ -290,6 +291,10 @@ fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest) {
 pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
+    }
+    if refinements::occur_in(response) {
+        let rest = refinements::hash_list(hash, response);
+        return self::response(hash, &rest);
     }
     match response {
         Response::None => head(hash, 255, 0, 0),
