@@ -43,7 +43,7 @@ enum Form {
 }
 
 impl ConfigAlteration {
-    /// Reads an AlterConfigs request, or the complete form of an IncrementalAlterConfigs request.
+    /// Reads an AlterConfigs or an IncrementalAlterConfigs request.
     pub fn of(request: Request) -> ConfigAlteration {
         let (form, resource, validate_only, operations) = match request {
             Request::AlterConfigs(request) => {

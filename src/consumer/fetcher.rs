@@ -157,8 +157,7 @@ impl Consumer {
         if session_with(&mut self.sessions, pending.node).on_response(&response) {
             self.subscriptions.fetch_answered(pending.call);
             for fetched in std::mem::take(&mut response.partitions) {
-                let error = fetched.error;
-                self.on_fetched(pending.call, pending.broker, fetched, error, env);
+                self.on_fetched(pending.call, pending.broker, fetched, env);
             }
         }
         self.forget_fetch(pending.call);
@@ -181,14 +180,7 @@ impl Consumer {
     }
 
     /// Handles one partition of a Fetch response.
-    fn on_fetched(
-        &mut self,
-        call: CallId,
-        broker: BrokerId,
-        fetched: FetchedPartition,
-        error: Option<ErrorCode>,
-        env: &mut Env<'_>,
-    ) {
+    fn on_fetched(&mut self, call: CallId, broker: BrokerId, fetched: FetchedPartition, env: &mut Env<'_>) {
         let Some(assigned) = self.subscriptions.find(fetched.partition) else { return };
         let asked = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);
         let Some(fetch_offset) = asked.map(|(_, offset)| *offset) else { return };
@@ -198,7 +190,7 @@ impl Consumer {
         let is_discarded = self.era.rules.late_fetch.is_discarded()
             && position.leader.is_some_and(|leader| leader.broker != broker)
             && assigned.preferred_replica.is_none_or(|(replica, _)| replica != broker);
-        if let Some(error) = error {
+        if let Some(error) = fetched.error {
             self.on_fetch_refused(fetched, error, fetch_offset, position, env);
         } else if !is_discarded
             && !ClientCheck::FetchAtFormerPosition.decides(position.offset != fetch_offset)

@@ -74,8 +74,10 @@ pub struct CreatedTopic {
     pub(crate) overrides: BTreeMap<String, String>,
     /// All settings of the topic. The broker that responds to the client lists them.
     pub configs: Vec<ConfigEntry>,
-    /// Whether the client may not see the settings of the topic, or does not want them.
+    /// Whether the client may not see the settings of the topic.
     pub(crate) hides_configs: bool,
+    /// Whether the client does not want those settings.
+    pub(crate) omits_configs: bool,
 }
 
 impl NewTopic {
@@ -120,7 +122,8 @@ impl CreateTopicsRequest {
 impl CreateTopicsResponse {
     /// Fills in the settings of each created topic in the response, as DescribeConfigs would list them.
     pub(crate) fn list_configs(&mut self, describer: &ConfigDescriber<'_>) {
-        for created in self.topics.values_mut().flatten().filter(|created| !created.hides_configs) {
+        let all = self.topics.values_mut().flatten();
+        for created in all.filter(|created| !created.hides_configs && !created.omits_configs) {
             created.configs = describer.new_topic(&created.overrides);
         }
     }

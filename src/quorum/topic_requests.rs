@@ -48,7 +48,7 @@ impl QuorumController {
                 new_topic::check_partition_limit(existing, added)?;
             }
             existing += added;
-            created.hides_configs = request.omits_configs;
+            created.omits_configs = request.omits_configs;
             created.topic_id = own.iter().find_map(|record| match record {
                 MetadataRecord::Topic(record) => Some(record.topic_id),
                 _ => None,

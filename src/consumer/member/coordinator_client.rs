@@ -225,7 +225,7 @@ impl Consumer {
             }
             (RequestPurpose::Commit(sent), Response::OffsetCommit(answer)) => {
                 let error = answer.partitions.iter().find_map(|(_, error)| *error);
-                if error == Some(ErrorCode::GROUP_ID_NOT_FOUND) {
+                if error == Some(ErrorCode::GROUP_ID_NOT_FOUND) && member.membership.is_classic() {
                     Simplification::CommitToUnknownGroup.report();
                 }
                 match error {
