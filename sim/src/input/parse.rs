@@ -36,10 +36,11 @@ pub fn parse_with_default_format(
 ) -> Result<Parsed, Problem> {
     let text = spelling::without_comments(&source.text);
     if text.trim().is_empty() {
-        let problem = Problem::new(format!("{} is empty; expected a scenario", source.name));
-        return Err(problem.help(match source.text.trim().is_empty() {
-            true => "`trial new NAME` creates an example scenario",
-            false => "it has only comments. A comment that starts with `/*` ends with `*/`",
+        let what = if source.text.trim().is_empty() { "is empty" } else { "has only comments" };
+        let problem = Problem::new(format!("{} {what}; expected a scenario", source.name));
+        return Err(problem.help(match source.text.contains("/*") {
+            true => "a comment that starts with `/*` ends with `*/`",
+            false => "`trial new NAME` creates an example scenario",
         }));
     }
     let stored = StoredScenario::new(source, &text)?;

@@ -52,8 +52,8 @@ mod tests {
     fn positions_survive_longer_and_shorter_replacements() {
         let mut replacements = Replacements::default();
         replacements.add(6..9, "Y".to_owned());
-        replacements.add(2..3, "XXX".to_owned());
-        assert_eq!(replacements.apply("a x b yyy c"), "a XXX b Y c");
+        replacements.add(2..3, "ZZZ".to_owned());
+        assert_eq!(replacements.apply("a x b yyy c"), "a ZZZ b Y c");
         let positions = Vec::from_iter((0..=11).map(|position| replacements.original_position(position)));
         assert_eq!(positions, [0, 1, 2, 2, 2, 3, 4, 5, 6, 9, 10, 11]);
     }

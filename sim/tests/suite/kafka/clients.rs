@@ -36,7 +36,7 @@ enum Effect {
 const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ("client/mod.rs", "ApiVersions", Effect::Timing("one round trip per connection")),
     (
-        "consumer/share/mod.rs",
+        "consumer/share_consumer/mod.rs",
         "cannot be deserialized",
         Effect::Documented("A share consumer accepted a corrupt batch"),
     ),
@@ -48,8 +48,12 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ),
     ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
     ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
-    ("client/network.rs", "metadata back-off", Effect::Documented("the jitter of two back-offs decides")),
-    ("client/network.rs", "idle one", Effect::Timing("the time to open one connection")),
+    (
+        "client/network_client/mod.rs",
+        "metadata back-off",
+        Effect::Documented("the jitter of two back-offs decides"),
+    ),
+    ("client/network_client/mod.rs", "idle one", Effect::Timing("the time to open one connection")),
     (
         "client/metadata.rs",
         "KIP-526",
@@ -100,32 +104,32 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::Timing("which batch waits for the next request"),
     ),
     (
-        "producer/transactions/mod.rs",
+        "producer/transaction_manager/mod.rs",
         "KIP-939",
         Effect::Setting(ConfigKind::Producer, "transaction.two.phase.commit.enable"),
     ),
     (
-        "producer/transactions/mod.rs",
+        "producer/transaction_manager/mod.rs",
         "connection",
         Effect::Timing("a request does not queue behind Produce requests"),
     ),
     (
-        "producer/transactions/calls.rs",
+        "producer/transaction_manager/calls.rs",
         "plain KafkaException",
         Effect::None("the call fails with another class"),
     ),
     (
-        "producer/transactions/errors.rs",
+        "producer/transaction_manager/errors.rs",
         "plain KafkaException",
         Effect::None("the batch fails with another class"),
     ),
     (
-        "producer/transactions/errors.rs",
+        "producer/transaction_manager/errors.rs",
         "CommitFailedException",
         Effect::None("the call fails with another class"),
     ),
     (
-        "producer/transactions/requests.rs",
+        "producer/transaction_manager/requests.rs",
         "only once",
         Effect::Timing("a new coordinator is found one back-off later"),
     ),
@@ -139,7 +143,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
     ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("stopped reading a partition")),
     (
-        "consumer/member.rs",
+        "consumer/member/mod.rs",
         "separate blocking call",
         Effect::None("the same requests are sent in the same order"),
     ),
@@ -155,7 +159,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "first attempt",
         Effect::Documented("does not send a `commitSync` that has already timed out"),
     ),
-    ("consumer/membership.rs", "KAFKA-9823", Effect::Documented("KAFKA-9823")),
+    ("consumer/membership/mod.rs", "KAFKA-9823", Effect::Documented("KAFKA-9823")),
     ("consumer/poll.rs", "timers", Effect::Timing("a heartbeat is sent up to retry.backoff.ms sooner")),
     ("consumer/protocol.rs", "user data", Effect::Unreachable("only Kafka's own assignors exist")),
 ];

@@ -171,7 +171,7 @@ fn with_zookeeper_partitions_are_added_with_the_checks_of_a_broker_from_3_0_on()
         { "kill": "broker-2" },
         { "delete_topic": { "topic": "old" } },
         { "run_for": "1s" },
-        add("orders", 2, json!([[0, 1]]), "INVALID_REQUEST"),
+        add("orders", 2, json!([[0, 1]]), "REASSIGNMENT_IN_PROGRESS"),
         add("old", 2, json!([[0]]), "INVALID_TOPIC_EXCEPTION")
     ]);
     holds(&["3.0", "3.9"], &cluster, &steps);

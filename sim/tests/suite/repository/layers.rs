@@ -179,9 +179,8 @@ fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
             continue;
         };
         for path in named(without_tests(&text)) {
-            // A path that is in no layer is a re-export at the crate's root.
-            let layer = layer_of(&path).or(layer_of("lib").filter(|_| !path.starts_with("testing")));
-            if layer.is_some_and(|other| other > own) {
+            // A path that is in no layer is an item at the crate's root, such as the type `Supervisor`.
+            if layer_of(&path).is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));
             }
         }
@@ -293,11 +292,12 @@ fn modules(directory: &str) -> BTreeMap<String, String> {
 fn circles_are_found_between_files_and_between_folders() {
     let of =
         |sample: [(&str, &str); 3]| imports(&sample.map(|(name, text)| (name.into(), text.into())).into());
-    let files = of([("a/b", "use crate::c::C;"), ("a/c", "use crate::a::{b::B, d};"), ("a/d", "")]);
+    let files = of([("a/b", "use super::c::C;"), ("a/c", "use crate::a::{b::B, d};"), ("a/d", "")]);
     assert_eq!(in_circles(files), ["a/b", "a/c"]);
-    let folders = of([("a/b/one", "use crate::C;"), ("a/b/two", ""), ("a/c", "use crate::b::two::T;")]);
+    let folders =
+        of([("a/b/one", "use super::super::c::C;"), ("a/b/two", ""), ("a/c", "use super::b::two::T;")]);
     assert_eq!(in_circles(between_siblings(&folders)), ["a/b", "a/c"]);
-    let parent = of([("a", ""), ("a/b", "use crate::A;"), ("a/c", "use crate::b::B;")]);
+    let parent = of([("a", ""), ("a/b", "use super::A;"), ("a/c", "use super::b::B;")]);
     assert!(in_circles(between_siblings(&parent)).is_empty());
     assert_eq!(in_circles(parent), ["a", "a/b", "a/c"]);
 }

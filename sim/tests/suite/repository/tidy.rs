@@ -45,7 +45,7 @@ fn product_sources() -> impl Iterator<Item = (String, String)> {
 /// The text of a file before its inline test module.
 pub fn without_tests(text: &str) -> &str {
     let is_inline = |at: &usize| text[*at..].lines().nth(1).is_some_and(|line| line.ends_with('{'));
-    let starts = ["#[cfg(test)]\nmod ", "#[cfg(test)]\npub(crate) mod "];
+    let starts = ["#[cfg(test)]\nmod ", "#[cfg(test)]\npub(super) mod "];
     let end = starts.iter().flat_map(|start| text.match_indices(start)).map(|(at, _)| at).find(is_inline);
     &text[..end.unwrap_or(text.len())]
 }

@@ -158,7 +158,7 @@ fn a_random_failure_is_shrunk_and_saved_without_a_command() {
         "swallows",
         &format!("--for 9s --jobs 1 --chaos application --without {others} --format json"),
     );
-    ran.has(1, &["to 1 (lose_request)", r#"--system 'it'\''s $a/shop.yaml'"#]);
+    ran.has(1, &["to 1 (lose_request)", r#"--system "it's "'$a/shop.yaml'"#]);
     let mut results = ran.output.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let failure = results.find(|result| result["ok"] == false).unwrap();
     let [saved, session] = ["found", "session"].map(|field| failure[field].as_str().unwrap());
