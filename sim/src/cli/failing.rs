@@ -12,7 +12,7 @@ use simulator::causes::failure::Failure;
 use simulator::language::check::eras;
 use simulator::language::check::notes::{POLLED_IS_PROCESSED, RECORDED_CALLS};
 use simulator::language::syntax::problem::Problem;
-use simulator::runner::{first_era, seed_of};
+use simulator::runner::{first_era, run, seed_of};
 use std::path::Path;
 
 /// The arguments that select a failing scenario and one of its failures.
@@ -73,7 +73,14 @@ pub fn subject(
                 out.error(&format!("note: {note}\n"));
             }
         }
-        return Ok((Subject::of_file(&ready, seed_of(&ready, *seed), rule, set)?, name));
+        let seed = seed_of(&ready, *seed);
+        // The analysis runs its own copies of the scenario, which have no verdict to differ from.
+        if ready.parsed.remarks.if_different.is_some()
+            && let Ok(result) = run(&ready, first_era(&ready), seed, false)
+        {
+            out.possible_cause(&ready, &[result]);
+        }
+        return Ok((Subject::of_file(&ready, seed, rule, set)?, name));
     }
     if era.is_some() || seed.is_some() || !rule.is_empty() {
         return Err(Problem::new(

@@ -7,6 +7,8 @@ use clap::ValueEnum;
 use simulator::base::layout::harmless_page;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::RunResult;
+use simulator::runner::compare::possible_cause;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -118,6 +120,13 @@ impl Out {
     pub fn notes(&self, ready: &ValidScenario) {
         let file_name = &ready.parsed.source.name;
         ready.notes().iter().for_each(|note| self.error(&format!("note: {file_name}: {note}\n")));
+    }
+
+    /// Writes to standard error why a file may differ from its verdict, if one of these runs of it does.
+    pub fn possible_cause(&self, ready: &ValidScenario, results: &[RunResult]) {
+        if let Some(cause) = results.iter().find_map(|result| possible_cause(ready, result)) {
+            self.error(&format!("note: {}: {cause}\n", ready.parsed.source.name));
+        }
     }
 
     /// Prints a status message about a file that the command writes. The message normally goes to standard output. If

@@ -187,6 +187,7 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         millis = result.virtual_millis(),
         run_result = run_report::in_full(&result),
     ));
+    out.possible_cause(&validated, std::slice::from_ref(&result));
     let is_lost =
         recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
     Ok(if is_lost || run_report::is_broken(&result) {

@@ -35,13 +35,15 @@ pub fn parse_with_default_format(
     default_format: Option<u64>,
 ) -> Result<Parsed, Problem> {
     let text = spelling::without_comments(&source.text);
+    if let Some(start) = spelling::unclosed_comment(&source.text, &text) {
+        return Err(Problem::new("this comment is never closed")
+            .at(&source, start..start + 2)
+            .help("end the comment with `*/`"));
+    }
     if text.trim().is_empty() {
         let what = if source.text.trim().is_empty() { "is empty" } else { "has only comments" };
-        let problem = Problem::new(format!("{} {what}; expected a scenario", source.name));
-        return Err(problem.help(match source.text.contains("/*") {
-            true => "a comment that starts with `/*` ends with `*/`",
-            false => "`trial new NAME` creates an example scenario",
-        }));
+        return Err(Problem::new(format!("{} {what}; expected a scenario", source.name))
+            .help("`trial new NAME` creates an example scenario"));
     }
     let stored = StoredScenario::new(source, &text)?;
     let (scenario, positions) = parse_current(stored.current()).map_err(|problem| stored.locate(problem))?;

@@ -36,6 +36,14 @@ pub(super) fn without_comments(text: &str) -> String {
     plain
 }
 
+/// Returns the position of a `/*` whose comment is never closed. `plain` is `text` without its comments.
+pub(super) fn unclosed_comment(text: &str, plain: &str) -> Option<usize> {
+    let from = plain.trim_end().len().max(text.rfind("*/").map_or(0, |close| close + 2));
+    let start = from + text[from..].find("/*")?;
+    // A `/*` within a line comment opens nothing, so a further line would be kept.
+    without_comments(&format!("{text}\n0")).ends_with(' ').then_some(start)
+}
+
 /// Rewrites a scenario's text into the spelling that the parser requires. Where the JSON Schema expects a number or a
 /// boolean, removes the quotes around it. Where it expects a keyword, corrects the letter case.
 pub(super) fn respelled(text: &str) -> String {

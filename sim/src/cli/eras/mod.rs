@@ -75,6 +75,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<CommandOutcome, Proble
     let results = Variants::new(&ready.eras, None).try_map(|era| run_trial(ready, era, seed, true))?;
     out.notes(ready);
     out.warnings(&results[0].warnings());
+    out.possible_cause(ready, &results);
     let table = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
         era_table(ready, &results)
     });

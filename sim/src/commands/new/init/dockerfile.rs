@@ -4,7 +4,7 @@ use super::containers::Build;
 use super::projects::text_of;
 use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};
-use crate::formats::shell::words_of;
+use crate::formats::shell::words_of_part;
 use crate::formats::variables::Values;
 use regex_lite::Regex;
 use std::collections::BTreeSet;
@@ -139,7 +139,7 @@ impl Stage {
         let pieces = Vec::from_iter(
             pieces.map(|(index, piece)| piece.replace(if is_quoted(index) { "$" } else { "\\$" }, "$$")),
         );
-        let words = exec_form(arguments).or_else(|| words_of(&pieces.join("'"))).unwrap_or_default();
+        let words = exec_form(arguments).or_else(|| words_of_part(&pieces.join("'"))).unwrap_or_default();
         words.iter().map(|word| self.expanded(word)).collect()
     }
 

@@ -141,6 +141,11 @@ fn a_file_without_a_number_that_differs_is_told_which_format_keeps_its_meaning()
         std::fs::write(&file, text.replacen('{', &format!("{{ {key},"), 1)).expect("the file is written");
         assert_eq!(run_with(&[]).0, 0, "{text}");
     }
+    std::fs::write(&file, lost_answer("", "", WAITING)).expect("the file is written");
+    for command in ["replay", "eras", "why"] {
+        let (_, _, errors) = trial_in(folder.path(), &[command, "old.json"]);
+        assert!(errors.contains(r#""format": 1"#), "{command}: {errors}");
+    }
     // No older format helps a file that matches, has its number, or has no step with a new meaning.
     let unchanged_steps =
         file_in_format("", r#"{ "run_for": "1s" }, { "expect": { "not": { "alive": "broker-0" } } }"#);
@@ -288,6 +293,14 @@ fn the_older_name_of_an_exception_means_the_name_that_kafka_has() {
     let current = expecting("call_result", "ControllerMovedException");
     assert_eq!(expecting("call_result", "StaleControllerEpochException"), current);
     assert_eq!(expecting("told", "StaleControllerEpochException"), current);
+}
+
+#[test]
+fn a_comment_without_an_end_is_reported_at_its_start() {
+    let file = file_in_format(FORMAT_3, "");
+    let said = error(&file.replacen(r#""title""#, "/* closed */\n/* open\n\"title\"", 1));
+    assert!(said.contains("this comment is never closed") && said.contains("x.json:2:1"), "{said}");
+    assert_eq!(scenario(&format!("{file} // scenarios/*.json")), scenario(&file));
 }
 
 #[test]
