@@ -410,7 +410,7 @@ fn errors_keep_their_position_after_comments_and_quoted_numbers() {
         (r#"{ "kil": "broker-0" }"#, "x.json:4:11: there is no step `kil`"),
         (r#"{ "Kill": "broker-7" }"#, "x.json:4:19: there is no broker `broker-7`"),
         (r#"{ "hold": { "count": "two" } }"#, "x.json:4:30: invalid type: string \"two\""),
-        (r#"{ "say": "x" } /* open"#, "x.json:4:22: the file ends too early"),
+        (r#"{ "say": "x" } /* open"#, "x.json:4:24: this comment is never closed"),
         (r#"{ "say": "x" },"#, "x.json:4:24: invalid JSON: there is an extra comma"),
         (r#"{ "commit_transaction": "producer-1" }"#, "did you mean `commit`?"),
         (r#"{ "beginTransaction": "producer-1" }"#, "did you mean `begin`?"),
@@ -418,7 +418,7 @@ fn errors_keep_their_position_after_comments_and_quoted_numbers() {
         let said = error(&file(step));
         assert!(said.contains(expected), "{step}: {said}");
     }
-    assert!(error("// nothing\n").contains("is empty"));
+    assert!(error("// nothing\n").contains("has only comments"));
 }
 
 #[test]
