@@ -203,7 +203,15 @@ export function pages(root, stories, matrix, lists, served) {
   };
   const libraries = readdirSync(join(root, "packages")).map((name) => `packages/${name}/README.md`);
   const chapters = docs.filter((name) => name.endsWith(".md")).map((name) => `docs/${name}`);
-  const written = ["README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md", ...libraries, ...chapters];
+  const written = [
+    "README.md",
+    "ARCHITECTURE.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "SECURITY.md",
+    ...libraries,
+    ...chapters,
+  ];
   const texts = new Map(written.map((path) => [path, readFileSync(join(root, path), "utf8")]));
   texts.set("docs/reference/course.md", lists.course);
   texts.set("docs/reference/matrix.md", lists.matrix);
