@@ -100,7 +100,6 @@ pub(crate) fn created(topic: &NewTopic, placement: &Placement) -> CreatedTopic {
         overrides: topic.settings.clone(),
         configs: Vec::new(),
         hides_configs: false,
-        omits_configs: false,
     }
 }
 

@@ -59,6 +59,8 @@ pub struct CreateTopicsResponse {
     pub error: Option<OperatorError>,
     /// The result for each topic of the request.
     pub topics: BTreeMap<Topic, Result<CreatedTopic, ApiError>>,
+    /// Whether the request has asked to leave out the settings of the new topics.
+    pub omits_configs: bool,
 }
 
 /// A topic that was created or validated (`CreatableTopicResult`).
@@ -76,8 +78,6 @@ pub struct CreatedTopic {
     pub configs: Vec<ConfigEntry>,
     /// Whether the client may not see the settings of the topic.
     pub(crate) hides_configs: bool,
-    /// Whether the client does not want those settings.
-    pub(crate) omits_configs: bool,
 }
 
 impl NewTopic {
@@ -122,8 +122,10 @@ impl CreateTopicsRequest {
 impl CreateTopicsResponse {
     /// Fills in the settings of each created topic in the response, as DescribeConfigs would list them.
     pub(crate) fn list_configs(&mut self, describer: &ConfigDescriber<'_>) {
-        let all = self.topics.values_mut().flatten();
-        for created in all.filter(|created| !created.hides_configs && !created.omits_configs) {
+        if self.omits_configs {
+            return;
+        }
+        for created in self.topics.values_mut().flatten().filter(|created| !created.hides_configs) {
             created.configs = describer.new_topic(&created.overrides);
         }
     }

@@ -48,7 +48,6 @@ impl QuorumController {
                 new_topic::check_partition_limit(existing, added)?;
             }
             existing += added;
-            created.omits_configs = request.omits_configs;
             created.topic_id = own.iter().find_map(|record| match record {
                 MetadataRecord::Topic(record) => Some(record.topic_id),
                 _ => None,
@@ -60,7 +59,8 @@ impl QuorumController {
         };
         let topics =
             request.topics.into_iter().map(|(topic, new)| (topic, create(topic, new))).collect_btree_map();
-        ControllerResult { records, response: CreateTopicsResponse { error: None, topics }.into() }
+        let response = CreateTopicsResponse { error: None, topics, omits_configs: request.omits_configs };
+        ControllerResult { records, response: response.into() }
     }
 
     pub(super) fn delete_topics(&self, request: &DeleteTopicsRequest) -> ControllerResult {

@@ -257,7 +257,7 @@ impl ZooKeeperControl {
         data: &DataPlane,
         env: &mut Env<'_>,
     ) {
-        let mut response = CreateTopicsResponse { error: None, topics: BTreeMap::new() };
+        let mut response = CreateTopicsResponse::default();
         let mut operation = Operation::new(reply_to, request.timeout, Reply::CreateTopics(response.clone()));
         let mut create = |topic: Topic, new| {
             self.check_controller()?;

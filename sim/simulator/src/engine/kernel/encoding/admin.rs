@@ -12,7 +12,7 @@ use kafka::ids::BrokerId;
 use kafka::messages::alter_client_quotas::{AlterClientQuotasRequest, AlterClientQuotasResponse};
 use kafka::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
 use kafka::messages::create_partitions::CreatePartitionsRequest;
-use kafka::messages::create_topics::CreateTopicsRequest;
+use kafka::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
 use kafka::messages::delete_topics::{DeleteTopicsRequest, TopicKey};
 use kafka::messages::elect_leaders::ElectLeadersRequest;
 use kafka::messages::incremental_alter_configs::{ConfigResource, IncrementalAlterConfigsRequest};
@@ -29,9 +29,16 @@ fn only<T>(items: impl IntoIterator<Item = T>) -> Option<T> {
     items.next().filter(|_| items.next().is_none())
 }
 
+/// Hashes some fields of a message as text. The labels are arbitrary, but changing them changes the hashes of runs.
+fn by_fields(hash: &mut RunningHash, label: &str, direction: &str, fields: &str) {
+    by_debug_text(hash, &format_args!("{label}({label}{direction} {{ {fields} }})"));
+}
+
 pub fn create_topics(hash: &mut RunningHash, request: &CreateTopicsRequest) {
     let Some((name, new)) = only(&request.topics).filter(|_| request.omits_configs) else {
-        return by_debug_text(hash, request);
+        let CreateTopicsRequest { topics, timeout, validate_only, .. } = request;
+        let fields = format!("topics: {topics:?}, timeout: {timeout:?}, validate_only: {validate_only}");
+        return by_fields(hash, "CompleteCreateTopics", "Request", &fields);
     };
     let assigned = |(number, replicas): (&i32, &Vec<BrokerId>)| {
         (*number, ReplicaAssignment { replicas: replicas.clone(), ..ReplicaAssignment::default() })
@@ -42,6 +49,11 @@ pub fn create_topics(hash: &mut RunningHash, request: &CreateTopicsRequest) {
     };
     api_header(hash, ApiKey::CreateTopics, 0, new.settings.len());
     commands::new_topic(hash, *name, &placement, &new.settings);
+}
+
+/// Hashes a CreateTopics response that describes each new topic.
+pub fn created_topics(hash: &mut RunningHash, response: &CreateTopicsResponse) {
+    by_fields(hash, "CompleteCreateTopics", "Response", &format!("topics: {:?}", response.topics));
 }
 
 pub fn delete_topics(hash: &mut RunningHash, request: &DeleteTopicsRequest) {
@@ -91,15 +103,12 @@ pub fn alter_quotas(hash: &mut RunningHash, request: &AlterClientQuotasRequest) 
     let Some((entry, (_, client_id))) = entry.zip(client_id) else { return by_debug_text(hash, request) };
     let settings = BTreeMap::from_iter(entry.settings.iter().cloned());
     let fields = format!("client_id: {client_id:?}, settings: {settings:?}");
-    by_debug_text(hash, &format_args!("AlterClientQuotas(AlterClientQuotasRequest {{ {fields} }})"));
+    by_fields(hash, "AlterClientQuotas", "Request", &fields);
 }
 
 pub fn quotas_response(hash: &mut RunningHash, response: &AlterClientQuotasResponse) {
     let outcome = Response::from(response.clone()).refusal().map_or(Ok(()), Err);
-    by_debug_text(
-        hash,
-        &format_args!("AlterClientQuotas(AlterClientQuotasResponse {{ outcome: {outcome:?} }})"),
-    );
+    by_fields(hash, "AlterClientQuotas", "Response", &format!("outcome: {outcome:?}"));
 }
 
 pub fn update_features(hash: &mut RunningHash, request: &UpdateFeaturesRequest) {

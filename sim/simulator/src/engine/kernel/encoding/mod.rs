@@ -8,9 +8,9 @@
 mod admin;
 mod commands;
 mod debug_text;
+mod error_codes;
 mod groups;
 mod quorum;
-mod refinements;
 mod transactions;
 mod zookeeper;
 
@@ -260,10 +260,9 @@ fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest) {
     let bounds = u64::from(fetch.min_bytes) | u64::from(fetch.max_bytes) << 32;
     hash.put_all([fetch.max_wait.0, bounds, fetch.replica.0 as u64]);
     fetch.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
-    if let Some(cluster_id) = fetch.cluster_id {
-        // No broker epoch has this value.
+    if fetch.cluster_id.is_some() {
+        // Announces the cluster id at the end. No broker epoch has this value.
         hash.put(-2i64 as u64);
-        hash.put_bytes(cluster_id.as_bytes());
     }
     fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
     // Hash the fetch request's directory id only if it is not zero. It is non-zero only in a KRaft quorum with
@@ -285,6 +284,7 @@ fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest) {
             u64::from(asked.max_bytes),
         ]);
     }
+    fetch.cluster_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
 }
 
 /// Hashes a response.
@@ -292,8 +292,8 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
     }
-    if refinements::occur_in(response) {
-        let rest = refinements::hash_list(hash, response);
+    if error_codes::has_refinement(response) {
+        let rest = error_codes::hash_refinements(hash, response);
         return self::response(hash, &rest);
     }
     match response {
@@ -447,6 +447,9 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         Response::BrokerHeartbeat(response) => quorum::heartbeat_response(hash, response),
         Response::AllocateProducerIds(response) => quorum::producer_ids_response(hash, response),
         Response::AssignReplicasToDirs(response) => quorum::directories_response(hash, response),
+        Response::CreateTopics(created) if created.error.is_none() && !created.omits_configs => {
+            admin::created_topics(hash, created);
+        }
         Response::CreateTopics(_)
         | Response::DeleteTopics(_)
         | Response::CreatePartitions(_)
@@ -520,7 +523,7 @@ fn epoch(epoch: Option<LeaderEpoch>) -> i32 {
 
 #[inline]
 pub fn error(error: Option<ErrorCode>) -> i32 {
-    error.map_or(0, |error| i32::from(error.code()))
+    error.map_or(0, |error| i32::from(error_codes::number(error)))
 }
 
 fn option(hash: &mut RunningHash, value: Option<i64>) {
@@ -560,7 +563,7 @@ fn result<T>(
             hash.put(0);
             value(hash, found);
         }
-        Err(error) => hash.put(1 | u64::from(error.code() as u16) << 16),
+        Err(error) => hash.put(1 | u64::from(error_codes::number(*error) as u16) << 16),
     }
 }
 

@@ -1,13 +1,27 @@
-//! Encodes the error codes that refine a more general one, such as UNKNOWN_TOPIC_ID, for the run hash.
+//! Encodes error codes for the run hash.
 //!
-//! In the frequent responses, these codes are listed first, and their fields are then hashed with the general code. The
-//! choice is arbitrary, but changing it changes the hashes of runs. A new code needs no entry.
+//! Some codes refine a more general one, as UNKNOWN_TOPIC_ID does. In the frequent responses, these are listed first,
+//! and their fields are then hashed with the general code.
+//!
+//! The tables here are arbitrary, but changing them changes the hashes of runs. A new code needs no entry.
 
 use super::{RunningHash, head, topic_partition};
 use kafka::collections::SortedMap;
 use kafka::error::ErrorCode;
 use kafka::ids::TopicPartition;
 use kafka::messages::Response;
+
+/// Returns the number that is hashed for a code. An authorization error has that of an error between KRaft nodes.
+#[inline]
+pub(super) fn number(code: ErrorCode) -> i16 {
+    match code {
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED => 98,
+        ErrorCode::GROUP_AUTHORIZATION_FAILED => 99,
+        ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED => 101,
+        ErrorCode::CLUSTER_AUTHORIZATION_FAILED => 125,
+        other => other.code(),
+    }
+}
 
 fn general(code: ErrorCode) -> Option<ErrorCode> {
     match code {
@@ -20,9 +34,9 @@ fn general(code: ErrorCode) -> Option<ErrorCode> {
     }
 }
 
-/// Returns whether [`hash_list`] has a code to list.
+/// Returns whether [`hash_refinements`] has a code to list.
 #[inline]
-pub(super) fn occur_in(response: &Response) -> bool {
+pub(super) fn has_refinement(response: &Response) -> bool {
     let refines = |error: Option<ErrorCode>| error.and_then(general).is_some();
     match response {
         Response::Produce(produce) => produce.partitions.iter().any(|one| refines(one.result.err())),
@@ -37,7 +51,7 @@ pub(super) fn occur_in(response: &Response) -> bool {
 
 /// Hashes the list of a response's refining codes. Returns what remains to be hashed: a copy with the general codes.
 #[cold]
-pub(super) fn hash_list(hash: &mut RunningHash, response: &Response) -> Response {
+pub(super) fn hash_refinements(hash: &mut RunningHash, response: &Response) -> Response {
     let mut listed = SortedMap::new();
     let mut take = |partition: Option<TopicPartition>, field: Option<&mut ErrorCode>| {
         if let Some(field) = field
@@ -65,7 +79,7 @@ pub(super) fn hash_list(hash: &mut RunningHash, response: &Response) -> Response
             }
         }
         Response::OffsetFetch(fetch) => take(None, fetch.error.as_mut()),
-        _ => unreachable!("`occur_in` accepts only these responses"),
+        _ => unreachable!("`has_refinement` accepts only these responses"),
     }
     head(hash, 253, 0, listed.len());
     for (partition, code) in listed.iter() {
