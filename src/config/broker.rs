@@ -301,8 +301,8 @@ impl BrokerConfig {
         }
         if let Err(valid) = self.topic_defaults.check_default_retention() {
             let names = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];
-            let given = names.into_iter().find(|name| values.is_given(name)).unwrap_or(names[0]);
-            return Err(values.refuse(given, format!("{valid}; only a topic's `retention.ms` may be 0")));
+            let expected = format!("{valid}; only a topic's `retention.ms` may be 0");
+            return Err(values.refuse_conflict(&names, expected));
         }
         let wait = self.replica_fetch_wait_max;
         for (name, span) in [

@@ -194,8 +194,12 @@ impl ConsumerConfig {
         if group.id.is_some() && group.heartbeat_interval >= group.session_timeout {
             // Kafka's `Heartbeat` class throws IllegalArgumentException unless the heartbeat interval is less than the
             // session timeout.
-            let expected = "a heartbeat interval shorter than `session.timeout.ms`";
-            return Err(values.refuse("heartbeat.interval.ms", expected));
+            let expected = format!(
+                "a `heartbeat.interval.ms` ({} ms) below `session.timeout.ms` ({} ms)",
+                group.heartbeat_interval.millis(),
+                group.session_timeout.millis()
+            );
+            return Err(values.refuse_conflict(&["heartbeat.interval.ms", "session.timeout.ms"], expected));
         }
         let config = read(&values, &group)?;
         // Before Kafka 2.0 (KAFKA-7050), the `KafkaConsumer` constructor throws ConfigException unless
@@ -204,8 +208,13 @@ impl ConsumerConfig {
         if era.release.look_up(CHECKS_TIMEOUT) == Some(&true)
             && config.request_timeout <= group.session_timeout.max(config.fetch_max_wait)
         {
-            let expected = "a timeout longer than both `session.timeout.ms` and `fetch.max.wait.ms`";
-            return Err(values.refuse("request.timeout.ms", expected));
+            let (longer, span) = match group.session_timeout >= config.fetch_max_wait {
+                true => ("session.timeout.ms", group.session_timeout),
+                false => ("fetch.max.wait.ms", config.fetch_max_wait),
+            };
+            let (own_ms, longer_ms) = (config.request_timeout.millis(), span.millis());
+            let expected = format!("a `request.timeout.ms` ({own_ms} ms) above `{longer}` ({longer_ms} ms)");
+            return Err(values.refuse_conflict(&["request.timeout.ms", longer], expected));
         }
         Ok(config)
     }

@@ -150,8 +150,7 @@ impl CoordinatorConfig {
         }
         if config.heartbeat_interval >= config.session_timeout {
             let names = ["group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"];
-            let given = names.into_iter().find(|name| values.is_given(name)).unwrap_or(names[0]);
-            return Err(values.refuse(given, format!("a `{}` below `{}`", names[0], names[1])));
+            return Err(values.refuse_conflict(&names, format!("a `{}` below `{}`", names[0], names[1])));
         }
         Ok(config)
     }

@@ -172,17 +172,14 @@ impl ShareConfig {
             if let Some((start, end)) =
                 bounded.limits.filter(|(start, end)| !(start..=end).contains(&&bounded.value))
             {
-                let given =
-                    [name, least, most].into_iter().find(|name| values.is_given(name)).unwrap_or(name);
-                return Err(
-                    values.refuse(given, format!("a `{name}` from `{least}` ({start}) to `{most}` ({end})"))
-                );
+                let expected = format!("a `{name}` from `{least}` ({start}) to `{most}` ({end})");
+                return Err(values.refuse_conflict(&[name, least, most], expected));
             }
         }
         let [session, heartbeat] = [0, 1].map(|index| BOUNDED[index][0]);
         if all[0].limits.is_some() && all[1].value >= all[0].value {
-            let given = if values.is_given(heartbeat) { heartbeat } else { session };
-            return Err(values.refuse(given, format!("a `{heartbeat}` below `{session}`")));
+            let expected = format!("a `{heartbeat}` below `{session}`");
+            return Err(values.refuse_conflict(&[heartbeat, session], expected));
         }
         read(values, &all)
     }

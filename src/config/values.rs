@@ -141,6 +141,13 @@ impl<'a> Values<'a> {
         }
     }
 
+    /// Builds the error for settings that contradict each other. It is about the first of them that the user gave,
+    /// because only that has a place in the user's file.
+    pub(super) fn refuse_conflict(&self, names: &[&str], expected: impl Into<String>) -> ConfigError {
+        let given = names.iter().find(|name| self.is_given(name));
+        self.refuse(given.unwrap_or(&names[0]), expected)
+    }
+
     /// Builds the error for a value of the named setting that Kafka accepts, but that the simulation cannot use.
     pub(super) fn not_simulated(&self, name: &str, expected: impl Into<String>) -> ConfigError {
         let given = self.text_of(name).unwrap_or_default().to_owned();

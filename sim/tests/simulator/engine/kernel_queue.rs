@@ -2,9 +2,12 @@
 
 use kafka::time::Time;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use simulator::engine::schedule::queue::{Key, Queue, Turns};
 
 proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
     fn the_queue_is_in_order_of_time_tie_and_sequence(
         pushes in prop::collection::vec((0..20u64, 0..3u16, any::<bool>()), 0..200),

@@ -15,6 +15,7 @@ use kafka::messages::produce::Acks;
 use kafka::raft::QuorumConfig;
 use kafka::time::Micros;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use std::collections::BTreeMap;
 use std::io::Read;
 
@@ -548,7 +549,24 @@ fn settings(kind: ConfigKind) -> impl Strategy<Value = Vec<(String, String)>> {
     prop::collection::vec(setting(kind), 0..5)
 }
 
+#[test]
+fn a_conflict_with_a_default_is_reported_at_the_given_setting() {
+    for (release, name, value) in [
+        ("2.4.0", "session.timeout.ms", "3000"),
+        ("2.4.0", "heartbeat.interval.ms", "10000"),
+        ("1.1", "session.timeout.ms", "305000"),
+        ("1.1", "fetch.max.wait.ms", "305000"),
+        ("1.1", "request.timeout.ms", "10000"),
+    ] {
+        let given = [("group.id", "billing"), (name, value)].map(|(name, value)| (name.into(), value.into()));
+        let refused = ConsumerConfig::new(&era(release), &given).expect_err("Kafka refuses the settings");
+        assert_eq!(refused.name, name, "{refused}");
+    }
+}
+
 proptest! {
+    #![proptest_config(ProptestConfig { failure_persistence: None, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     #[test]
     fn no_value_panics_and_every_rejection_names_a_given_setting(
         release in prop::sample::select(RELEASES.to_vec()),
@@ -566,8 +584,7 @@ proptest! {
             (&consumer, ConsumerConfig::new(&era, &consumer).err()),
         ] {
             if let Some(error) = refused {
-                prop_assert!(given.iter().any(|(name, _)| *name == error.name)
-                    || error.name == "replica.fetch.wait.max.ms", "{error}");
+                prop_assert!(given.iter().any(|(name, _)| *name == error.name), "{error}");
                 prop_assert!(!error.to_string().is_empty());
             }
         }
