@@ -22,8 +22,10 @@ pub const UNFINISHED: &str = "a quote is not closed, or the text ends with a bac
 
 /// Splits a command at the spaces that have neither quotes nor a backslash. Returns `None` if it is [`UNFINISHED`].
 pub fn words_of(command: &str) -> Option<Vec<String>> {
+    // The library would take a continued line's backslash for an empty word.
+    let line = command.replace("\\\n", "");
     // Compose and Dockerfiles have no comments within a command. NUL stands in for `#`, because no argument has one.
-    let words = shlex::split(&command.replace('#', "\0"))?;
+    let words = shlex::split(&line.replace('#', "\0"))?;
     Some(words.iter().map(|word| word.replace('\0', "#")).collect())
 }
 
@@ -68,6 +70,7 @@ mod tests {
         let words = ["echo", "", "it's $HOME", r#"a\"b"#, "#fff"].map(str::to_owned);
         assert_eq!(words_of(&command_of(&words)), Some(words.to_vec()));
         assert_eq!(words_of("paint #fff all"), Some(["paint", "#fff", "all"].map(str::to_owned).to_vec()));
+        assert_eq!(words_of("serve \\\n  --fast"), Some(["serve", "--fast"].map(str::to_owned).to_vec()));
         assert_eq!(words_of("echo 'a b"), None);
     }
 }
