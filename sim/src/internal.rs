@@ -12,10 +12,11 @@ mod with_cli {
     pub use crate::cli::main;
     pub use crate::commands::search::{found, line_reading, parts, report as search_report};
     pub use crate::commands::variants::Variants;
+    pub use crate::commands::what_if;
     pub use crate::input::{parse, schema};
     pub use crate::library::seeds::asked as asked_seeds;
     pub use crate::output::era_table::era_table;
-    pub use crate::output::{deciding_rule, reference, run_report, what_if};
+    pub use crate::output::{deciding_rule, reference, run_report};
 
     pub mod log {
         pub use crate::cli::log::{set_up_from_environment, subscriber};

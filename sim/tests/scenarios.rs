@@ -202,7 +202,7 @@ fn table(ready: &ValidScenario, name: &str) -> Result<(), Failed> {
         results.push(result);
     }
     let mut text = era_table(ready, &results);
-    let what_if = what_if::text(ready, seed_of(ready, None), &results[0]);
+    let what_if = what_if::text(ready, seed_of(ready, None), &results[0], Some(1));
     if !what_if.is_empty() {
         text += &format!("\n{what_if}");
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `search` | the input and the output of `trial explore` |
 //! | `why`, `shrink` | `trial why` and `trial shrink` |
+//! | `what_if.rs` | the variations that `trial run` prints after a story |
 //! | `view` | `trial view`, which writes the page of a run |
 //! | `playground` | the requests of the pages of `trial play` and of the site |
 //! | `follow`, `inspect` | `trial follow` and `trial disk` |
@@ -44,5 +45,7 @@ pub mod upgrade;
 #[cfg(feature = "cli")]
 pub mod variants;
 pub mod view;
+#[cfg(feature = "cli")]
+pub mod what_if;
 #[cfg(feature = "cli")]
 pub mod why;

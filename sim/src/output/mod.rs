@@ -30,5 +30,3 @@ pub mod sweep;
 #[cfg(feature = "cli")]
 pub mod tally;
 pub mod waits;
-#[cfg(feature = "cli")]
-pub mod what_if;

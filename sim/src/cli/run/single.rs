@@ -7,9 +7,10 @@ use crate::cli::disks::Disks;
 use crate::cli::identity::identity;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
+use crate::commands::what_if;
 use crate::output::contrast::{self, Compared};
 use crate::output::simplifications::Notes;
-use crate::output::{outline_text, run_report, what_if};
+use crate::output::{outline_text, run_report};
 use kafka::era::Era;
 use simulator::base::layout::{page, table, wrapped};
 use simulator::language::check::validate::ValidScenario;
@@ -191,7 +192,7 @@ impl Single<'_> {
     fn print_end(&self, result: &RunResult, out: &mut Out) {
         let RunArguments { overrides, settings, metrics, .. } = self.arguments;
         if self.ready.asked.is_none() && overrides.rule.is_empty() && settings.set.is_empty() {
-            let table = what_if::text(self.ready, self.seed, result);
+            let table = what_if::text(self.ready, self.seed, result, self.arguments.workers.jobs);
             if !table.is_empty() {
                 out.text(&format!("\n{table}"));
             }

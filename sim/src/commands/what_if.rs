@@ -5,6 +5,7 @@
 //! behaviour. Its run continues even if one of the scenario's expectations fails, as does every run with overridden
 //! settings (see [`simulator::language::check::given`]).
 
+use super::variants::Variants;
 use simulator::base::layout::table;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{NOTHING_BROKEN, Verdict};
@@ -38,13 +39,13 @@ impl Outcome {
 
 /// Formats a table with the result of each variation that the scenario's `what_if` key lists, such as a changed
 /// setting. The first row is the unchanged scenario. Returns an empty string if there are no variations.
-pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult) -> String {
+pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult, threads: Option<usize>) -> String {
     let changes = &ready.scenario().what_if;
     if changes.is_empty() {
         return String::new();
     }
     let mut rows = vec![("unchanged".to_owned(), as_it_is.era.to_string(), Some(Outcome::of(as_it_is)))];
-    rows.extend(changes.iter().map(|change| {
+    rows.extend(Variants::new(changes, threads).map(|change| {
         let ready = changed(&ready.parsed, change).expect("validation has checked every variation");
         let era = ready.asked.as_ref().expect("a `what_if` variation is always validated for one release");
         (change.say.clone(), era.to_string(), run_regardless(&ready, era, seed).as_ref().map(Outcome::of))
