@@ -8,6 +8,9 @@ use super::outcome::CommandOutcome;
 use super::session::Session;
 use crate::commands::follow::record::Event;
 use crate::commands::follow::trace;
+use crate::harness::explain::Life;
+use crate::harness::run_history::ClusterHistory;
+use crate::harness::simulated::file::Recorded;
 use clap::Args;
 use serde_json::json;
 use simulator::base::layout::{harmless, page, table, wrapped};
@@ -53,7 +56,7 @@ pub fn follow(arguments: &FollowArguments, out: &mut Out) -> Result<CommandOutco
     ];
     if let Some(session) = Session::open(&[file.to_string_lossy().into_owned()], arguments.cluster, &others)?
     {
-        return session.follow(&arguments.record, arguments.format, out);
+        return follow_id(&session, &arguments.record, arguments.format, out);
     }
     let (ready, era, seed) = arguments.run.read(out)?;
     let (result, trace) = trace(&ready, &era, seed, &arguments.record)?;
@@ -89,5 +92,32 @@ pub fn follow(arguments: &FollowArguments, out: &mut Out) -> Result<CommandOutco
     let places = trace.places.iter().map(|place| vec![format!("  {}", place.node), place.text()]);
     out.text(&table(&places.collect::<Vec<_>>(), &[1]));
     out.line(&last_line(&ready, &result));
+    Ok(CommandOutcome::AsExpected)
+}
+
+/// Follows an id through a session, with the account that also explains its failures.
+fn follow_id(session: &Session, id: &str, format: Format, out: &mut Out) -> Result<CommandOutcome, Problem> {
+    let name = session.path.display();
+    let (Recorded { journal, .. }, snapshot) = session.replay_one(None, &|_| (), &mut |_, _| (), out)?;
+    let Some(record_id) = &journal.setup.record_id else {
+        let problem = Problem::new(format!("{name} does not say where records have their id"));
+        return Err(problem.help("record the session with `--record-id`"));
+    };
+    let history = ClusterHistory { recording: Some(Box::new(journal.clone())), ..snapshot.history() };
+    let Some(Life { explanation, places }) = Life::of(id, &history) else {
+        let problem = Problem::new(format!("no record of {name} has the id `{id}`"));
+        return Err(problem.help(format!("give the id that a record has in its {record_id}")));
+    };
+    if format == Format::Json {
+        let fields = json!({ "record": id, "events": explanation.events, "places": places });
+        out.line(&harmless(&json_of_run(&snapshot.ready, &snapshot.result, fields)));
+        return Ok(CommandOutcome::AsExpected);
+    }
+    out.line(&harmless(&format!("record {id}")));
+    for line in explanation.lines() {
+        out.line(&format!("  {}", harmless(&line)));
+    }
+    let places = if places.is_empty() { "never acknowledged".to_owned() } else { places.join("; ") };
+    out.line(&harmless(&format!("at the end: {places}")));
     Ok(CommandOutcome::AsExpected)
 }

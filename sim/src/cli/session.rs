@@ -1,12 +1,9 @@
 //! Opens and replays a session file of `trial test` or `trial serve --record`, for the commands that take one.
 
 use super::failing::Failing;
-use super::options::Format;
 use super::out::Out;
-use super::outcome::CommandOutcome;
 use crate::harness::checks::SessionVerdict;
 use crate::harness::checks::failure::ServiceFailure;
-use crate::harness::explain::Life;
 use crate::harness::run_history::ClusterHistory;
 use crate::harness::simulated::Snapshot;
 use crate::harness::simulated::failure::SessionFailure;
@@ -14,8 +11,7 @@ use crate::harness::simulated::file::{Ending, Recorded, SessionFile, is_session}
 use crate::harness::simulated::journal::{Journal, Observer};
 use crate::harness::simulated::lift::{NotLifted, lift};
 use crate::harness::simulated::replay::Replayed;
-use serde_json::json;
-use simulator::base::layout::{counted, harmless};
+use simulator::base::layout::counted;
 use simulator::causes::case::Case;
 use simulator::causes::failure::Failure;
 use simulator::language::syntax::problem::Problem;
@@ -116,7 +112,7 @@ impl Session {
     }
 
     /// Replays the selected cluster, or else the first that has the failure `asked` or any failure, or else the last.
-    fn replay_one(
+    pub fn replay_one(
         &self,
         asked: Option<&str>,
         prepare: &dyn Fn(&mut World),
@@ -152,33 +148,6 @@ impl Session {
     pub fn to_view(&self, out: &Out) -> Result<(&Journal, Snapshot), Problem> {
         let (cluster, snapshot) = self.replay_one(None, &World::keep_moments, &mut |_, _| (), out)?;
         Ok((&cluster.journal, snapshot))
-    }
-
-    /// Runs `trial follow`.
-    pub fn follow(&self, id: &str, format: Format, out: &mut Out) -> Result<CommandOutcome, Problem> {
-        let name = self.path.display();
-        let (Recorded { journal, .. }, snapshot) = self.replay_one(None, &|_| (), &mut |_, _| (), out)?;
-        let Some(record_id) = &journal.setup.record_id else {
-            let problem = Problem::new(format!("{name} does not say where records have their id"));
-            return Err(problem.help("record the session with `--record-id`"));
-        };
-        let history = ClusterHistory { recording: Some(Box::new(journal.clone())), ..snapshot.history() };
-        let Some(Life { explanation, places }) = Life::of(id, &history) else {
-            let problem = Problem::new(format!("no record of {name} has the id `{id}`"));
-            return Err(problem.help(format!("give the id that a record has in its {record_id}")));
-        };
-        if format == Format::Json {
-            let fields = json!({ "record": id, "events": explanation.events, "places": places });
-            out.line(&harmless(&super::one_run::json_of_run(&snapshot.ready, &snapshot.result, fields)));
-            return Ok(CommandOutcome::AsExpected);
-        }
-        out.line(&harmless(&format!("record {id}")));
-        for line in explanation.lines() {
-            out.line(&format!("  {}", harmless(&line)));
-        }
-        let places = if places.is_empty() { "never acknowledged".to_owned() } else { places.join("; ") };
-        out.line(&harmless(&format!("at the end: {places}")));
-        Ok(CommandOutcome::AsExpected)
     }
 
     /// Replays the cluster that `trial shrink` or `trial why` examines, and returns it with its failure.
