@@ -79,6 +79,12 @@ impl ControllerRequest {
         era: &Era,
     ) -> Result<ControllerRequest, OperatorError> {
         let mut destination = if has_zookeeper { Destination::Controller } else { Destination::Any };
+        let reassignment = |partitions| {
+            Request::from(AlterPartitionReassignmentsRequest {
+                partitions,
+                allow_replication_factor_change: true,
+            })
+        };
         let request: Request = match command {
             NodeCommand::CreateTopic { topic, placement, settings } => {
                 CreateTopicsRequest::of_one(topic, placement, settings).into()
@@ -106,12 +112,10 @@ impl ControllerRequest {
             NodeCommand::ElectUncleanLeaders(partitions) => election(partitions, true).into(),
             NodeCommand::ReassignPartitions(targets) => {
                 let partitions = targets.into_iter().map(|(partition, target)| (partition, Some(target)));
-                AlterPartitionReassignmentsRequest::new(partitions.collect_btree_map(), true).into()
+                reassignment(partitions.collect_btree_map())
             }
             NodeCommand::CancelReassignments(partitions) => {
-                let partitions =
-                    partitions.into_iter().map(|partition| (partition, None)).collect_btree_map();
-                AlterPartitionReassignmentsRequest::new(partitions, true).into()
+                reassignment(partitions.into_iter().map(|partition| (partition, None)).collect_btree_map())
             }
             NodeCommand::ListReassignments => ListPartitionReassignmentsRequest {}.into(),
             NodeCommand::UpdateFeature { feature, level, upgrade_type } => UpdateFeaturesRequest {
@@ -257,7 +261,7 @@ impl ControllerRequest {
 
 /// Returns the request for elections in these partitions, or in all partitions if the list is empty.
 fn election(partitions: Vec<TopicPartition>, unclean: bool) -> ElectLeadersRequest {
-    ElectLeadersRequest::new((!partitions.is_empty()).then_some(partitions), unclean)
+    ElectLeadersRequest { partitions: (!partitions.is_empty()).then_some(partitions), unclean }
 }
 
 /// Whether `request` can be sent with this API version. Only an unclean election cannot always be: ElectLeaders version

@@ -22,7 +22,7 @@ use crate::config::{BrokerConfig, QuotaWindow};
 use crate::era::Era;
 use crate::ids::{ConnectionId, NodeId};
 use crate::messages::produce::Acks;
-use crate::messages::{Request, Response};
+use crate::messages::{Message, Request, Response};
 use crate::metadata::image::Settings;
 use crate::node::{Effect, Env, ReplyTo};
 use crate::note::{BrokerNote, Note};

@@ -27,6 +27,7 @@ use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use crate::log::log_manager::OpenError;
+use crate::messages::Message;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::node::{Effect, Env, ExitReason};

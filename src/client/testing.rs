@@ -8,7 +8,7 @@ use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use crate::messages::metadata::{MetadataResponse, PartitionMetadata, TopicMetadata};
-use crate::messages::{ApiKey, Request, Response};
+use crate::messages::{ApiKey, Message, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Entropy, Env, Input, Node, Purpose};
 use crate::note::{ClientNote, Note};
 use crate::time::{Time, Timestamp};

@@ -16,11 +16,11 @@ use crate::coordinator::{LoadState, OwnedPartitions, Runtime, Write, WriteQueue,
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
-use crate::messages::Response;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeftMember};
 use crate::messages::produce::Acks;
 use crate::messages::sync_group::SyncGroupResponse;
+use crate::messages::{Message, Response};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::group::loading_group::Asks;

@@ -20,6 +20,7 @@ use super::shards::Change;
 use crate::coordinator::{fits_string_field, is_valid_id};
 use crate::error::ErrorCode;
 use crate::hash_order::HashOrder;
+use crate::messages::Message;
 use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse, SKIPS_ASSIGNMENT};
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::{Entropy, Env, Purpose};

@@ -19,7 +19,7 @@ use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::leave_group::LeavingMember;
 use crate::messages::sync_group::SyncGroupResponse;
-use crate::messages::{ApiKey, Response};
+use crate::messages::{ApiKey, Message, Response};
 use crate::safety::GroupCheck;
 
 impl Group {

@@ -29,7 +29,7 @@ use crate::messages::offset_commit::{
     REPORTS_UNKNOWN_GROUP,
 };
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
-use crate::messages::{Response, txn_offset_commit};
+use crate::messages::{Message, Response, txn_offset_commit};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::group::loading_group::Asks;

@@ -16,6 +16,7 @@ use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
 pub use crate::common::{EpochReason, Reason};
 use crate::error::ErrorCode;
+use crate::messages::Message;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::note::GroupNote;

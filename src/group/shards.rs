@@ -35,7 +35,7 @@ use crate::messages::offset_delete::OffsetDeleteResponse;
 use crate::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::messages::txn_offset_commit::TxnOffsetCommitResponse;
-use crate::messages::{ApiKey, Response};
+use crate::messages::{ApiKey, Message, Response};
 use crate::node::Env;
 use crate::note::{GroupNote, Note, OffsetsRemoval};
 use crate::rules::Rules;

@@ -17,6 +17,7 @@ use super::rebalance::Reason;
 use crate::collections::Collect;
 use crate::error::ErrorCode;
 use crate::ids::Offset;
+use crate::messages::Message;
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use crate::node::Env;
 use crate::note::GroupNote;

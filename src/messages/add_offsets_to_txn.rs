@@ -36,18 +36,14 @@ pub struct AddOffsetsToTxnResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl AddOffsetsToTxnRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AddOffsetsToTxnRequest {
+    fn wire_size(&self) -> u64 {
         24 + (self.transactional_id.len() + self.group.len()) as u64
     }
 }
 
-impl AddOffsetsToTxnResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AddOffsetsToTxnResponse {
+    fn wire_size(&self) -> u64 {
         16
     }
 }
-
-same_in_all_versions!(AddOffsetsToTxnRequest);

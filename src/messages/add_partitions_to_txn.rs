@@ -46,22 +46,19 @@ pub struct AddPartitionsToTxnResponse {
     pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
-impl AddPartitionsToTxnRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> AddPartitionsToTxnRequest {
+impl super::Message for AddPartitionsToTxnRequest {
+    fn for_version(mut self, version: i16) -> AddPartitionsToTxnRequest {
         self.verify_only &= version > LAST_OF_PRODUCERS;
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + self.transactional_id.len() as u64 + 16 * self.partitions.len() as u64
     }
 }
 
-impl AddPartitionsToTxnResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AddPartitionsToTxnResponse {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }

@@ -30,24 +30,21 @@ pub struct AddRaftVoterResponse {
     pub outcome: Result<(), OperatorError>,
 }
 
-impl AddRaftVoterRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> AddRaftVoterRequest {
+impl super::Message for AddRaftVoterRequest {
+    fn for_version(mut self, version: i16) -> AddRaftVoterRequest {
         if version < 1 {
             self.ack_when_committed = None;
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         96
     }
 }
 
-impl AddRaftVoterResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AddRaftVoterResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }

@@ -25,21 +25,17 @@ pub struct AllocateProducerIdsResponse {
     pub block: Result<Range<i64>, ErrorCode>,
 }
 
-impl AllocateProducerIdsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AllocateProducerIdsRequest {
+    fn wire_size(&self) -> u64 {
         32
     }
 }
 
-impl AllocateProducerIdsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AllocateProducerIdsResponse {
+    fn wire_size(&self) -> u64 {
         32
     }
 }
-
-same_in_all_versions!(AllocateProducerIdsRequest);
 
 impl super::ControllerResponse for AllocateProducerIdsResponse {
     fn refused(error: ErrorCode, _message: &str) -> Self {

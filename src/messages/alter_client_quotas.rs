@@ -35,19 +35,16 @@ pub struct AlterClientQuotasResponse {
     pub outcome: Result<Vec<Option<ApiError>>, OperatorError>,
 }
 
-impl AlterClientQuotasRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterClientQuotasRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.entries.iter().map(|entry| 32 + 32 * entry.settings.len() as u64).sum::<u64>()
     }
 }
 
-impl AlterClientQuotasResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterClientQuotasResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(AlterClientQuotasRequest);
 admin_response!(AlterClientQuotasResponse);

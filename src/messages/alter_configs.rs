@@ -32,24 +32,16 @@ pub struct AlterConfigsResponse {
     pub outcome: Result<(), OperatorError>,
 }
 
-impl AlterConfigsRequest {
-    /// Creates a request that replaces the dynamic settings of `resource`.
-    pub fn new(resource: ConfigResource, settings: BTreeMap<String, String>, validate_only: bool) -> Self {
-        AlterConfigsRequest { resource, settings, validate_only }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterConfigsRequest {
+    fn wire_size(&self) -> u64 {
         48 + 32 * self.settings.len() as u64
     }
 }
 
-impl AlterConfigsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterConfigsResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(AlterConfigsRequest);
 admin_response!(AlterConfigsResponse);

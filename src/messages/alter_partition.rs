@@ -71,9 +71,8 @@ pub struct AlteredPartition {
     pub zk_version: ZkVersion,
 }
 
-impl AlterPartitionRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> AlterPartitionRequest {
+impl super::Message for AlterPartitionRequest {
+    fn for_version(mut self, version: i16) -> AlterPartitionRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|change| change.topic_id = None);
         }
@@ -83,8 +82,7 @@ impl AlterPartitionRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + self.partitions.iter().map(|change| 40 + 4 * change.new_isr.len() as u64).sum::<u64>()
     }
 }
@@ -96,9 +94,10 @@ impl AlterPartitionResponse {
     ) -> Response {
         AlterPartitionResponse { error: None, partitions: results.into_iter().collect() }.into()
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterPartitionResponse {
+    fn wire_size(&self) -> u64 {
         16 + 48 * self.partitions.len() as u64
     }
 }

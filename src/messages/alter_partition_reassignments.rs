@@ -29,27 +29,16 @@ pub struct AlterPartitionReassignmentsResponse {
     pub partitions: PartitionResults,
 }
 
-impl AlterPartitionReassignmentsRequest {
-    /// Creates a request that starts or cancels the reassignments of `partitions`.
-    pub fn new(
-        partitions: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
-        allow_replication_factor_change: bool,
-    ) -> Self {
-        AlterPartitionReassignmentsRequest { partitions, allow_replication_factor_change }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterPartitionReassignmentsRequest {
+    fn wire_size(&self) -> u64 {
         32 + 48 * self.partitions.len() as u64
     }
 }
 
-impl AlterPartitionReassignmentsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterPartitionReassignmentsResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(AlterPartitionReassignmentsRequest);
 admin_response!(AlterPartitionReassignmentsResponse, error);

@@ -45,18 +45,14 @@ pub struct AlterReplicaLogDirsResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl AlterReplicaLogDirsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterReplicaLogDirsRequest {
+    fn wire_size(&self) -> u64 {
         48 + self.directory.len() as u64
     }
 }
 
-impl AlterReplicaLogDirsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AlterReplicaLogDirsResponse {
+    fn wire_size(&self) -> u64 {
         40
     }
 }
-
-same_in_all_versions!(AlterReplicaLogDirsRequest);

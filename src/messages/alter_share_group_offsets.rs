@@ -40,4 +40,3 @@ pub struct ChangedOffset {
 }
 
 small!(AlterShareGroupOffsetsRequest AlterShareGroupOffsetsResponse);
-same_in_all_versions!(AlterShareGroupOffsetsRequest);

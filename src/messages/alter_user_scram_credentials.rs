@@ -39,5 +39,4 @@ pub struct AlterUserScramCredentialsResponse {
 }
 
 small!(AlterUserScramCredentialsRequest AlterUserScramCredentialsResponse);
-same_in_all_versions!(AlterUserScramCredentialsRequest);
 admin_response!(AlterUserScramCredentialsResponse);

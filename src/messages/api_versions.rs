@@ -43,18 +43,14 @@ pub struct ApiVersionsResponse {
     pub finalized_features_epoch: Option<Offset>,
 }
 
-impl ApiVersionsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ApiVersionsRequest {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-impl ApiVersionsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ApiVersionsResponse {
+    fn wire_size(&self) -> u64 {
         512
     }
 }
-
-same_in_all_versions!(ApiVersionsRequest);

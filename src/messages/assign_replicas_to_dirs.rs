@@ -31,21 +31,17 @@ pub struct AssignReplicasToDirsResponse {
     pub partitions: Result<Vec<Option<ErrorCode>>, ErrorCode>,
 }
 
-impl AssignReplicasToDirsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AssignReplicasToDirsRequest {
+    fn wire_size(&self) -> u64 {
         48 + 20 * self.partitions.len() as u64
     }
 }
 
-impl AssignReplicasToDirsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for AssignReplicasToDirsResponse {
+    fn wire_size(&self) -> u64 {
         32 + 6 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }
 }
-
-same_in_all_versions!(AssignReplicasToDirsRequest);
 
 impl super::ControllerResponse for AssignReplicasToDirsResponse {
     fn refused(error: ErrorCode, _message: &str) -> Self {

@@ -30,18 +30,14 @@ pub struct BeginQuorumEpochResponse {
     pub epoch: LeaderEpoch,
 }
 
-impl BeginQuorumEpochRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for BeginQuorumEpochRequest {
+    fn wire_size(&self) -> u64 {
         56
     }
 }
 
-impl BeginQuorumEpochResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for BeginQuorumEpochResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
-
-same_in_all_versions!(BeginQuorumEpochRequest);

@@ -48,21 +48,17 @@ pub struct BrokerState {
     pub should_shut_down: bool,
 }
 
-impl BrokerHeartbeatRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for BrokerHeartbeatRequest {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-impl BrokerHeartbeatResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for BrokerHeartbeatResponse {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
-
-same_in_all_versions!(BrokerHeartbeatRequest);
 
 impl super::ControllerResponse for BrokerHeartbeatResponse {
     fn refused(error: ErrorCode, _message: &str) -> Self {

@@ -48,9 +48,8 @@ pub struct BrokerRegistrationResponse {
     pub epoch: Result<BrokerEpoch, ErrorCode>,
 }
 
-impl BrokerRegistrationRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> BrokerRegistrationRequest {
+impl super::Message for BrokerRegistrationRequest {
+    fn for_version(mut self, version: i16) -> BrokerRegistrationRequest {
         if version < 2 {
             self.log_dirs = None;
         }
@@ -60,15 +59,13 @@ impl BrokerRegistrationRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         160
     }
 }
 
-impl BrokerRegistrationResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for BrokerRegistrationResponse {
+    fn wire_size(&self) -> u64 {
         24
     }
 }

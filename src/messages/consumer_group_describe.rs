@@ -79,14 +79,8 @@ pub struct DescribedConsumer {
     pub is_classic: bool,
 }
 
-impl ConsumerGroupDescribeRequest {
-    /// Creates the request for one group.
-    pub fn new(group: Arc<str>) -> ConsumerGroupDescribeRequest {
-        ConsumerGroupDescribeRequest { group }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ConsumerGroupDescribeRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.group.len() as u64
     }
 }
@@ -105,11 +99,10 @@ impl ConsumerGroupDescribeResponse {
     pub fn new(error: ErrorCode, is_classic: bool) -> ConsumerGroupDescribeResponse {
         ConsumerGroupDescribeResponse { error, is_classic, group: None }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ConsumerGroupDescribeResponse {
+    fn wire_size(&self) -> u64 {
         64 + self.group.as_ref().map_or(0, |group| 160 * group.members.len() as u64)
     }
 }
-
-same_in_all_versions!(ConsumerGroupDescribeRequest);

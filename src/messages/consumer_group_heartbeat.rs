@@ -75,15 +75,13 @@ fn size_of_partitions(partitions: Option<&TopicPartitions>) -> usize {
     partitions.into_iter().flatten().map(|(_, numbers)| 18 + 4 * numbers.len()).sum()
 }
 
-impl ConsumerGroupHeartbeatRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub(super) fn for_version(mut self, version: i16) -> Self {
+impl super::Message for ConsumerGroupHeartbeatRequest {
+    fn for_version(mut self, version: i16) -> Self {
         self.pattern.take_if(|_| version < 1);
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let optional = [&self.instance, &self.rack, &self.pattern, &self.assignor].into_iter().flatten();
         let texts =
             [&self.group, &self.member].into_iter().chain(optional).chain(self.topics.iter().flatten());
@@ -97,9 +95,10 @@ impl ConsumerGroupHeartbeatResponse {
     pub fn refused(error: ErrorCode) -> Self {
         ConsumerGroupHeartbeatResponse { error: Some(error), ..Default::default() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ConsumerGroupHeartbeatResponse {
+    fn wire_size(&self) -> u64 {
         48 + size_of_partitions(self.assignment.as_ref()) as u64
     }
 }

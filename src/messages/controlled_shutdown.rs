@@ -32,24 +32,21 @@ pub struct ControlledShutdownResponse {
     pub remaining: Vec<TopicPartition>,
 }
 
-impl ControlledShutdownRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> ControlledShutdownRequest {
+impl super::Message for ControlledShutdownRequest {
+    fn for_version(mut self, version: i16) -> ControlledShutdownRequest {
         if version < 2 {
             self.broker_epoch = None;
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16
     }
 }
 
-impl ControlledShutdownResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ControlledShutdownResponse {
+    fn wire_size(&self) -> u64 {
         16 + 24 * self.remaining.len() as u64
     }
 }

@@ -30,21 +30,17 @@ pub struct ControllerRegistrationResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl ControllerRegistrationRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ControllerRegistrationRequest {
+    fn wire_size(&self) -> u64 {
         160
     }
 }
 
-impl ControllerRegistrationResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ControllerRegistrationResponse {
+    fn wire_size(&self) -> u64 {
         16
     }
 }
-
-same_in_all_versions!(ControllerRegistrationRequest);
 
 impl super::ControllerResponse for ControllerRegistrationResponse {
     fn refused(error: ErrorCode, _message: &str) -> Self {

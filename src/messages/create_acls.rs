@@ -28,5 +28,4 @@ pub struct CreateAclsResponse {
 }
 
 small!(CreateAclsRequest CreateAclsResponse);
-same_in_all_versions!(CreateAclsRequest);
 admin_response!(CreateAclsResponse);

@@ -53,19 +53,18 @@ impl CreatePartitionsRequest {
     pub fn of_one(added: NewPartitions) -> Self {
         CreatePartitionsRequest { topics: [(added.topic, added)].into(), ..Self::default() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for CreatePartitionsRequest {
+    fn wire_size(&self) -> u64 {
         24 + 32 * self.topics.len() as u64
     }
 }
 
-impl CreatePartitionsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for CreatePartitionsResponse {
+    fn wire_size(&self) -> u64 {
         16 + 32 * self.topics.len().max(1) as u64
     }
 }
 
-same_in_all_versions!(CreatePartitionsRequest);
 admin_response!(CreatePartitionsResponse, error);

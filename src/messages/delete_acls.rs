@@ -27,5 +27,4 @@ pub struct DeleteAclsResponse {
 }
 
 small!(DeleteAclsRequest DeleteAclsResponse);
-same_in_all_versions!(DeleteAclsRequest);
 admin_response!(DeleteAclsResponse);

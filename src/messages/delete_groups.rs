@@ -29,23 +29,14 @@ pub struct DeleteGroupsResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl DeleteGroupsRequest {
-    /// Creates the request for one group.
-    pub fn new(group: Arc<str>) -> DeleteGroupsRequest {
-        DeleteGroupsRequest { group }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteGroupsRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.group.len() as u64
     }
 }
 
-impl DeleteGroupsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteGroupsResponse {
+    fn wire_size(&self) -> u64 {
         32
     }
 }
-
-same_in_all_versions!(DeleteGroupsRequest);

@@ -36,18 +36,14 @@ pub struct DeleteRecordsResponse {
     pub partitions: Vec<(TopicPartition, Result<Offset, ErrorCode>)>,
 }
 
-impl DeleteRecordsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteRecordsRequest {
+    fn wire_size(&self) -> u64 {
         24 + 24 * self.partitions.len() as u64
     }
 }
 
-impl DeleteRecordsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteRecordsResponse {
+    fn wire_size(&self) -> u64 {
         16 + 24 * self.partitions.len() as u64
     }
 }
-
-same_in_all_versions!(DeleteRecordsRequest);

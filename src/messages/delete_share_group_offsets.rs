@@ -30,4 +30,3 @@ pub struct DeleteShareGroupOffsetsResponse {
 }
 
 small!(DeleteShareGroupOffsetsRequest DeleteShareGroupOffsetsResponse);
-same_in_all_versions!(DeleteShareGroupOffsetsRequest);

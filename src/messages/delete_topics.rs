@@ -54,19 +54,18 @@ impl DeleteTopicsRequest {
     pub fn of_one(topic: Topic) -> Self {
         DeleteTopicsRequest { topics: [TopicKey::Name(topic)].into(), ..Self::default() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteTopicsRequest {
+    fn wire_size(&self) -> u64 {
         24 + 24 * self.topics.len() as u64
     }
 }
 
-impl DeleteTopicsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DeleteTopicsResponse {
+    fn wire_size(&self) -> u64 {
         16 + 32 * self.topics.len().max(1) as u64
     }
 }
 
-same_in_all_versions!(DeleteTopicsRequest);
 admin_response!(DeleteTopicsResponse, error);

@@ -31,9 +31,8 @@ pub struct DescribeAclsResponse {
     pub(crate) acls: Vec<Acl>,
 }
 
-impl DescribeAclsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeAclsRequest {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
@@ -42,11 +41,10 @@ impl DescribeAclsResponse {
     pub(crate) fn refused(error: ErrorCode, message: &'static str) -> DescribeAclsResponse {
         DescribeAclsResponse { error, message, acls: Vec::new() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeAclsResponse {
+    fn wire_size(&self) -> u64 {
         64
     }
 }
-
-same_in_all_versions!(DescribeAclsRequest);

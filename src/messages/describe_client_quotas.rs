@@ -28,5 +28,4 @@ pub struct DescribeClientQuotasResponse {
 }
 
 small!(DescribeClientQuotasRequest DescribeClientQuotasResponse);
-same_in_all_versions!(DescribeClientQuotasRequest);
 admin_response!(DescribeClientQuotasResponse);

@@ -44,18 +44,14 @@ pub struct DescribedBroker {
     pub is_fenced: bool,
 }
 
-impl DescribeClusterRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeClusterRequest {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
 
-impl DescribeClusterResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeClusterResponse {
+    fn wire_size(&self) -> u64 {
         48 + 32 * self.brokers.len() as u64
     }
 }
-
-same_in_all_versions!(DescribeClusterRequest);

@@ -112,20 +112,16 @@ pub struct DescribeConfigsResponse {
     pub results: Vec<Result<Vec<ConfigEntry>, OperatorError>>,
 }
 
-impl DescribeConfigsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeConfigsRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.resources.iter().map(|(_, names)| 16 + 24 * names.len() as u64).sum::<u64>()
     }
 }
 
-impl DescribeConfigsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeConfigsResponse {
+    fn wire_size(&self) -> u64 {
         let entries = self.results.iter().flatten().flatten();
         let values: usize = entries.map(|entry| 1 + entry.synonyms.len()).sum();
         16 + 24 * self.results.len() as u64 + 48 * values as u64
     }
 }
-
-same_in_all_versions!(DescribeConfigsRequest);

@@ -65,26 +65,17 @@ pub struct DescribedMember {
     pub assignment: Bytes,
 }
 
-impl DescribeGroupsRequest {
-    /// Creates the request for one group.
-    pub fn new(group: Arc<str>) -> DescribeGroupsRequest {
-        DescribeGroupsRequest { group }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeGroupsRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.group.len() as u64
     }
 }
 
-impl DescribeGroupsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeGroupsResponse {
+    fn wire_size(&self) -> u64 {
         let size = |of: &DescribedMember| {
             32 + of.member.len() + of.client.len() + of.subscription.len() + of.assignment.len()
         };
         (48 + self.members.iter().map(size).sum::<usize>()) as u64
     }
 }
-
-same_in_all_versions!(DescribeGroupsRequest);

@@ -61,19 +61,15 @@ pub struct DescribeLogDirsResponse {
     pub(crate) error: Option<crate::error::ErrorCode>,
 }
 
-impl DescribeLogDirsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeLogDirsRequest {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.as_ref().map_or(0, BTreeSet::len) as u64
     }
 }
 
-impl DescribeLogDirsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeLogDirsResponse {
+    fn wire_size(&self) -> u64 {
         let logs = self.directories.iter().flat_map(|directory| &directory.logs).flatten().count();
         16 + 40 * self.directories.len() as u64 + 32 * logs as u64
     }
 }
-
-same_in_all_versions!(DescribeLogDirsRequest);

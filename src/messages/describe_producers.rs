@@ -43,19 +43,15 @@ pub struct DescribeProducersResponse {
     pub unknown_topics: BTreeSet<Topic>,
 }
 
-impl DescribeProducersRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeProducersRequest {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }
 
-impl DescribeProducersResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeProducersResponse {
+    fn wire_size(&self) -> u64 {
         let producers = self.partitions.iter().flat_map(|(_, result)| result).flatten().count();
         16 + 16 * self.partitions.len() as u64 + 32 * producers as u64
     }
 }
-
-same_in_all_versions!(DescribeProducersRequest);

@@ -52,5 +52,4 @@ pub struct DescribeQuorumResponse {
 }
 
 small!(DescribeQuorumRequest DescribeQuorumResponse);
-same_in_all_versions!(DescribeQuorumRequest);
 admin_response!(DescribeQuorumResponse);

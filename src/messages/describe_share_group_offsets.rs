@@ -45,4 +45,3 @@ pub struct ShareOffset {
 }
 
 small!(DescribeShareGroupOffsetsRequest DescribeShareGroupOffsetsResponse);
-same_in_all_versions!(DescribeShareGroupOffsetsRequest);

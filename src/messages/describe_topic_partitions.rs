@@ -69,20 +69,16 @@ pub struct DescribedPartition {
     pub offline_replicas: Vec<BrokerId>,
 }
 
-impl DescribeTopicPartitionsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeTopicPartitionsRequest {
+    fn wire_size(&self) -> u64 {
         32 + self.topics.iter().map(|name| 2 + name.len() as u64).sum::<u64>()
     }
 }
 
-impl DescribeTopicPartitionsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeTopicPartitionsResponse {
+    fn wire_size(&self) -> u64 {
         let partitions = |topic: &DescribedTopic| topic.result.as_ref().map_or(0, |(_, all)| all.len());
         let topic = |topic: &DescribedTopic| 28 + topic.name.len() + 44 * partitions(topic);
         16 + self.topics.iter().map(topic).sum::<usize>() as u64
     }
 }
-
-same_in_all_versions!(DescribeTopicPartitionsRequest);

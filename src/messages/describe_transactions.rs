@@ -43,18 +43,14 @@ pub struct DescribeTransactionsResponse {
     pub transaction: Result<Box<TransactionDescription>, ErrorCode>,
 }
 
-impl DescribeTransactionsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeTransactionsRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.transactional_id.len() as u64
     }
 }
 
-impl DescribeTransactionsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for DescribeTransactionsResponse {
+    fn wire_size(&self) -> u64 {
         64 + 16 * self.transaction.as_ref().map_or(0, |description| description.partitions.len()) as u64
     }
 }
-
-same_in_all_versions!(DescribeTransactionsRequest);

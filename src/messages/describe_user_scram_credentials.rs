@@ -27,5 +27,4 @@ pub struct DescribeUserScramCredentialsResponse {
 }
 
 small!(DescribeUserScramCredentialsRequest DescribeUserScramCredentialsResponse);
-same_in_all_versions!(DescribeUserScramCredentialsRequest);
 admin_response!(DescribeUserScramCredentialsResponse);

@@ -35,12 +35,6 @@ macro_rules! disabled_apis {
                 pub struct $response(pub Rejection);
 
                 small!($request $response);
-
-                impl $request {
-                    pub(in crate::messages) fn for_version(self, _: i16) -> Self {
-                        self
-                    }
-                }
             }
         )*
 

@@ -30,26 +30,18 @@ pub struct ElectLeadersResponse {
     pub partitions: PartitionResults,
 }
 
-impl ElectLeadersRequest {
-    /// Creates a request for preferred or unclean elections.
-    pub fn new(partitions: Option<Vec<TopicPartition>>, unclean: bool) -> Self {
-        ElectLeadersRequest { partitions, unclean }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ElectLeadersRequest {
+    fn wire_size(&self) -> u64 {
         32 + 32 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }
 }
 
-impl ElectLeadersResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ElectLeadersResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(ElectLeadersRequest);
 admin_response!(ElectLeadersResponse, error);
 
 #[cfg(test)]

@@ -32,18 +32,14 @@ pub struct EndQuorumEpochResponse {
     pub epoch: LeaderEpoch,
 }
 
-impl EndQuorumEpochRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for EndQuorumEpochRequest {
+    fn wire_size(&self) -> u64 {
         56 + 4 * self.preferred_successors.len() as u64
     }
 }
 
-impl EndQuorumEpochResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for EndQuorumEpochResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
-
-same_in_all_versions!(EndQuorumEpochRequest);

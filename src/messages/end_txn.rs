@@ -40,18 +40,14 @@ pub struct EndTxnResponse {
     pub result: Result<Option<ProducerIdAndEpoch>, ErrorCode>,
 }
 
-impl EndTxnRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for EndTxnRequest {
+    fn wire_size(&self) -> u64 {
         24 + self.transactional_id.len() as u64
     }
 }
 
-impl EndTxnResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for EndTxnResponse {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
-
-same_in_all_versions!(EndTxnRequest);

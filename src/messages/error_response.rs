@@ -21,7 +21,7 @@ use super::share_fetch::ShareFetchResponse;
 use super::share_group_heartbeat::ShareGroupHeartbeatResponse;
 use super::sync_group::SyncGroupResponse;
 use super::txn_offset_commit::TxnOffsetCommitResponse;
-use super::{ApiKey, Request, Response};
+use super::{ApiKey, Message, Request, Response};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::Micros;

@@ -236,14 +236,8 @@ impl FetchMetadata {
 }
 
 impl FetchRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> FetchRequest {
-        self.keep_to(version);
-        self
-    }
-
-    /// Drops the fields that this version of Fetch does not have. Unlike [`FetchRequest::for_version`], it changes the
-    /// request in place.
+    /// Drops the fields that this version of Fetch does not have. Unlike `for_version`, it changes the request in
+    /// place.
     pub(super) fn keep_to(&mut self, version: i16) {
         if version < CARRIES_V2 {
             self.isolation = IsolationLevel::ReadUncommitted;
@@ -283,9 +277,15 @@ impl FetchRequest {
     pub fn is_next_in_session(&self) -> bool {
         self.forgotten.is_empty() && self.session.is_some_and(|session| !session.is_full())
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for FetchRequest {
+    fn for_version(mut self, version: i16) -> FetchRequest {
+        self.keep_to(version);
+        self
+    }
+
+    fn wire_size(&self) -> u64 {
         48 + 48 * self.partitions.len() as u64 + 16 * self.forgotten.len() as u64
     }
 }
@@ -313,9 +313,10 @@ impl FetchResponse {
     pub(crate) fn incomplete_bytes(&self, partition: TopicPartition) -> u64 {
         self.incomplete_batches.iter().find(|(own, _)| *own == partition).map_or(0, |(_, bytes)| *bytes)
     }
+}
 
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> FetchResponse {
+impl super::Message for FetchResponse {
+    fn for_version(mut self, version: i16) -> FetchResponse {
         for partition in &mut self.partitions {
             if version < 5 {
                 partition.log_start_offset = None;
@@ -332,8 +333,7 @@ impl FetchResponse {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + self.cut_off + self.partitions.iter().map(FetchedPartition::wire_size).sum::<u64>()
     }
 }

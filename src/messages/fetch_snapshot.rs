@@ -54,24 +54,21 @@ pub struct FetchSnapshotResponse {
     pub bytes: Bytes,
 }
 
-impl FetchSnapshotRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> FetchSnapshotRequest {
+impl super::Message for FetchSnapshotRequest {
+    fn for_version(mut self, version: i16) -> FetchSnapshotRequest {
         if version < 1 {
             self.directory = None;
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         80
     }
 }
 
-impl FetchSnapshotResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for FetchSnapshotResponse {
+    fn wire_size(&self) -> u64 {
         64 + self.bytes.len() as u64
     }
 }

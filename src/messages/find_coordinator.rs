@@ -61,18 +61,16 @@ impl FindCoordinatorRequest {
     pub fn of_transactional_id(id: &Arc<str>) -> FindCoordinatorRequest {
         FindCoordinatorRequest { key: id.clone(), key_type: CoordinatorType::Transaction }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for FindCoordinatorRequest {
+    fn wire_size(&self) -> u64 {
         16 + self.key.len() as u64
     }
 }
 
-impl FindCoordinatorResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for FindCoordinatorResponse {
+    fn wire_size(&self) -> u64 {
         40
     }
 }
-
-same_in_all_versions!(FindCoordinatorRequest);

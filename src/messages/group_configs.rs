@@ -42,5 +42,3 @@ pub struct AlterGroupConfigsResponse {
 }
 
 small!(DescribeGroupConfigsRequest DescribeGroupConfigsResponse AlterGroupConfigsRequest AlterGroupConfigsResponse);
-same_in_all_versions!(DescribeGroupConfigsRequest);
-same_in_all_versions!(AlterGroupConfigsRequest);

@@ -36,24 +36,21 @@ pub struct HeartbeatResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl HeartbeatRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> HeartbeatRequest {
+impl super::Message for HeartbeatRequest {
+    fn for_version(mut self, version: i16) -> HeartbeatRequest {
         if version < 3 {
             self.instance = None;
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         (24 + self.group.len() + self.member.len()) as u64
     }
 }
 
-impl HeartbeatResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for HeartbeatResponse {
+    fn wire_size(&self) -> u64 {
         14
     }
 }

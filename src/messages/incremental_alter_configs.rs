@@ -92,19 +92,18 @@ impl IncrementalAlterConfigsRequest {
         };
         self.operations.iter().filter_map(setting).collect_btree_map()
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for IncrementalAlterConfigsRequest {
+    fn wire_size(&self) -> u64 {
         48 + 32 * self.operations.len() as u64
     }
 }
 
-impl IncrementalAlterConfigsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for IncrementalAlterConfigsResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(IncrementalAlterConfigsRequest);
 admin_response!(IncrementalAlterConfigsResponse);

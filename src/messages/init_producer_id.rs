@@ -51,24 +51,21 @@ pub struct InitProducerIdResponse {
     pub producer: Result<ProducerIdAndEpoch, ErrorCode>,
 }
 
-impl InitProducerIdRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> InitProducerIdRequest {
+impl super::Message for InitProducerIdRequest {
+    fn for_version(mut self, version: i16) -> InitProducerIdRequest {
         if version < CARRIES_PRODUCER {
             self.producer = None;
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + self.transactional_id.as_ref().map_or(0, |id| id.len() as u64)
     }
 }
 
-impl InitProducerIdResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for InitProducerIdResponse {
+    fn wire_size(&self) -> u64 {
         24
     }
 }

@@ -111,12 +111,12 @@ pub struct JoinedMember {
     pub subscription: Bytes,
 }
 
-impl JoinGroupRequest {
+impl super::Message for JoinGroupRequest {
     /// Drops the fields that the given version of JoinGroup does not have.
     ///
     /// Versions below 5 have no `group.instance.id`, so a static member joins as a dynamic member. This differs from
     /// real Kafka, where the consumer fails with UnsupportedVersionException.
-    pub fn for_version(mut self, version: i16) -> JoinGroupRequest {
+    fn for_version(mut self, version: i16) -> JoinGroupRequest {
         if version < 5 {
             self.instance = None;
         }
@@ -126,8 +126,7 @@ impl JoinGroupRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let protocols = self.protocols.iter().map(|(name, bytes)| 6 + name.len() + bytes.len());
         (48 + self.group.len() + self.member.len() + protocols.sum::<usize>()) as u64
     }
@@ -147,9 +146,10 @@ impl JoinGroupResponse {
             members: Vec::new(),
         }
     }
+}
 
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> JoinGroupResponse {
+impl super::Message for JoinGroupResponse {
+    fn for_version(mut self, version: i16) -> JoinGroupResponse {
         if version < 5 {
             self.members.iter_mut().for_each(|member| member.instance = None);
         }
@@ -163,8 +163,7 @@ impl JoinGroupResponse {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let members = self.members.iter().map(|member| 8 + member.member.len() + member.subscription.len());
         (32 + self.leader.len() + self.member.len() + members.sum::<usize>()) as u64
     }

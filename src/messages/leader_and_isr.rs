@@ -84,9 +84,8 @@ pub struct LeaderAndIsrResponse {
     pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
-impl LeaderAndIsrRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> LeaderAndIsrRequest {
+impl super::Message for LeaderAndIsrRequest {
+    fn for_version(mut self, version: i16) -> LeaderAndIsrRequest {
         if version < 2 {
             self.broker_epoch = None;
         }
@@ -105,8 +104,7 @@ impl LeaderAndIsrRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let partition = |partition: &LeaderAndIsrPartition| {
             40 + 4 * (partition.isr.len() + partition.replicas.len()) as u64
         };
@@ -114,9 +112,8 @@ impl LeaderAndIsrRequest {
     }
 }
 
-impl LeaderAndIsrResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for LeaderAndIsrResponse {
+    fn wire_size(&self) -> u64 {
         16 + 24 * self.partitions.len() as u64
     }
 }

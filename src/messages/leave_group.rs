@@ -62,9 +62,8 @@ pub struct LeftMember {
     pub error: Option<ErrorCode>,
 }
 
-impl LeaveGroupRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> LeaveGroupRequest {
+impl super::Message for LeaveGroupRequest {
+    fn for_version(mut self, version: i16) -> LeaveGroupRequest {
         if version < CARRIES_MEMBER_LIST {
             assert_eq!(
                 self.members.len(),
@@ -79,16 +78,14 @@ impl LeaveGroupRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let members = self.members.iter().map(|member| 6 + member.member.len());
         (20 + self.group.len() + members.sum::<usize>()) as u64
     }
 }
 
-impl LeaveGroupResponse {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> LeaveGroupResponse {
+impl super::Message for LeaveGroupResponse {
+    fn for_version(mut self, version: i16) -> LeaveGroupResponse {
         if version < CARRIES_MEMBER_LIST {
             let member_error = self.members.first().and_then(|member| member.error);
             self.error = self.error.or(member_error);
@@ -97,8 +94,7 @@ impl LeaveGroupResponse {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         14 + self.members.iter().map(|member| 8 + member.member.len() as u64).sum::<u64>()
     }
 }

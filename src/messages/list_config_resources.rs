@@ -23,5 +23,4 @@ pub struct ListConfigResourcesResponse {
 }
 
 small!(ListConfigResourcesRequest ListConfigResourcesResponse);
-same_in_all_versions!(ListConfigResourcesRequest);
 admin_response!(ListConfigResourcesResponse);

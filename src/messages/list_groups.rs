@@ -53,9 +53,8 @@ pub struct ListedGroup {
     pub group_type: &'static str,
 }
 
-impl ListGroupsRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub(super) fn for_version(mut self, version: i16) -> ListGroupsRequest {
+impl super::Message for ListGroupsRequest {
+    fn for_version(mut self, version: i16) -> ListGroupsRequest {
         if version < 4 {
             self.states.clear();
         }
@@ -65,15 +64,13 @@ impl ListGroupsRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16 + 16 * (self.states.len() + self.types.len()) as u64
     }
 }
 
-impl ListGroupsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ListGroupsResponse {
+    fn wire_size(&self) -> u64 {
         16 + self.groups.iter().map(|listed| 32 + listed.group.len() as u64).sum::<u64>()
     }
 }

@@ -83,9 +83,8 @@ pub struct ListedOffset {
     pub leader_epoch: Option<LeaderEpoch>,
 }
 
-impl ListOffsetsRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> ListOffsetsRequest {
+impl super::Message for ListOffsetsRequest {
+    fn for_version(mut self, version: i16) -> ListOffsetsRequest {
         if version < 2 {
             self.isolation = IsolationLevel::ReadUncommitted;
         }
@@ -95,15 +94,13 @@ impl ListOffsetsRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }
 
-impl ListOffsetsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ListOffsetsResponse {
+    fn wire_size(&self) -> u64 {
         24 + 40 * self.partitions.len() as u64
     }
 }

@@ -35,19 +35,16 @@ pub struct ListPartitionReassignmentsResponse {
     pub outcome: Result<Vec<OngoingReassignment>, OperatorError>,
 }
 
-impl ListPartitionReassignmentsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ListPartitionReassignmentsRequest {
+    fn wire_size(&self) -> u64 {
         32
     }
 }
 
-impl ListPartitionReassignmentsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ListPartitionReassignmentsResponse {
+    fn wire_size(&self) -> u64 {
         48 + 64 * self.outcome.as_ref().map_or(0, |moving| moving.len() as u64)
     }
 }
 
-same_in_all_versions!(ListPartitionReassignmentsRequest);
 admin_response!(ListPartitionReassignmentsResponse);

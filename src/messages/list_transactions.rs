@@ -49,9 +49,8 @@ pub struct ListTransactionsResponse {
     pub transactions: Vec<TransactionListing>,
 }
 
-impl ListTransactionsRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub(super) fn for_version(mut self, version: i16) -> ListTransactionsRequest {
+impl super::Message for ListTransactionsRequest {
+    fn for_version(mut self, version: i16) -> ListTransactionsRequest {
         if version < 1 {
             self.longer_than = None;
         }
@@ -61,15 +60,13 @@ impl ListTransactionsRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.states.len() as u64 + 8 * self.producer_ids.len() as u64
     }
 }
 
-impl ListTransactionsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ListTransactionsResponse {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.unknown_states.len() as u64 + 40 * self.transactions.len() as u64
     }
 }

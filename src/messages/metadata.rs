@@ -112,17 +112,17 @@ impl MetadataRequest {
     pub fn of(topics: Option<Vec<Topic>>) -> MetadataRequest {
         MetadataRequest { topics, ..MetadataRequest::default() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for MetadataRequest {
+    fn wire_size(&self) -> u64 {
         let names: u64 = self.topics.iter().flatten().map(|topic| 2 + topic.name().len() as u64).sum();
         24 + names + 18 * self.by_id.len() as u64
     }
 }
 
-impl MetadataResponse {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> MetadataResponse {
+impl super::Message for MetadataResponse {
+    fn for_version(mut self, version: i16) -> MetadataResponse {
         if version < 7 {
             for topic in &mut self.topics {
                 topic.partitions.iter_mut().flatten().for_each(|partition| partition.leader_epoch = None);
@@ -134,8 +134,7 @@ impl MetadataResponse {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let partition =
             |partition: &PartitionMetadata| 24 + 4 * (partition.replicas.len() + partition.isr.len()) as u64;
         let topic = |topic: &TopicMetadata| {
@@ -146,5 +145,3 @@ impl MetadataResponse {
         24 + details + 32 * self.brokers.len() as u64 + self.topics.iter().map(topic).sum::<u64>()
     }
 }
-
-same_in_all_versions!(MetadataRequest);

@@ -1,7 +1,7 @@
 //! The messages of the Kafka protocol, with one file for each API.
 //!
 //! One Rust type represents all versions of a message. A field that some versions lack is usually an `Option`, and is
-//! `None` in those versions. A sender picks a version with [`ApiKey::version`] and calls the message's `for_version`,
+//! `None` in those versions. A sender picks a version with [`ApiKey::version`] and calls [`Message::for_version`],
 //! which drops the fields that the version does not have.
 
 #[macro_use]
@@ -129,6 +129,17 @@ pub(crate) enum Route {
     /// An admin API of the KRaft quorum. A client sends the request to a broker. The broker forwards it to a controller
     /// node, whose Raft layer handles it.
     RaftAdmin,
+}
+
+/// The request or the response of one API.
+pub trait Message: Sized {
+    /// Drops the fields that this version of the API does not have. By default, it drops none.
+    fn for_version(self, _version: i16) -> Self {
+        self
+    }
+
+    /// Returns the approximate size of the message on the wire, in bytes.
+    fn wire_size(&self) -> u64;
 }
 
 /// A response type of an API that the KRaft controller handles. The controller uses this trait to build an error

@@ -77,9 +77,8 @@ pub struct OffsetCommitResponse {
     pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
-impl OffsetCommitRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> OffsetCommitRequest {
+impl super::Message for OffsetCommitRequest {
+    fn for_version(mut self, version: i16) -> OffsetCommitRequest {
         if version >= 5 {
             self.retention = None;
         }
@@ -92,16 +91,14 @@ impl OffsetCommitRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let partitions = self.partitions.iter().map(|partition| 28 + partition.metadata.len());
         (36 + self.group.len() + self.member.len() + partitions.sum::<usize>()) as u64
     }
 }
 
-impl OffsetCommitResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for OffsetCommitResponse {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }

@@ -27,23 +27,14 @@ pub struct OffsetDeleteResponse {
     pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
-impl OffsetDeleteRequest {
-    /// Creates a request.
-    pub fn new(group: Arc<str>, partitions: Vec<TopicPartition>) -> OffsetDeleteRequest {
-        OffsetDeleteRequest { group, partitions }
-    }
-
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for OffsetDeleteRequest {
+    fn wire_size(&self) -> u64 {
         20 + self.group.len() as u64 + 16 * self.partitions.len() as u64
     }
 }
 
-impl OffsetDeleteResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for OffsetDeleteResponse {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }
-
-same_in_all_versions!(OffsetDeleteRequest);

@@ -56,13 +56,6 @@ pub struct FetchingMember {
     pub epoch: i32,
 }
 
-impl FetchingMember {
-    /// Creates the member with this id and epoch.
-    pub fn new(id: Arc<str>, epoch: i32) -> FetchingMember {
-        FetchingMember { id, epoch }
-    }
-}
-
 /// An OffsetFetch response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetFetchResponse {
@@ -84,9 +77,8 @@ pub struct CommittedOffset {
     pub metadata: Arc<str>,
 }
 
-impl OffsetFetchRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> OffsetFetchRequest {
+impl super::Message for OffsetFetchRequest {
+    fn for_version(mut self, version: i16) -> OffsetFetchRequest {
         if version < 7 {
             self.require_stable = false;
         }
@@ -94,15 +86,13 @@ impl OffsetFetchRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         20 + self.group.len() as u64 + 16 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }
 }
 
-impl OffsetFetchResponse {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> OffsetFetchResponse {
+impl super::Message for OffsetFetchResponse {
+    fn for_version(mut self, version: i16) -> OffsetFetchResponse {
         if version < 5 {
             for committed in self.partitions.iter_mut().filter_map(|(_, committed)| committed.as_mut().ok()) {
                 committed.leader_epoch = None;
@@ -111,8 +101,7 @@ impl OffsetFetchResponse {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16 + 32 * self.partitions.len() as u64
     }
 }

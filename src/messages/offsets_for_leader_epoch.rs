@@ -62,32 +62,28 @@ pub struct EpochEndOffset {
     pub end_offset: Offset,
 }
 
-impl OffsetsForLeaderEpochRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochRequest {
+impl super::Message for OffsetsForLeaderEpochRequest {
+    fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|question| question.current_leader_epoch = None);
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }
 
-impl OffsetsForLeaderEpochResponse {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochResponse {
+impl super::Message for OffsetsForLeaderEpochResponse {
+    fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochResponse {
         if version < 1 {
             self.partitions.iter_mut().flat_map(|(_, answer)| answer).for_each(|end| end.leader_epoch = None);
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }

@@ -106,17 +106,15 @@ pub struct ProduceOutcome {
     pub current_leader: Option<CurrentLeader>,
 }
 
-impl ProduceRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> ProduceRequest {
+impl super::Message for ProduceRequest {
+    fn for_version(mut self, version: i16) -> ProduceRequest {
         if version < HAS_TOPIC_IDS {
             self.topic_ids.clear();
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         40 + self.partitions.iter().map(|(_, records)| 32 + records.size()).sum::<u64>()
     }
 }
@@ -126,9 +124,10 @@ impl ProduceResponse {
     pub fn of(partitions: Vec<ProduceOutcome>) -> ProduceResponse {
         ProduceResponse { partitions, throttle_time: Micros::ZERO, unmet: Vec::new() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ProduceResponse {
+    fn wire_size(&self) -> u64 {
         24 + 48 * self.partitions.len() as u64
     }
 }

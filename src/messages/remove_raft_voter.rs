@@ -25,19 +25,16 @@ pub struct RemoveRaftVoterResponse {
     pub outcome: Result<(), OperatorError>,
 }
 
-impl RemoveRaftVoterRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for RemoveRaftVoterRequest {
+    fn wire_size(&self) -> u64 {
         56
     }
 }
 
-impl RemoveRaftVoterResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for RemoveRaftVoterResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(RemoveRaftVoterRequest);
 admin_response!(RemoveRaftVoterResponse);

@@ -77,4 +77,3 @@ impl SaslAuthenticateResponse {
 }
 
 small!(SaslAuthenticateRequest SaslAuthenticateResponse);
-same_in_all_versions!(SaslAuthenticateRequest);

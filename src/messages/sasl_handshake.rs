@@ -26,9 +26,8 @@ pub struct SaslHandshakeResponse {
     pub mechanisms: Vec<String>,
 }
 
-impl SaslHandshakeRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for SaslHandshakeRequest {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
@@ -40,11 +39,10 @@ impl SaslHandshakeResponse {
         let mechanisms = enabled.filter(|_| release.is_in(LISTS_MECHANISMS)).collect();
         SaslHandshakeResponse { error: ErrorCode::ILLEGAL_SASL_STATE, mechanisms }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for SaslHandshakeResponse {
+    fn wire_size(&self) -> u64 {
         24
     }
 }
-
-same_in_all_versions!(SaslHandshakeRequest);

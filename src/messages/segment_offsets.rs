@@ -19,18 +19,14 @@ pub struct SegmentOffsetsResponse {
     pub partitions: Vec<(TopicPartition, Result<Vec<Offset>, ErrorCode>)>,
 }
 
-impl SegmentOffsetsRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for SegmentOffsetsRequest {
+    fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }
 
-impl SegmentOffsetsResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for SegmentOffsetsResponse {
+    fn wire_size(&self) -> u64 {
         24 + 40 * self.partitions.len() as u64
     }
 }
-
-same_in_all_versions!(SegmentOffsetsRequest);

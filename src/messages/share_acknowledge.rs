@@ -72,22 +72,20 @@ impl AcknowledgementBatch {
     }
 }
 
-impl ShareAcknowledgeRequest {
-    pub(super) fn for_version(mut self, version: i16) -> Self {
+impl super::Message for ShareAcknowledgeRequest {
+    fn for_version(mut self, version: i16) -> Self {
         self.is_renewal &= version >= HAS_RENEWALS;
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let batches = self.acknowledgements.values().flatten().map(|batch| 18 + batch.types.len());
         (48 + self.group.len() + 24 * self.acknowledgements.len() + batches.sum::<usize>()) as u64
     }
 }
 
-impl ShareAcknowledgeResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ShareAcknowledgeResponse {
+    fn wire_size(&self) -> u64 {
         24 + 36 * self.results.len() as u64
     }
 }

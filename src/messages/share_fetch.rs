@@ -69,22 +69,20 @@ pub struct ShareFetchResponse {
     pub fetched: BTreeMap<TopicIdPartition, Result<SharedRecords, ErrorCode>>,
 }
 
-impl ShareFetchRequest {
-    pub(super) fn for_version(mut self, version: i16) -> Self {
+impl super::Message for ShareFetchRequest {
+    fn for_version(mut self, version: i16) -> Self {
         self.limits.is_strict &= version >= HAS_RENEWALS;
         *self.session = self.session.for_version(version);
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         24 + self.session.wire_size() + 8 * (self.added.len() + self.forgotten.len()) as u64
     }
 }
 
-impl ShareFetchResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ShareFetchResponse {
+    fn wire_size(&self) -> u64 {
         let size = |records: &SharedRecords| {
             19 * records.acquired.len() as u64 + records.batches.iter().map(|it| it.size()).sum::<u64>()
         };

@@ -57,4 +57,3 @@ pub struct DescribedShareMember {
 }
 
 small!(ShareGroupDescribeRequest ShareGroupDescribeResponse);
-same_in_all_versions!(ShareGroupDescribeRequest);

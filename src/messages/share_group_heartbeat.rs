@@ -28,19 +28,15 @@ pub struct ShareGroupHeartbeatRequest {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ShareGroupHeartbeatResponse(pub ConsumerGroupHeartbeatResponse);
 
-impl ShareGroupHeartbeatRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ShareGroupHeartbeatRequest {
+    fn wire_size(&self) -> u64 {
         let texts = [&self.group, &self.member].into_iter().chain(self.topics.iter().flatten());
         24 + texts.map(|text| 1 + text.len() as u64).sum::<u64>()
     }
 }
 
-impl ShareGroupHeartbeatResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ShareGroupHeartbeatResponse {
+    fn wire_size(&self) -> u64 {
         self.0.wire_size()
     }
 }
-
-same_in_all_versions!(ShareGroupHeartbeatRequest);

@@ -59,21 +59,19 @@ macro_rules! state_apis {
                 #[derive(Clone, PartialEq, Eq, Debug)]
                 pub struct $response(pub Vec<StateResult>);
 
-                impl $request {
-                    pub(in crate::messages) fn for_version(self, version: i16) -> Self {
+                impl crate::messages::Message for $request {
+                    fn for_version(self, version: i16) -> Self {
                         $request(for_version(self.0, version))
                     }
 
-                    /// Returns the approximate size of the message on the wire, in bytes.
-                    pub fn wire_size(&self) -> u64 {
+                    fn wire_size(&self) -> u64 {
                         let batches = |call: &StateCall| if let StateCall::Write(it) = call { it.batches.len() } else { 0 };
                         self.0.iter().map(|(key, call)| (56 + key.group.len() + 20 * batches(call)) as u64).sum()
                     }
                 }
 
-                impl $response {
-                    /// Returns the approximate size of the message on the wire, in bytes.
-                    pub fn wire_size(&self) -> u64 {
+                impl crate::messages::Message for $response {
+                    fn wire_size(&self) -> u64 {
                         let batches = self.0.iter().flatten().flatten().map(|state| state.batches.len());
                         (48 * self.0.len() + 20 * batches.sum::<usize>()) as u64
                     }

@@ -54,9 +54,8 @@ pub struct StopReplicaResponse {
     pub partitions: Vec<(TopicPartition, Option<ErrorCode>)>,
 }
 
-impl StopReplicaRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> StopReplicaRequest {
+impl super::Message for StopReplicaRequest {
+    fn for_version(mut self, version: i16) -> StopReplicaRequest {
         if version < 1 {
             self.broker_epoch = None;
         }
@@ -66,15 +65,13 @@ impl StopReplicaRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         32 + 24 * self.partitions.len() as u64
     }
 }
 
-impl StopReplicaResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for StopReplicaResponse {
+    fn wire_size(&self) -> u64 {
         16 + 24 * self.partitions.len() as u64
     }
 }

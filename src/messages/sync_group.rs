@@ -56,9 +56,8 @@ pub struct SyncGroupResponse {
     pub assignment: Bytes,
 }
 
-impl SyncGroupRequest {
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> SyncGroupRequest {
+impl super::Message for SyncGroupRequest {
+    fn for_version(mut self, version: i16) -> SyncGroupRequest {
         if version < 3 {
             self.instance = None;
         }
@@ -68,8 +67,7 @@ impl SyncGroupRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let assignments = self.assignments.iter().map(|(member, bytes)| 6 + member.len() + bytes.len());
         (32 + self.group.len() + self.member.len() + assignments.sum::<usize>()) as u64
     }
@@ -85,17 +83,17 @@ impl SyncGroupResponse {
             assignment: Bytes::new(),
         }
     }
+}
 
-    /// Drops the fields that this version of the API does not have.
-    pub fn for_version(mut self, version: i16) -> SyncGroupResponse {
+impl super::Message for SyncGroupResponse {
+    fn for_version(mut self, version: i16) -> SyncGroupResponse {
         if version < 5 {
             (self.protocol_type, self.protocol) = (None, None);
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16 + self.assignment.len() as u64
     }
 }

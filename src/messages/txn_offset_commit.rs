@@ -81,9 +81,8 @@ impl ConsumerGroupMetadata {
     }
 }
 
-impl TxnOffsetCommitRequest {
-    /// Clears the request fields that do not exist in the given TxnOffsetCommit version.
-    pub fn for_version(mut self, version: i16) -> TxnOffsetCommitRequest {
+impl super::Message for TxnOffsetCommitRequest {
+    fn for_version(mut self, version: i16) -> TxnOffsetCommitRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|partition| partition.leader_epoch = None);
         }
@@ -93,16 +92,14 @@ impl TxnOffsetCommitRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let partitions = self.partitions.iter().map(|partition| 28 + partition.metadata.len());
         (48 + self.transactional_id.len() + self.group.group.len() + partitions.sum::<usize>()) as u64
     }
 }
 
-impl TxnOffsetCommitResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for TxnOffsetCommitResponse {
+    fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }

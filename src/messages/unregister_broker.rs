@@ -22,19 +22,16 @@ pub struct UnregisterBrokerResponse {
     pub outcome: Result<(), OperatorError>,
 }
 
-impl UnregisterBrokerRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for UnregisterBrokerRequest {
+    fn wire_size(&self) -> u64 {
         32
     }
 }
 
-impl UnregisterBrokerResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for UnregisterBrokerResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
 
-same_in_all_versions!(UnregisterBrokerRequest);
 admin_response!(UnregisterBrokerResponse);

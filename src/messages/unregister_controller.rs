@@ -23,5 +23,4 @@ pub struct UnregisterControllerResponse {
 }
 
 small!(UnregisterControllerRequest UnregisterControllerResponse);
-same_in_all_versions!(UnregisterControllerRequest);
 admin_response!(UnregisterControllerResponse);

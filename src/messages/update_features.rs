@@ -61,21 +61,17 @@ impl UpdateFeaturesResponse {
     }
 }
 
-impl UpdateFeaturesRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for UpdateFeaturesRequest {
+    fn wire_size(&self) -> u64 {
         24 + self.updates.iter().map(|update| 8 + update.feature.len() as u64).sum::<u64>()
     }
 }
 
-impl UpdateFeaturesResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for UpdateFeaturesResponse {
+    fn wire_size(&self) -> u64 {
         48
     }
 }
-
-same_in_all_versions!(UpdateFeaturesRequest);
 
 impl super::ControllerResponse for UpdateFeaturesResponse {
     fn refused(error: ErrorCode, message: &str) -> Self {

@@ -54,9 +54,8 @@ pub struct UpdateMetadataResponse {
     pub error: Option<ErrorCode>,
 }
 
-impl UpdateMetadataRequest {
-    /// Clears the request fields that do not exist in the given UpdateMetadata version.
-    pub fn for_version(mut self, version: i16) -> UpdateMetadataRequest {
+impl super::Message for UpdateMetadataRequest {
+    fn for_version(mut self, version: i16) -> UpdateMetadataRequest {
         if version < 5 {
             self.broker_epoch = None;
         }
@@ -66,8 +65,7 @@ impl UpdateMetadataRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         let partition = |partition: &LeaderAndIsrPartition| {
             40 + 4 * (partition.isr.len() + partition.replicas.len()) as u64
         };
@@ -75,9 +73,8 @@ impl UpdateMetadataRequest {
     }
 }
 
-impl UpdateMetadataResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for UpdateMetadataResponse {
+    fn wire_size(&self) -> u64 {
         8
     }
 }

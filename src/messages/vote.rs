@@ -51,9 +51,8 @@ pub struct VoteResponse {
     pub granted: bool,
 }
 
-impl VoteRequest {
-    /// Clears the request fields that do not exist in the given Vote version.
-    pub fn for_version(mut self, version: i16) -> VoteRequest {
+impl super::Message for VoteRequest {
+    fn for_version(mut self, version: i16) -> VoteRequest {
         if version < 1 {
             (self.voter, self.candidate_directory) = (None, None);
         }
@@ -63,15 +62,13 @@ impl VoteRequest {
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         72
     }
 }
 
-impl VoteResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for VoteResponse {
+    fn wire_size(&self) -> u64 {
         56
     }
 }

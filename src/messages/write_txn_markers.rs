@@ -47,24 +47,21 @@ pub struct WriteTxnMarkersResponse {
     pub markers: Vec<(i64, MarkerResult)>,
 }
 
-impl WriteTxnMarkersRequest {
-    /// Clears the request fields that do not exist in the given WriteTxnMarkers version.
-    pub fn for_version(mut self, version: i16) -> WriteTxnMarkersRequest {
+impl super::Message for WriteTxnMarkersRequest {
+    fn for_version(mut self, version: i16) -> WriteTxnMarkersRequest {
         if version < 2 {
             self.markers.iter_mut().for_each(|marker| marker.transaction_version = 0);
         }
         self
     }
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+    fn wire_size(&self) -> u64 {
         16 + self.markers.iter().map(|marker| 24 + 16 * marker.partitions.len() as u64).sum::<u64>()
     }
 }
 
-impl WriteTxnMarkersResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for WriteTxnMarkersResponse {
+    fn wire_size(&self) -> u64 {
         16 + self.markers.iter().map(|(_, partitions)| 8 + 16 * partitions.len() as u64).sum::<u64>()
     }
 }

@@ -272,9 +272,8 @@ pub enum WatchKind {
     ChildrenChanged,
 }
 
-impl ZooKeeperRequest {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ZooKeeperRequest {
+    fn wire_size(&self) -> u64 {
         match self {
             ZooKeeperRequest::Multi(ops) => 32 + 128 * ops.len() as u64,
             ZooKeeperRequest::SetWatches { watches, .. } => {
@@ -285,14 +284,11 @@ impl ZooKeeperRequest {
     }
 }
 
-impl ZooKeeperResponse {
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for ZooKeeperResponse {
+    fn wire_size(&self) -> u64 {
         match &self.answer {
             ZooKeeperAnswer::Multi(Ok(results)) => 32 + 64 * results.len() as u64,
             _ => 128,
         }
     }
 }
-
-same_in_all_versions!(ZooKeeperRequest);

@@ -83,8 +83,8 @@ fn any_request(broker: &Broker, random: &mut Random) -> Request {
             commit(producer, ("g", random.pick(&[generation, -1]), &member), "t-0", 0)
         }
         10 => random.pick(&[
-            delete_groups::DeleteGroupsRequest::new(group.clone()).into(),
-            offset_delete::OffsetDeleteRequest::new(group, vec![tp("t-0")]).into(),
+            delete_groups::DeleteGroupsRequest { group: group.clone() }.into(),
+            offset_delete::OffsetDeleteRequest { group, partitions: vec![tp("t-0")] }.into(),
         ]),
         11 => init("a", random.pick(&[Micros(1_000), MINUTE]), random.pick(&[None, Some(producer)])),
         12 => add_to_txn("a", producer, "t-0", false),

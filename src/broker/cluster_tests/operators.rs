@@ -133,8 +133,11 @@ impl AnyCluster {
         setting: (&str, &str),
         validate_only: bool,
     ) -> Option<ErrorCode> {
-        let request =
-            AlterConfigsRequest::new(resource, [(setting.0.into(), setting.1.into())].into(), validate_only);
+        let request = AlterConfigsRequest {
+            resource,
+            settings: [(setting.0.into(), setting.1.into())].into(),
+            validate_only,
+        };
         self.ask(request).refusal().map(|refusal| refusal.error)
     }
 
@@ -142,7 +145,10 @@ impl AnyCluster {
         let targets = targets
             .iter()
             .map(|(partition, ids)| (tp(partition), Some(ids.iter().copied().map(BrokerId).collect())));
-        self.ask_controller(AlterPartitionReassignmentsRequest::new(targets.collect(), allows_change))
+        self.ask_controller(AlterPartitionReassignmentsRequest {
+            partitions: targets.collect(),
+            allow_replication_factor_change: allows_change,
+        })
     }
 }
 
@@ -258,7 +264,11 @@ fn kafka_0_11_alters_only_topics_and_describes_unknown_topics() {
 fn a_change_fails_if_the_zookeeper_session_expires() {
     let AnyCluster::ZooKeeper(mut cluster) = with_zookeeper("2.8", &[]) else { unreachable!() };
     cluster.replies.clear();
-    cluster.ask(1, 2, AlterConfigsRequest::new(topic("t"), [].into(), false).into());
+    cluster.ask(
+        1,
+        2,
+        AlterConfigsRequest { resource: topic("t"), settings: [].into(), validate_only: false }.into(),
+    );
     cluster.step(0, NodeCommand::ExpireSession(NodeId(1)).into());
     cluster.run(30_000);
     let errors: Vec<_> =
@@ -277,14 +287,14 @@ fn reassignments_and_elections_have_a_result_for_each_partition() {
             );
         }
         assert_eq!(cluster.reassign(&[("t-0", &[3, 1]), ("t-1", &[1])], true), [None, unknown]);
-        let named = || ElectLeadersRequest::new(Some(vec![tp("t-0"), tp("t-1")]), false);
+        let named = || ElectLeadersRequest { partitions: Some(vec![tp("t-0"), tp("t-1")]), unclean: false };
         assert_eq!(cluster.ask_controller(named()), [None, unknown]);
         assert!(cluster.broker(2).replica(tp("t-0")).is_none());
         assert_eq!(cluster.broker(3).replica(tp("t-0")).expect("a replica").role, super::Role::Leader);
         assert_eq!(cluster.ask_controller(named()), [Some(ErrorCode::ELECTION_NOT_NEEDED), unknown]);
-        assert_eq!(cluster.ask_controller(ElectLeadersRequest::new(None, false)), []);
+        assert_eq!(cluster.ask_controller(ElectLeadersRequest { partitions: None, unclean: false }), []);
         assert_eq!(cluster.reassign(&[("t-0", &[1, 3])], true), [None]);
-        assert_eq!(cluster.ask_controller(ElectLeadersRequest::new(None, false)), [None]);
+        assert_eq!(cluster.ask_controller(ElectLeadersRequest { partitions: None, unclean: false }), [None]);
     }
 }
 

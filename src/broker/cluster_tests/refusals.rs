@@ -204,11 +204,11 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("unknown member", Leader, of_member(api, "g"), ErrorCode::UNKNOWN_MEMBER_ID),
         ],
         ApiKey::DescribeGroups => {
-            vec![("not the coordinator", Follower, describe_groups::DescribeGroupsRequest::new("g".into()).into(), ErrorCode::NOT_COORDINATOR)]
+            vec![("not the coordinator", Follower, describe_groups::DescribeGroupsRequest { group: "g".into() }.into(), ErrorCode::NOT_COORDINATOR)]
         }
         ApiKey::ConsumerGroupDescribe => {
             let error = if facts.era.has_zookeeper() { ErrorCode::UNSUPPORTED_VERSION } else { ErrorCode::NOT_COORDINATOR };
-            vec![("not the coordinator", Follower, consumer_group_describe::ConsumerGroupDescribeRequest::new("g".into()).into(), error)]
+            vec![("not the coordinator", Follower, consumer_group_describe::ConsumerGroupDescribeRequest { group: "g".into() }.into(), error)]
         }
         ApiKey::ConsumerGroupHeartbeat => {
             let error = if facts.era.has_zookeeper() { ErrorCode::UNSUPPORTED_VERSION } else { ErrorCode::NOT_COORDINATOR };
@@ -218,10 +218,10 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
         // A broker rejects ListGroups only while its coordinator is loading, which `group::tests` covers.
         ApiKey::ListGroups => Vec::new(),
         ApiKey::DeleteGroups => {
-            vec![("not the coordinator", Follower, delete_groups::DeleteGroupsRequest::new("g".into()).into(), ErrorCode::NOT_COORDINATOR)]
+            vec![("not the coordinator", Follower, delete_groups::DeleteGroupsRequest { group: "g".into() }.into(), ErrorCode::NOT_COORDINATOR)]
         }
         ApiKey::OffsetDelete => {
-            let request = |group: &str| offset_delete::OffsetDeleteRequest::new(group.into(), vec![t]).into();
+            let request = |group: &str| offset_delete::OffsetDeleteRequest { group: group.into(), partitions: vec![t] }.into();
             vec![
                 ("empty group id", Leader, request(""), ErrorCode::INVALID_GROUP_ID),
                 ("not the coordinator", Follower, request("g"), ErrorCode::NOT_COORDINATOR),
@@ -321,7 +321,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             ("bad value", ZkBroker, set(Some("t"), "segment.ms", "x"), bad_value),
         ],
         ApiKey::AlterConfigs => {
-            let replace = |name: &str| alter_configs::AlterConfigsRequest::new(ConfigResource::Topic(t.topic), [(name.into(), "x".into())].into(), false).into();
+            let replace = |name: &str| alter_configs::AlterConfigsRequest { resource: ConfigResource::Topic(t.topic), settings: [(name.into(), "x".into())].into(), validate_only: false }.into();
             vec![("unknown setting", Leader, replace("none"), ErrorCode::INVALID_CONFIG), ("bad value", Controller, replace("segment.ms"), bad_value)]
         }
         ApiKey::DescribeConfigs => {

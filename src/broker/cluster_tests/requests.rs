@@ -276,7 +276,11 @@ pub fn set(topic: Option<&str>, name: &str, value: &str) -> Request {
 
 pub fn reassign(partition: &str, target: Option<&[i32]>) -> Request {
     let partitions = [(tp(partition), target.map(ids))].into();
-    alter_partition_reassignments::AlterPartitionReassignmentsRequest::new(partitions, true).into()
+    alter_partition_reassignments::AlterPartitionReassignmentsRequest {
+        partitions,
+        allow_replication_factor_change: true,
+    }
+    .into()
 }
 
 pub fn feature(name: &str, level: i16) -> Request {

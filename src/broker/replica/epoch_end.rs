@@ -10,6 +10,7 @@ use crate::broker::replica::partition::EpochChecks;
 use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::ErrorCode;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
+use crate::messages::Message;
 use crate::messages::offsets_for_leader_epoch::{
     EpochEndOffset, EpochQuestion, OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse,
 };

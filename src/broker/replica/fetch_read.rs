@@ -15,6 +15,7 @@ use crate::log::batch::RecordBatch;
 use crate::log::compression::CompressionType;
 use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
+use crate::messages::Message;
 use crate::messages::fetch::{
     AbortedTransaction, CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition,
     IsolationLevel,

@@ -26,6 +26,7 @@ use crate::collections::{SharedSort, SortedMap};
 use crate::config::BrokerConfig;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Offset, TopicPartition};
+use crate::messages::Message;
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse, FetchedPartition};
 use crate::node::{Entropy, Env, Purpose};
 use crate::partition_map::PartitionMap;

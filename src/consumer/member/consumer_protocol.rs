@@ -128,7 +128,7 @@ impl Consumer {
                 (commit.generation, sent.generation) = (epoch, epoch);
             }
             (Request::OffsetFetch(fetch), _) => {
-                fetch.member = (epoch > 0).then(|| FetchingMember::new(id.clone(), epoch));
+                fetch.member = (epoch > 0).then(|| FetchingMember { id: id.clone(), epoch });
             }
             _ => {}
         }

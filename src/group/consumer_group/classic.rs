@@ -22,7 +22,7 @@ use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeftMember};
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use crate::messages::{ApiKey, Response};
+use crate::messages::{ApiKey, Message, Response};
 use crate::node::Env;
 use crate::note::GroupNote;
 use crate::safety::GroupCheck;

@@ -24,7 +24,7 @@ impl Bench {
     }
 
     fn delete_group(&mut self, append_error: Option<ErrorCode>) -> Option<ErrorCode> {
-        self.ask(DeleteGroupsRequest::new(GROUP.into()));
+        self.ask(DeleteGroupsRequest { group: GROUP.into() });
         self.complete_stores(append_error);
         match self.answers().pop() {
             Some((_, Response::DeleteGroups(response))) => response.error,
@@ -34,7 +34,7 @@ impl Bench {
 
     /// Deletes the offset of `t-0`. Returns the error of the group, or else that of the partition.
     fn delete_offset(&mut self) -> Option<ErrorCode> {
-        self.ask(OffsetDeleteRequest::new(GROUP.into(), vec![TopicPartition::new("t", 0)]));
+        self.ask(OffsetDeleteRequest { group: GROUP.into(), partitions: vec![TopicPartition::new("t", 0)] });
         self.complete_stores(None);
         match self.answers().pop() {
             Some((_, Response::OffsetDelete(response))) => {

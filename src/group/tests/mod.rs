@@ -21,7 +21,6 @@ use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnectionId, Offset, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordBatch, RecordSet};
-use crate::messages::Response;
 use crate::messages::heartbeat::HeartbeatRequest;
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
@@ -29,7 +28,7 @@ use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest}
 use crate::messages::offset_fetch::OffsetFetchRequest;
 use crate::messages::produce::Acks;
 use crate::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
-use crate::messages::{ApiKey, Request};
+use crate::messages::{ApiKey, Message, Request, Response};
 use crate::node::{Effect, ReplyTo};
 use crate::testing::TestEnv;
 use crate::time::{Micros, Time, Timestamp};

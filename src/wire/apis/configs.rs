@@ -135,11 +135,11 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
             ConfigOperation::Set(value) => (name, value),
             other => unreachable!("AlterConfigs has no operation {other:?}"),
         };
-        AlterConfigsRequest::new(
+        AlterConfigsRequest {
             resource,
-            operations.into_iter().map(setting).collect_btree_map(),
+            settings: operations.into_iter().map(setting).collect_btree_map(),
             validate_only,
-        )
+        }
         .into()
     })
 }

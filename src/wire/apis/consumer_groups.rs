@@ -55,7 +55,7 @@ pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Tr
     let (groups, operations) =
         (limit_repeats(request.strs("GroupIds"), Clone::clone), operations(request, context));
     let requests =
-        groups.iter().map(|group| ConsumerGroupDescribeRequest::new(group.clone()).into()).collect();
+        groups.iter().map(|group| ConsumerGroupDescribeRequest { group: group.clone() }.into()).collect();
     Ok(Translation::many(requests, move |responses: Vec<ConsumerGroupDescribeResponse>, _| {
         let described = groups.into_iter().zip(responses).map(|(id, response)| {
             let Some(group) = response.group else {

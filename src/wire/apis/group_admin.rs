@@ -26,7 +26,7 @@ pub(super) fn operations(request: &Struct, context: &Context<'_>) -> Option<i32>
 pub(super) fn describe(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let groups = limit_repeats(request.strs("Groups"), Clone::clone);
     let operations = operations(request, context);
-    let requests = groups.iter().map(|group| DescribeGroupsRequest::new(group.clone()).into()).collect();
+    let requests = groups.iter().map(|group| DescribeGroupsRequest { group: group.clone() }.into()).collect();
     Ok(Translation::many(requests, move |responses: Vec<DescribeGroupsResponse>, _| {
         let described = groups.into_iter().zip(responses).map(|(group, response)| {
             let members = response.members.into_iter().map(|member| {
@@ -78,7 +78,7 @@ pub(super) fn list(request: &Struct, _: &mut Context<'_>) -> Result<Translation,
 
 pub(super) fn delete(request: &Struct, _: &mut Context<'_>) -> Result<Translation, Refusal> {
     let groups = distinct(request.strs("GroupsNames"));
-    let requests = groups.iter().map(|group| DeleteGroupsRequest::new(group.clone()).into()).collect();
+    let requests = groups.iter().map(|group| DeleteGroupsRequest { group: group.clone() }.into()).collect();
     Ok(Translation::many(requests, |responses: Vec<DeleteGroupsResponse>, _| {
         let results = groups.into_iter().zip(responses);
         let results = results.map(|(group, response)| fields! { GroupId: group, ErrorCode: response.error });

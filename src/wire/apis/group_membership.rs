@@ -4,6 +4,7 @@
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::consumer::protocol::{PROTOCOL_TYPE, read_topics};
 use crate::error::ErrorCode;
+use crate::messages::Message;
 use crate::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use crate::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use crate::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, LeavingMember};

@@ -145,7 +145,7 @@ pub(super) fn commit_in_transaction(
 
 pub(super) fn delete(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let requested: Vec<Requested> = TOPICS.read(request, context)?.into_iter().map(|(one, _)| one).collect();
-    let delete = OffsetDeleteRequest::new(request.str("GroupId"), accepted(&requested));
+    let delete = OffsetDeleteRequest { group: request.str("GroupId"), partitions: accepted(&requested) };
     Ok(Translation::one(delete, |response: OffsetDeleteResponse, context| match response.error {
         Some(error) => fields! { ErrorCode: error },
         None => TOPICS.write_errors("ErrorCode", requested, response.partitions, context),

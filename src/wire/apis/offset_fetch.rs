@@ -72,7 +72,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
             .then(|| (entry.nullable_str("MemberId"), entry.i32("MemberEpoch")));
         let sender = sender.filter(|(id, epoch)| id.is_some() || *epoch >= 0);
         groups.push(RequestedGroup {
-            member: sender.map(|(id, epoch)| FetchingMember::new(id.unwrap_or_default(), epoch)),
+            member: sender.map(|(id, epoch)| FetchingMember { id: id.unwrap_or_default(), epoch }),
             group: entry.str("GroupId"),
             partitions,
             empty_topics: empty_topics.collect(),

@@ -119,7 +119,7 @@ pub(super) fn elect_leaders(request: &Struct, context: &mut Context<'_>) -> Resu
         let entry = |topic: &Struct| (topic.str(REQUEST.name), topic.i32s(REQUEST.partitions));
         request.structs(REQUEST.topics).iter().map(entry).collect::<Vec<_>>()
     });
-    let request = ElectLeadersRequest::new(partitions, unclean);
+    let request = ElectLeadersRequest { partitions, unclean };
     Ok(Translation::forwarded(request, move |response: Result<ElectLeadersResponse, _>, _| {
         let (Some(entries), Ok(response)) = (entries, &response) else {
             return named
@@ -159,7 +159,10 @@ pub(super) fn alter_reassignments(
             .then(|| partition.i32s("Replicas").into_iter().map(BrokerId).collect())
     });
     let allows_change = request.bool("AllowReplicationFactorChange");
-    let request = AlterPartitionReassignmentsRequest::new(named.sent.clone(), allows_change);
+    let request = AlterPartitionReassignmentsRequest {
+        partitions: named.sent.clone(),
+        allow_replication_factor_change: allows_change,
+    };
     Ok(Translation::forwarded(
         request,
         move |response: Result<AlterPartitionReassignmentsResponse, ApiError>, context| {

@@ -20,7 +20,7 @@ use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::messages::zookeeper::{
     Op, OpResult, SessionId, Stat, ZkError, ZooKeeperAnswer, ZooKeeperRequest, ZooKeeperResponse,
 };
-use crate::messages::{Request, Response};
+use crate::messages::{Message, Request, Response};
 use crate::node::{ChannelEvent, Effect, ReplyTo};
 use crate::note::Note;
 use crate::testing::{self, TestEnv};
