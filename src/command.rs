@@ -15,7 +15,7 @@ use crate::messages::list_partition_reassignments::OngoingReassignment;
 use crate::messages::list_transactions::TransactionListing;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::ConsumerGroupMetadata;
-use crate::time::{Micros, Timestamp};
+use crate::time::Micros;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -361,17 +361,4 @@ impl Delivery {
             Delivery::Done(_) => "Done",
         }
     }
-}
-
-/// A record as a consumer returns it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ConsumerRecord {
-    /// The offset of the record.
-    pub offset: Offset,
-    /// The timestamp of the record.
-    pub timestamp: Timestamp,
-    /// The record's key, if it has one.
-    pub key: Option<Bytes>,
-    /// The record's value. `None` is a tombstone.
-    pub value: Option<Bytes>,
 }

@@ -126,7 +126,7 @@ impl Broker {
             // Requests that read or write partitions.
             (Request::Produce(request), _) => data.on_produce(context, request, access, env),
             (Request::Fetch(request), _) => {
-                data.replicas.on_fetch_with_access(reply_to, from, version, request, access, env)
+                data.replicas.on_fetch(reply_to, from, version, request, access, env)
             }
             (Request::ListOffsets(request), _) => {
                 data.replicas.on_list_offsets(reply_to, from, version, request, env);

@@ -38,7 +38,7 @@ mod txn_markers;
 mod verification;
 mod verified_sequences;
 
-pub use control_plane::zk::{CarriedOut, Control};
+pub use control_plane::zk::CarriedOut;
 
 pub use crate::common::client_quota::ClientQuota;
 pub use crate::quota::ConnectionRate;

@@ -206,7 +206,7 @@ impl DataPlane {
                 }
             }
         }
-        self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
+        self.replicas.on_produce(reply_to, from, version, request, refused, env);
     }
 
     /// Handles TxnOffsetCommit. The transaction is verified first if this is its first write to the offsets partition.

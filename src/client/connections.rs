@@ -62,8 +62,6 @@ pub enum ConnectionState {
         /// The Kafka release that the connected broker runs, and the settings for the behaviours that differ between
         /// releases.
         peer: Era,
-        /// The cluster's `transaction.version` feature level at the time when the connection was established.
-        transaction_version: i16,
     },
     /// A request has failed because the connection is broken. The client is waiting for the simulated network to report
     /// the disconnect, and cannot reconnect before then.
@@ -144,7 +142,7 @@ impl Connection {
     /// Returns the Kafka release that the peer runs, if the connection is ready.
     pub fn peer(&self) -> Option<&Era> {
         match &self.state {
-            ConnectionState::Ready { peer, .. } => Some(peer),
+            ConnectionState::Ready { peer } => Some(peer),
             _ => None,
         }
     }

@@ -108,32 +108,12 @@ pub(super) struct GroupContext<'a, 'e> {
 impl GroupContext<'_, '_> {
     /// Queues a group's records to be appended to `__consumer_offsets` with `acks=all`.
     pub fn store(&mut self, group: &Name, records: Vec<(Bytes, Option<Bytes>)>, on_append: OnAppend) {
-        self.store_with(group, records, Acks::All, on_append);
+        self.store_as(group, records, None, Acks::All, on_append);
     }
 
-    /// Queues a group's records to be appended to `__consumer_offsets` with the given acks.
-    pub fn store_with(
-        &mut self,
-        group: &Name,
-        records: Vec<(Bytes, Option<Bytes>)>,
-        acks: Acks,
-        on_append: OnAppend,
-    ) {
-        self.store_as(group, records, None, acks, on_append);
-    }
-
-    /// Queues a group's records to be appended to `__consumer_offsets` as part of this producer's transaction.
-    pub fn store_in_transaction(
-        &mut self,
-        group: &Name,
-        records: Vec<(Bytes, Option<Bytes>)>,
-        producer: ProducerIdAndEpoch,
-        on_append: OnAppend,
-    ) {
-        self.store_as(group, records, Some(producer), Acks::All, on_append);
-    }
-
-    fn store_as(
+    /// Queues a group's records to be appended to `__consumer_offsets` with these acks. With a `producer`, they are
+    /// part of its transaction.
+    pub fn store_as(
         &mut self,
         group: &Name,
         records: Vec<(Bytes, Option<Bytes>)>,

@@ -136,7 +136,7 @@ impl GroupCoordinator {
             }
             if !keys.is_empty() {
                 let tombstones = keys.iter().map(|key| (key.write(), None)).collect();
-                context.store_with(&name, tombstones, Acks::None, OnAppend::Nothing);
+                context.store_as(&name, tombstones, None, Acks::None, OnAppend::Nothing);
             }
             if !gone.is_empty() {
                 context.note(group, || GroupNote::OffsetsForgotten { partitions: gone, cause });

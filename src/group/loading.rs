@@ -263,12 +263,8 @@ impl GroupCoordinator {
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
     }
 
-    /// Unloads the groups of a `__consumer_offsets` partition that this broker has stopped leading.
-    pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
-        self.resign(partition, false, env);
-    }
-
-    /// Like [`GroupCoordinator::on_resignation`]. `is_deleted` says whether the broker's replica has been deleted.
+    /// Unloads the groups of a `__consumer_offsets` partition that this broker has stopped leading. `is_deleted` says
+    /// whether the broker's replica has been deleted.
     pub(crate) fn resign(&mut self, partition: i32, is_deleted: bool, env: &mut Env<'_>) {
         if !GroupCheck::Resignation.decides(self.owned.state(partition).is_some()) {
             return;

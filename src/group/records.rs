@@ -173,15 +173,11 @@ impl OffsetAndMetadata {
     /// Like [`OffsetAndMetadata::write`], with the id of the topic if the version has it.
     pub(super) fn write_with_id(&self, era: &Era, id: Option<TopicId>) -> Bytes {
         let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
-        self.serialize(if self.expire_timestamp.is_some() { 1 } else { newest }, id)
+        self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest }, id)
     }
 
-    /// Serializes the offset commit value in a given version, from 0 to 4.
-    pub fn write_version(&self, version: i16) -> Bytes {
-        self.serialize(version, None)
-    }
-
-    fn serialize(&self, version: i16, id: Option<TopicId>) -> Bytes {
+    /// Serializes the offset commit value in a given version, from 0 to 4. Only version 4 has the topic `id`.
+    pub fn write_version(&self, version: i16, id: Option<TopicId>) -> Bytes {
         let mut writer = if version >= FLEXIBLE { Writer::flexible() } else { Writer::default() };
         writer.int16(version);
         writer.int64(self.offset.0);
@@ -356,7 +352,7 @@ mod tests {
     #[test]
     fn each_version_round_trips_the_fields_that_it_has() {
         for version in 0..=3 {
-            let read = OffsetAndMetadata::read(&committed().write_version(version)).expect("a value");
+            let read = OffsetAndMetadata::read(&committed().write_version(version, None)).expect("a value");
             assert_eq!(read.leader_epoch.is_some(), version >= 3, "offset {version}");
             assert_eq!((read.offset, read.commit_timestamp), (Offset(90), Timestamp(1000)));
             let read = GroupMetadataValue::read(&group().write_version(version)).expect("a value");

@@ -21,6 +21,7 @@ use super::records::OffsetAndMetadata;
 use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
+use crate::messages::produce::Acks;
 use crate::messages::txn_offset_commit::{
     REPORTS_UNKNOWN_GROUP, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
@@ -88,7 +89,7 @@ impl GroupCoordinator {
         }
         let records = commit.records(&name, context.era);
         let on_append = OnAppend::TxnCommit { producer_id: producer.0, commit };
-        context.store_in_transaction(&name, records, producer, on_append);
+        context.store_as(&name, records, Some(producer), Acks::All, on_append);
     }
 
     /// Remembers that a group has pending offsets of a producer, so that the producer's next marker finds the group.

@@ -405,6 +405,7 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::era::Era;
     use crate::ids::{BrokerId, TopicPartition};
+    use crate::log::partition_log::LogRules;
     use crate::testing::MemoryDisk;
 
     /// Writes a batch without a roll, to a segment that lacks this many bytes for it.
@@ -415,7 +416,10 @@ mod tests {
         let era = Era::parse("4.4").unwrap();
         let mut config = BrokerConfig::new(&era, BrokerId(0), &[]).unwrap().topic_defaults;
         config.segment_bytes = entries[0].size() - missing;
-        let mut log = PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, disk).unwrap();
+        let rules = LogRules::of(&Era::parse("3.9.1").unwrap());
+        let mut log =
+            PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, rules, Time::ZERO, disk)
+                .unwrap();
         log.write(&entries, &Added::of(Offset::ZERO, &entries), Offset::ZERO, Time::ZERO, disk).unwrap();
     }
 

@@ -106,7 +106,7 @@ impl Written {
 ///
 /// # Errors
 /// Returns an error if the disk fails. The old file then remains.
-pub fn write_offsets_again(
+pub fn write_offsets(
     directory: &str,
     name: &str,
     offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
@@ -115,21 +115,6 @@ pub fn write_offsets_again(
     disk: &mut dyn Disk,
 ) -> Result<(), DiskError> {
     replace(directory, name, written.text(offsets), flush, disk)
-}
-
-/// Writes an offset checkpoint file.
-///
-/// # Errors
-/// Returns an error if the disk fails. The old file then remains.
-pub fn write_offsets(
-    directory: &str,
-    name: &str,
-    offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
-    flush: DirectoryFlush,
-    disk: &mut dyn Disk,
-) -> Result<(), DiskError> {
-    let mut offsets: Vec<(TopicPartition, Offset)> = offsets.into_iter().collect();
-    replace(directory, name, text_of(&mut offsets), flush, disk)
 }
 
 /// Formats the content of an offset checkpoint file, with one line per partition, sorted.

@@ -92,6 +92,7 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::era::{Era, Release};
     use crate::ids::{BrokerId, LeaderEpoch, TopicPartition};
+    use crate::log::partition_log::LogRules;
     use crate::testing::{MemoryDisk, batch};
 
     fn append(log: &mut PartitionLog, epoch: i32, disk: &mut MemoryDisk) {
@@ -104,8 +105,9 @@ mod tests {
         let config =
             BrokerConfig::new(&Era::of(Release::new(3, 9, 1)), BrokerId(0), &[]).unwrap().topic_defaults;
         let (disk, tp) = (&mut MemoryDisk::default(), TopicPartition::new("t", 0));
-        let [mut current, mut future] =
-            ["/a", "/b"].map(|path| PartitionLog::create(path, tp, &config, disk).unwrap());
+        let rules = LogRules::of(&Era::parse("3.9.1").unwrap());
+        let [mut current, mut future] = ["/a", "/b"]
+            .map(|path| PartitionLog::create(path, tp, &config, rules, Time::ZERO, disk).unwrap());
         let mut copy = |current: &PartitionLog, disk: &mut MemoryDisk| {
             future.copy_from(current, u32::MAX, Time::ZERO, disk).unwrap();
             assert_eq!(future.batches(), current.batches());

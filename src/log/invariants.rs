@@ -301,6 +301,7 @@ mod tests {
     use crate::config::BrokerConfig;
     use crate::era::Era;
     use crate::ids::{BrokerId, LeaderEpoch, TopicPartition};
+    use crate::log::partition_log::LogRules;
     use crate::log::producer_state::ProducerStates;
     use crate::log::records;
     use crate::testing::MemoryDisk;
@@ -312,7 +313,10 @@ mod tests {
         let mut config =
             BrokerConfig::new(&Era::parse("4.4").unwrap(), BrokerId(0), &[]).unwrap().topic_defaults;
         config.index_interval_bytes = 0;
-        let mut log = PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, disk).unwrap();
+        let rules = LogRules::of(&Era::parse("3.9.1").unwrap());
+        let mut log =
+            PartitionLog::create("/logs", TopicPartition::new("t", 0), &config, rules, Time::ZERO, disk)
+                .unwrap();
         let record = ProducerRecord { key: None, value: None, headers: Vec::new() };
         let of = |producer| {
             records::transactional(&records::build_at(Timestamp(5), std::slice::from_ref(&record)), producer)

@@ -133,13 +133,6 @@ impl LeaderEpochs {
             None => self.rule.below_first(asked, next),
         }
     }
-
-    /// Returns the leader epoch of the record at `offset`. If there is no such record, returns the leader epoch of the
-    /// last record before `offset`.
-    pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
-        let at_or_below = self.entries.partition_point(|entry| entry.start <= offset);
-        Some(self.entries[at_or_below.checked_sub(1)?].epoch)
-    }
 }
 
 #[cfg(test)]
@@ -213,14 +206,6 @@ mod tests {
             let mut cut = full.clone();
             assert_eq!(cut.truncate_from_start(Offset(start)), left[..] != pairs(&full)[..]);
             assert_eq!(pairs(&cut), left, "start {start}");
-        }
-    }
-
-    #[test]
-    fn the_epoch_of_a_record() {
-        let full = cache(EpochEntries::ReplacesConflicting, &[(1, 3), (2, 5)]);
-        for (offset, epoch) in [(2, None), (3, Some(1)), (4, Some(1)), (5, Some(2)), (99, Some(2))] {
-            assert_eq!(full.epoch_at(Offset(offset)).map(|epoch| epoch.0), epoch);
         }
     }
 }

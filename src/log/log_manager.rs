@@ -36,6 +36,7 @@ use super::log_rules::LifecycleRules;
 use super::meta_properties;
 use super::partition_log::{LogError, LogRules, PartitionLog};
 use super::recovery::{Known, Recovery};
+use super::segment::unless_missing;
 use crate::collections::SharedSort;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError};
@@ -124,7 +125,6 @@ pub struct LogManager {
     rules: LogRules,
     lifecycle_rules: LifecycleRules,
     log_start_checkpoint: bool,
-    topic_ids: bool,
     long_topic_name: LongTopicName,
     deleted_directory: DeletedDirectory,
     /// The directories of deleted logs, each with the time at which it will be removed.
@@ -145,7 +145,6 @@ impl LogManager {
             rules: LogRules::of(era),
             lifecycle_rules: LifecycleRules::of(era),
             log_start_checkpoint: look_up(LOG_START_CHECKPOINT),
-            topic_ids: has_topic_ids(era.release),
             long_topic_name: era.rules.long_topic_name,
             deleted_directory: era.rules.deleted_directory,
             deletions: Vec::new(),
@@ -317,11 +316,6 @@ impl LogManager {
         self.log_start_checkpoint
     }
 
-    /// Returns whether the release has topic ids, so that [`PartitionLog::assign_topic_id`] may be called.
-    pub fn has_topic_ids(&self) -> bool {
-        self.topic_ids
-    }
-
     /// Creates a partition's log.
     ///
     /// # Errors
@@ -333,7 +327,7 @@ impl LogManager {
         now: Time,
         disk: &mut dyn Disk,
     ) -> Result<PartitionLog, LogError> {
-        let mut log = PartitionLog::create_with(&self.directory, partition, config, self.rules, now, disk)?;
+        let mut log = PartitionLog::create(&self.directory, partition, config, self.rules, now, disk)?;
         log.lifecycle.rules = self.lifecycle_rules;
         Ok(log)
     }
@@ -383,34 +377,18 @@ impl LogManager {
         Ok(())
     }
 
-    /// Deletes a partition's log: renames its directory at once, and schedules its removal for a minute later. The
-    /// caller must drop its [`PartitionLog`] for the partition.
+    /// Deletes a log or a future log: renames its directory at once, and schedules its removal for a minute later. The
+    /// caller must then drop the log.
     ///
     /// # Errors
     /// Returns an error if the disk fails.
-    pub fn delete(
-        &mut self,
-        partition: TopicPartition,
-        now: Time,
-        disk: &mut dyn Disk,
-    ) -> Result<(), LogError> {
-        self.delete_at(&self.path(&partition.to_string()), partition, now, disk)
-    }
-
-    /// Deletes the log or future log whose directory has this path, like [`LogManager::delete`].
-    pub(crate) fn delete_at(
-        &mut self,
-        path: &str,
-        partition: TopicPartition,
-        now: Time,
-        disk: &mut dyn Disk,
-    ) -> Result<(), LogError> {
-        let renamed = self.unused_path(partition, "-delete", disk);
+    pub fn delete(&mut self, log: &PartitionLog, now: Time, disk: &mut dyn Disk) -> Result<(), LogError> {
+        let renamed = self.unused_path(log.partition(), "-delete", disk);
         let letters = renamed.len() - self.path("").len();
         if !self.long_topic_name.fits(letters) {
             return Err(DiskError::Io.into());
         }
-        self.rename(path, &renamed, disk)?;
+        self.rename(log.directory(), &renamed, disk)?;
         self.deletions.push((now + self.delete_delay, renamed));
         Ok(())
     }
@@ -427,32 +405,17 @@ impl LogManager {
     pub fn delete_due(&mut self, now: Time, disk: &mut dyn Disk) -> Result<(), LogError> {
         while let Some(due) = self.deletions.iter().position(|(at, _)| *at <= now) {
             let (_, directory) = self.deletions.remove(due);
-            match disk.remove_directory(&directory) {
-                Ok(()) | Err(DiskError::NotFound) => {}
-                Err(error) => return Err(error.into()),
-            }
+            unless_missing(disk.remove_directory(&directory))?;
         }
         Ok(())
     }
 
-    /// Writes the high watermark of every partition.
+    /// Writes the high watermark of every partition. `written` caches the file's text from the previous call. To save
+    /// time, that text is reused if no high watermark has changed.
     ///
     /// # Errors
     /// Returns an error if the disk fails.
     pub fn checkpoint_high_watermarks(
-        &self,
-        offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
-        disk: &mut dyn Disk,
-    ) -> Result<(), LogError> {
-        self.checkpoint_high_watermarks_again(offsets, &mut Written::default(), disk)
-    }
-
-    /// Writes the high watermark checkpoint file, like [`LogManager::checkpoint_high_watermarks`]. `written` caches the
-    /// file's text from the previous call. To save time, that text is reused if no high watermark has changed.
-    ///
-    /// # Errors
-    /// Returns an error if the disk fails.
-    pub fn checkpoint_high_watermarks_again(
         &self,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
         written: &mut Written,
@@ -460,7 +423,7 @@ impl LogManager {
     ) -> Result<(), LogError> {
         let flush = self.rules.directory_flush;
         let (directory, name) = (&self.directory, HIGH_WATERMARKS);
-        Ok(checkpoint::write_offsets_again(directory, name, offsets, written, flush, disk)?)
+        Ok(checkpoint::write_offsets(directory, name, offsets, written, flush, disk)?)
     }
 
     /// Writes the recovery point of every log.
@@ -519,7 +482,7 @@ impl LogManager {
         disk: &mut dyn Disk,
     ) -> Result<(), LogError> {
         let flush = self.rules.directory_flush;
-        Ok(checkpoint::write_offsets(&self.directory, name, offsets, flush, disk)?)
+        Ok(checkpoint::write_offsets(&self.directory, name, offsets, &mut Written::default(), flush, disk)?)
     }
 
     /// Writes the clean shutdown marker. It is the last file that a broker writes before it exits.

@@ -49,23 +49,12 @@ pub(super) fn owner(text: &str, supports_kraft: bool) -> Option<BrokerId> {
     id.trim().parse().ok().map(BrokerId)
 }
 
-/// Formats the log directory of a KRaft node, unless it is already formatted. Returns the directory id, or 0 if the
-/// directory has none.
+/// Formats a log directory of a KRaft node, unless it is already formatted. `position` is the directory's index in
+/// `log.dirs`. Returns the directory id, or 0 if the directory has none.
 ///
 /// # Errors
 /// Returns an error if the disk fails.
 pub fn format(
-    directory: &str,
-    node: BrokerId,
-    era: &Era,
-    now: Time,
-    disk: &mut dyn Disk,
-) -> Result<DirectoryId, DiskError> {
-    format_one_of_several(directory, 0, node, era, now, disk)
-}
-
-/// Formats one of a KRaft node's log directories, like [`format`]. `position` is the directory's index in `log.dirs`.
-pub(crate) fn format_one_of_several(
     directory: &str,
     position: usize,
     node: BrokerId,

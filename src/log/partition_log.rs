@@ -36,7 +36,6 @@ use super::segment::Segment;
 use super::transaction_index::TransactionIndex;
 use crate::config::TopicConfig;
 use crate::disk::{Disk, DiskError};
-use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
@@ -180,27 +179,12 @@ pub(super) struct Lifecycle {
 }
 
 impl PartitionLog {
-    /// Creates an empty log in `directory/topic-n`, with the behaviour of release 3.9.1. A broker instead creates its
-    /// logs through [`super::log_manager::LogManager`], which knows the broker's release.
-    ///
-    /// # Errors
-    /// Returns an error if the disk fails.
-    pub fn create(
-        directory: &str,
-        partition: TopicPartition,
-        config: &TopicConfig,
-        disk: &mut dyn Disk,
-    ) -> Result<PartitionLog, LogError> {
-        let rules = LogRules::of(&Era::of(Release::new(3, 9, 1)));
-        PartitionLog::create_with(directory, partition, config, rules, Time::ZERO, disk)
-    }
-
     /// Creates an empty log in `directory/topic-n` with the given release-specific behaviour. Existing files of the
     /// same names are emptied.
     ///
     /// # Errors
     /// Returns an error if the disk fails.
-    pub fn create_with(
+    pub fn create(
         directory: &str,
         partition: TopicPartition,
         config: &TopicConfig,
@@ -367,12 +351,6 @@ impl PartitionLog {
     /// Returns the newest epoch in the leader epoch cache.
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
         self.epochs.latest()
-    }
-
-    /// Returns the leader epoch of the record at `offset`. If there is no such record, returns the leader epoch of the
-    /// last record before `offset`.
-    pub fn epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
-        self.epochs.epoch_at(offset)
     }
 
     /// Returns the largest leader epoch in the cache that is not above the requested epoch `asked`, and that epoch's

@@ -32,6 +32,7 @@ use super::open_transactions::{Ended, OpenTransactions};
 use super::partition_log::{LogError, LogRules};
 use super::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use super::segment;
+use super::segment::unless_missing;
 use crate::collections::Collect;
 use crate::disk::{Disk, DiskError, Extent};
 use crate::error::ErrorCode;
@@ -403,7 +404,7 @@ impl ProducerStates {
         let file = disk.open(&segment::path(directory, end, SUFFIX), true)?;
         disk.truncate(file, 0)?;
         let ids = rules.snapshot_order.keys(self.arrivals.iter().copied());
-        disk.append(file, Extent::plain(encode_in_order(ids.iter().map(|id| (id, &self.producers[id])))))?;
+        disk.append(file, Extent::plain(encode(ids.iter().map(|id| (id, &self.producers[id])))))?;
         if rules.producer_snapshot.is_flushed() {
             disk.flush(file)?;
         }
@@ -440,10 +441,7 @@ impl ProducerStates {
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
         for offset in self.snapshots.iter().filter(|offset| which(**offset)) {
-            match disk.delete(&segment::path(directory, *offset, SUFFIX)) {
-                Ok(()) | Err(DiskError::NotFound) => {}
-                Err(error) => return Err(error),
-            }
+            unless_missing(disk.delete(&segment::path(directory, *offset, SUFFIX)))?;
         }
         self.snapshots.retain(|offset| !which(*offset));
         Ok(())
@@ -496,12 +494,8 @@ fn is_short(bytes: &[u8]) -> bool {
 }
 
 /// Encodes a producer snapshot in Kafka's format, version 1. The version and a CRC32C of the rest come first, followed
-/// by an entry for each producer.
-pub fn encode(producers: &BTreeMap<i64, ProducerEntry>) -> Bytes {
-    encode_in_order(producers.iter())
-}
-
-fn encode_in_order<'a>(producers: impl ExactSizeIterator<Item = (&'a i64, &'a ProducerEntry)>) -> Bytes {
+/// by an entry for each producer, in the given order.
+pub fn encode<'a>(producers: impl ExactSizeIterator<Item = (&'a i64, &'a ProducerEntry)>) -> Bytes {
     let mut entries = Vec::with_capacity(HEAD + ENTRY * producers.len());
     entries.extend((producers.len() as i32).to_be_bytes());
     for (id, entry) in producers {

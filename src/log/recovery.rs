@@ -35,7 +35,7 @@ use super::partition_log::{BatchInfo, LogError, LogRules, PartitionLog};
 use super::partition_metadata;
 use super::producer_state::{self, ProducerStates};
 use super::records::COMPRESSION;
-use super::segment::{self, Segment};
+use super::segment::{self, Segment, unless_missing};
 use super::transaction_index::{self, TransactionIndex};
 use crate::collections::SortedSet;
 use crate::config::TopicConfig;
@@ -381,10 +381,7 @@ impl Opening<'_> {
         disk.close(log);
         let aborts = self.indexed_aborts.contains(&base).then_some(transaction_index::SUFFIX);
         for suffix in segment::SUFFIXES.into_iter().chain(aborts) {
-            match disk.delete(&segment::path(self.directory, base, suffix)) {
-                Ok(()) | Err(DiskError::NotFound) => {}
-                Err(error) => return Err(error.into()),
-            }
+            unless_missing(disk.delete(&segment::path(self.directory, base, suffix)))?;
         }
         Ok(())
     }

@@ -171,7 +171,7 @@ pub(super) fn delete_with_suffix(
 }
 
 /// Converts a "file not found" error into success, and returns any other result unchanged.
-fn unless_missing(result: Result<(), DiskError>) -> Result<(), DiskError> {
+pub(super) fn unless_missing(result: Result<(), DiskError>) -> Result<(), DiskError> {
     match result {
         Err(DiskError::NotFound) => Ok(()),
         other => other,

@@ -16,6 +16,7 @@
 use super::open_transactions::Ended;
 use super::partition_log::{LogError, PartitionLog};
 use super::segment;
+use super::segment::unless_missing;
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::Offset;
 use crate::messages::fetch::AbortedTransaction;
@@ -245,10 +246,7 @@ impl TransactionIndex {
             let base = aborts.files.remove(place);
             let next = aborts.files.get(place).copied().unwrap_or(Offset(i64::MAX));
             aborts.entries.retain(|entry| entry.marker < base || entry.marker >= next);
-            match disk.delete(&segment::path(directory, base, SUFFIX)) {
-                Ok(()) | Err(DiskError::NotFound) => {}
-                Err(error) => return Err(error),
-            }
+            unless_missing(disk.delete(&segment::path(directory, base, SUFFIX)))?;
         }
         Ok(())
     }

@@ -216,12 +216,8 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Returns whether the log has a segment that can be deleted because it ends at or below the log start offset.
-    pub fn has_old_segments(&self) -> bool {
-        self.old_segments() > 0
-    }
-
-    pub(super) fn old_segments(&self) -> usize {
+    /// Returns the number of segments that can be deleted because they end at or below the log start offset.
+    pub fn old_segments(&self) -> usize {
         let ends = self.segments().skip(1).map(|next| next.base);
         let old = ends.take_while(|end| *end <= self.start).count();
         let early = usize::from(self.rules.planted.deletes_early() && self.start > Offset::ZERO);

@@ -12,10 +12,3 @@ pub struct Envelope {
     /// The client's request.
     pub request: Request,
 }
-
-impl Request {
-    /// Returns the request inside an envelope, or this request if it is not one.
-    pub fn unwrapped(&self) -> &Request {
-        if let Request::Envelope(envelope) = self { &envelope.request } else { self }
-    }
-}

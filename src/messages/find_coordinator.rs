@@ -56,11 +56,6 @@ impl FindCoordinatorRequest {
     pub fn of_group(group: &Arc<str>) -> FindCoordinatorRequest {
         FindCoordinatorRequest { key: group.clone(), key_type: CoordinatorType::Group }
     }
-
-    /// Creates a request for the coordinator of a transactional id.
-    pub fn of_transactional_id(id: &Arc<str>) -> FindCoordinatorRequest {
-        FindCoordinatorRequest { key: id.clone(), key_type: CoordinatorType::Transaction }
-    }
 }
 
 impl super::Message for FindCoordinatorRequest {

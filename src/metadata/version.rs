@@ -273,34 +273,6 @@ impl MetadataVersion {
             _ => record.least_version(),
         }
     }
-
-    /// Returns the version of the Fetch request that followers send at this `metadata.version`.
-    pub fn fetch_request_version(self) -> i16 {
-        self.look_up(
-            12,
-            &[
-                (MetadataVersion::IBP_3_1_IV0, 13),
-                (MetadataVersion::IBP_3_5_IV0, 14),
-                (MetadataVersion::IBP_3_5_IV1, 15),
-                (MetadataVersion::IBP_3_7_IV4, 16),
-                (MetadataVersion::IBP_3_9_IV0, 17),
-                (MetadataVersion::IBP_4_1_IV1, 18),
-            ],
-        )
-    }
-
-    /// Returns the version of the ListOffsets request that followers send at this `metadata.version`.
-    pub fn list_offset_request_version(self) -> i16 {
-        self.look_up(
-            7,
-            &[
-                (MetadataVersion::IBP_3_5_IV0, 8),
-                (MetadataVersion::IBP_3_9_IV0, 9),
-                (MetadataVersion::IBP_4_0_IV3, 10),
-                (MetadataVersion::IBP_4_2_IV1, 11),
-            ],
-        )
-    }
 }
 
 impl fmt::Display for MetadataVersion {

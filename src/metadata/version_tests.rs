@@ -13,8 +13,6 @@ const SUPPORTED: &str = include_str!("../../sim/vectors/metadata-records/release
 fn said(version: MetadataVersion, question: &str) -> Option<String> {
     let number = |number: i16| Some(number.to_string());
     let answer = match question {
-        "fetchRequestVersion" => return number(version.fetch_request_version()),
-        "listOffsetRequestVersion" => return number(version.list_offset_request_version()),
         "partitionChangeRecordVersion" => return number(version.partition_change_record_version()),
         "partitionRecordVersion" => return number(version.partition_record_version()),
         "registerBrokerRecordVersion" => return number(version.register_broker_record_version()),
@@ -53,8 +51,14 @@ fn levels_match_kafka() {
             }
         }
     }
-    let without =
-        ["isApiForwardingEnabled", "isCidrAclSupported", "isDelegationTokenSupported", "isScramSupported"];
+    let without = [
+        "fetchRequestVersion",
+        "isApiForwardingEnabled",
+        "isCidrAclSupported",
+        "isDelegationTokenSupported",
+        "isScramSupported",
+        "listOffsetRequestVersion",
+    ];
     assert_eq!(left_out, SortedSet::from(without));
     assert_eq!(MetadataVersion::from_feature_level(34), None);
 }

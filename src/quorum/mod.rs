@@ -309,13 +309,6 @@ impl QuorumController {
         }
     }
 
-    /// Writes a snapshot and sends the controller registration, if they are due. Call this function after handling all
-    /// pending Raft events.
-    pub fn take_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
-        self.maybe_write_snapshot(raft, env);
-        self.register(raft, env);
-    }
-
     /// Writes a snapshot if one is due. In a process that is also a broker, the broker writes the snapshots instead.
     fn maybe_write_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let bytes = std::mem::take(&mut self.read_bytes);

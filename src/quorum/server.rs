@@ -142,6 +142,7 @@ impl Node for ControllerServer {
                 // detected that when it started.
                 let _ = meta_properties::format(
                     &self.raft.log_directory,
+                    0,
                     self.id,
                     &self.era,
                     env.now,

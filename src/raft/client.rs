@@ -272,7 +272,7 @@ impl RaftClient {
             };
             self.directory = id;
         }
-        let opened = MetadataLog::open_in(
+        let opened = MetadataLog::open(
             &self.log_directory,
             self.log_rules,
             &self.log_defaults,

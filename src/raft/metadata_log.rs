@@ -56,21 +56,12 @@ impl MetadataLog {
         *PARTITION
     }
 
-    /// Opens the log, or creates it if it does not exist. Runs log recovery, as after an unclean shutdown.
+    /// Opens the log in `directory`, the `metadata.log.dir`, or creates it if it does not exist. Runs log recovery, as
+    /// after an unclean shutdown.
     ///
     /// # Errors
     /// If the log cannot be read, or the disk fails.
-    pub fn open(
-        rules: LogRules,
-        defaults: &TopicConfig,
-        now: Time,
-        disk: &mut dyn Disk,
-    ) -> Result<MetadataLog, LogError> {
-        MetadataLog::open_in(crate::log::log_manager::LOG_DIRECTORY, rules, defaults, now, disk)
-    }
-
-    /// Like [`MetadataLog::open`], for a node whose `metadata.log.dir` is `directory`.
-    pub(super) fn open_in(
+    pub(super) fn open(
         directory: &str,
         rules: LogRules,
         defaults: &TopicConfig,
@@ -96,7 +87,7 @@ impl MetadataLog {
                 let known = Known { clean: false, recovery_point: Offset::ZERO, start_offset: Offset::ZERO };
                 PartitionLog::open(directory, partition, &config, rules, known, now, disk)?.0
             }
-            false => PartitionLog::create_with(directory, partition, &config, rules, now, disk)?,
+            false => PartitionLog::create(directory, partition, &config, rules, now, disk)?,
         };
         let mut log = MetadataLog { log, snapshots: SortedSet::new() };
         log.log.assign_topic_id(METADATA_TOPIC_ID, disk)?;

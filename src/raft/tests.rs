@@ -9,6 +9,7 @@ use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch, NodeId};
+use crate::log::log_manager::LOG_DIRECTORY;
 use crate::log::records::CONTROL;
 use crate::messages::Request;
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
@@ -111,7 +112,7 @@ impl Quorum {
             quorum.network.envs[node].disk = Default::default();
             if node <= voters {
                 let disk = &mut quorum.network.envs[node].disk;
-                voters::format(BrokerId(node as i32), &first, disk).expect("formatted");
+                voters::format(LOG_DIRECTORY, BrokerId(node as i32), &first, disk).expect("formatted");
             }
             quorum.start(node);
         }

@@ -16,7 +16,7 @@ use crate::disk::{Disk, DiskError, Extent};
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset};
 use crate::log::batch::RecordBatch;
 use crate::log::checkpoint;
-use crate::log::log_manager::{LOG_DIRECTORY, META_PROPERTIES, create_directories};
+use crate::log::log_manager::{META_PROPERTIES, create_directories};
 use crate::log::meta_properties;
 use crate::safety::RaftCheck;
 use crate::time::Timestamp;
@@ -127,19 +127,12 @@ pub fn first_directory(id: BrokerId) -> DirectoryId {
     DirectoryId(0xC0_0000_0000 + id.0 as u128)
 }
 
-/// Formats the disk of an initial voter: writes `meta.properties` and the bootstrap snapshot.
+/// Formats the disk of an initial voter whose `metadata.log.dir` is `directory`: writes `meta.properties` and the
+/// bootstrap snapshot.
 ///
 /// # Errors
 /// If the disk fails.
-pub fn format(own: BrokerId, voters: &[Voter], disk: &mut dyn Disk) -> Result<(), DiskError> {
-    format_in(LOG_DIRECTORY, own, voters, disk)
-}
-
-/// Formats the disk of an initial voter whose `metadata.log.dir` is `directory`, like [`format()`].
-///
-/// # Errors
-/// If the disk fails.
-pub fn format_in(
+pub fn format(
     directory: &str,
     own: BrokerId,
     voters: &[Voter],
@@ -207,6 +200,7 @@ pub(super) fn read_or_create_directory_id(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::log::log_manager::LOG_DIRECTORY;
     use crate::testing::MemoryDisk;
 
     fn voter(id: i32, directory: u128) -> Voter {
@@ -229,7 +223,7 @@ mod tests {
     #[test]
     fn a_disk_keeps_its_id_until_it_is_formatted_again() {
         let mut disk = MemoryDisk::default();
-        format(BrokerId(1), &[voter(1, 7)], &mut disk).expect("formatted");
+        format(LOG_DIRECTORY, BrokerId(1), &[voter(1, 7)], &mut disk).expect("formatted");
         let never = || panic!("it has one");
         assert_eq!(
             read_or_create_directory_id(LOG_DIRECTORY, BrokerId(1), never, &mut disk),

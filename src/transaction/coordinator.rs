@@ -240,7 +240,7 @@ impl TransactionCoordinator {
         let ticket = self.ticket();
         let version = i16::from(self.transaction_version > 0);
         let record = next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version));
-        let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
+        let value = record.map(|record| record.write(version, HashOrder::of_transactions(&self.era)));
         // An append to the transaction log times out after the producer's `transaction.timeout.ms`. The append of a
         // tombstone uses the broker's request timeout instead.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
@@ -536,7 +536,7 @@ mod tests {
         for _ in 0..2 {
             refuse(&mut coordinator, &mut env);
             env.now += coordinator.config.request_timeout;
-            coordinator.on_wake(&mut env.env());
+            coordinator.run_tasks(&mut Default::default(), &mut env.env());
         }
         let last = coordinator.take_stores().remove(0).ticket;
         coordinator.on_stored(last, Ok(Offset(5)), &mut env.env());

@@ -69,14 +69,9 @@ pub fn read_key(bytes: &Bytes) -> Result<Option<Arc<str>>, Malformed> {
 }
 
 impl TransactionLogValue {
-    /// Serializes the transaction log value in version 0 or 1, as the newest release does.
-    pub fn write(&self, version: i16) -> Bytes {
-        self.write_in(version, HashOrder::Java)
-    }
-
     /// Serializes the value of a `__transaction_state` record. Kafka keeps a transaction's partitions in a hash set,
     /// whose iteration order depends on the release. `order` selects the order in which the partitions are written.
-    pub fn write_in(&self, version: i16, order: HashOrder) -> Bytes {
+    pub fn write(&self, version: i16, order: HashOrder) -> Bytes {
         // A transaction log value starts with its schema version. That is always an int16, even in the flexible
         // encoding.
         let mut writer = if version > 0 { Writer::flexible() } else { Writer::default() };
@@ -184,11 +179,11 @@ mod tests {
             next_producer_id: None,
             client_version: 2,
         };
-        assert_eq!(TransactionLogValue::read(&value.write(1)), Ok(value.clone()));
+        assert_eq!(TransactionLogValue::read(&value.write(1, HashOrder::Java)), Ok(value.clone()));
         let old = TransactionLogValue { previous_producer_id: None, client_version: 0, ..value };
-        assert_eq!(TransactionLogValue::read(&old.write(0)), Ok(old.clone()));
+        assert_eq!(TransactionLogValue::read(&old.write(0, HashOrder::Java)), Ok(old.clone()));
         let empty = TransactionLogValue { partitions: None, state: TransactionState::Empty, ..old };
-        assert_eq!(TransactionLogValue::read(&empty.write(0)), Ok(empty));
+        assert_eq!(TransactionLogValue::read(&empty.write(0, HashOrder::Java)), Ok(empty));
         assert_eq!(read_key(&write_key("id")), Ok(Some("id".into())));
     }
 }

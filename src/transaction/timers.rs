@@ -44,12 +44,6 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Runs the transaction coordinator's periodic tasks that are due, with no spare producer ids available. A
-    /// timed-out transaction therefore stays open if aborting it would need a new producer id.
-    pub fn on_wake(&mut self, env: &mut Env<'_>) {
-        self.run_tasks(&mut ProducerIds::default(), env);
-    }
-
     /// Runs the periodic tasks that are due.
     pub(crate) fn run_tasks(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         while let Some(task) = self.timers.pop_due(env.now) {

@@ -7,7 +7,7 @@ use crate::ids::ProducerIdAndEpoch;
 use crate::log::records::{numbered, transactional};
 use crate::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use crate::messages::end_txn::EndTxnRequest;
-use crate::messages::find_coordinator::FindCoordinatorRequest;
+use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest};
 use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::transaction::records::TransactionState;
 
@@ -28,7 +28,7 @@ impl Cluster {
     fn transaction_coordinator(&mut self) -> usize {
         for _ in 0..5 {
             let live = (1..=3).find(|node| self.broker(*node).is_some()).expect("a broker runs");
-            let request = FindCoordinatorRequest::of_transactional_id(&"a".into());
+            let request = FindCoordinatorRequest { key: "a".into(), key_type: CoordinatorType::Transaction };
             match self.ask_as_producer(live, request.into(), 3_000) {
                 Some(Response::FindCoordinator(answer)) => match answer.coordinator {
                     Ok((_, node)) if self.broker(usize::from(node.0)).is_some() => {

@@ -72,19 +72,8 @@ impl AlterPartitionQueue {
         self.queued.contains_key(&partition)
     }
 
-    /// Queues an ISR change that carries no topic id. Returns false if the partition already has a change queued.
-    pub fn submit(
-        &mut self,
-        partition: TopicPartition,
-        proposal: &IsrProposal,
-        leader_epoch: LeaderEpoch,
-        zk_version: ZkVersion,
-    ) -> bool {
-        self.submit_with_id(partition, None, proposal, leader_epoch, zk_version)
-    }
-
     /// Queues an ISR change. Returns false if a partition with this name already has one queued, whatever its topic id.
-    pub(in crate::broker) fn submit_with_id(
+    pub(in crate::broker) fn submit(
         &mut self,
         partition: TopicPartition,
         topic_id: Option<TopicId>,
@@ -221,7 +210,7 @@ mod tests {
 
     fn submit(queue: &mut AlterPartitionQueue, epoch: i32, follower: i32) -> bool {
         let proposal = IsrProposal::expand(&[BrokerId(1)], BrokerId(follower));
-        queue.submit(t0(), &proposal, LeaderEpoch(epoch), ZkVersion(3))
+        queue.submit(t0(), None, &proposal, LeaderEpoch(epoch), ZkVersion(3))
     }
 
     fn answer(error: Option<ErrorCode>) -> Result<AlterPartitionResponse, Disconnected> {

@@ -5,8 +5,7 @@ pub(in crate::broker) mod kraft;
 pub mod metadata_cache;
 pub mod zk;
 
-#[doc(no_inline)]
-pub use zk::{CarriedOut, Control};
+pub use zk::CarriedOut;
 
 use crate::broker::data_plane::DataPlane;
 use crate::ids::{CallId, ControllerEpoch, NodeId};

@@ -204,8 +204,7 @@ impl ReplicaManager {
         let ahead = self.era.rules.planted.checkpoints_the_log_end();
         let lines = hosted.map(|of| (of.tp, if ahead { of.log.end_offset() } else { of.high_watermark }));
         let lines = lines.chain(of_future_logs);
-        let result =
-            self.manager(directory).checkpoint_high_watermarks_again(lines, &mut written, &mut *env.disk);
+        let result = self.manager(directory).checkpoint_high_watermarks(lines, &mut written, &mut *env.disk);
         self.directories.high_watermarks_written[directory] = written;
         result
     }
@@ -215,11 +214,7 @@ impl ReplicaManager {
         self.directories.high_watermarks_written[directory] = Default::default();
         let inside = self.partitions.values().filter(|of| self.directory_of(&of.log) == directory);
         let lines = inside.map(|of| (of.tp, of.high_watermark));
-        self.manager(directory).checkpoint_high_watermarks_again(
-            lines,
-            &mut Default::default(),
-            &mut *env.disk,
-        )
+        self.manager(directory).checkpoint_high_watermarks(lines, &mut Default::default(), &mut *env.disk)
     }
 
     fn write_recovery_points(&mut self, directory: usize, env: &mut Env<'_>) -> Result<(), LogError> {

@@ -311,7 +311,7 @@ impl ReplicaManager {
         let directory = self.directory_of(log);
         if self.is_online(directory) {
             let manager = self.manager_mut(directory);
-            if let Err(error) = manager.delete_at(log.directory(), log.partition(), env.now, &mut *env.disk) {
+            if let Err(error) = manager.delete(log, env.now, &mut *env.disk) {
                 self.fail_directory(directory, error);
             }
             self.arm_deletion();

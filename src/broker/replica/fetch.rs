@@ -111,21 +111,10 @@ impl DelayedFetch {
 }
 
 impl ReplicaManager {
-    /// Handles a Fetch request from a follower or a consumer. Sends the response now or later.
-    pub fn on_fetch(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: FetchRequest,
-        env: &mut Env<'_>,
-    ) {
-        self.on_fetch_with_access(reply_to, from, version, request, None, env);
-    }
-
-    /// Like [`ReplicaManager::on_fetch`], for a user whose `access` may be limited.
+    /// Handles a Fetch request from a follower or a consumer, whose `access` may be limited. Sends the response now or
+    /// later.
     #[inline]
-    pub(in crate::broker) fn on_fetch_with_access(
+    pub(in crate::broker) fn on_fetch(
         &mut self,
         reply_to: ReplyTo,
         from: NodeId,

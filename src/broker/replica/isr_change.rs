@@ -213,13 +213,7 @@ impl ReplicaManager {
         match step {
             IsrWriteStep::AskController => {
                 let (epoch, version) = (partition.leader_epoch, partition.zk_version);
-                if !self.alter_partition.submit_with_id(
-                    tp,
-                    partition.log.topic_id(),
-                    &proposal,
-                    epoch,
-                    version,
-                ) {
+                if !self.alter_partition.submit(tp, partition.log.topic_id(), &proposal, epoch, version) {
                     return false;
                 }
             }
@@ -394,7 +388,7 @@ impl ReplicaManager {
                 Refused::Again if ReplicaCheck::UncertainIsrChangeKept.decides(true) => {
                     let (epoch, version) = (partition.leader_epoch, partition.zk_version);
                     let id = partition.log.topic_id();
-                    let queued = self.alter_partition.submit_with_id(tp, id, &proposal, epoch, version);
+                    let queued = self.alter_partition.submit(tp, id, &proposal, epoch, version);
                     assert!(queued, "{tp}: an ISR change is still queued after its response");
                     note_refusal(tp, proposal.to, error, env);
                 }

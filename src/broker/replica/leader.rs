@@ -63,11 +63,6 @@ impl IsrProposal {
         let to = isr.iter().copied().filter(|member| !leaving.contains(member)).collect();
         IsrProposal { from: isr.to_vec(), maximal: isr.to_vec(), to }
     }
-
-    /// Returns whether the proposal adds members.
-    pub fn is_expansion(&self) -> bool {
-        self.to.len() > self.from.len()
-    }
 }
 
 /// The leader's state for one follower (`Replica`).
@@ -364,6 +359,5 @@ mod tests {
         assert_eq!((waits(HighWatermark::MaximalIsr), waits(HighWatermark::CommittedIsr)), (2, 1));
         let shrink = IsrProposal::shrink(&ids([1, 2, 3]), &ids([2]));
         assert_eq!((shrink.to.clone(), shrink.maximal.clone()), (ids([1, 3]), ids([1, 2, 3])));
-        assert!(!shrink.is_expansion());
     }
 }

@@ -138,24 +138,9 @@ impl Delayed for DelayedProduce {
 }
 
 impl ReplicaManager {
-    /// Handles a Produce request. Sends the response now or later.
-    pub fn on_produce(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: ProduceRequest,
-        env: &mut Env<'_>,
-    ) {
-        if !self.is_halted() {
-            self.produce(reply_to, from, version, request, Vec::new(), env);
-            self.exit_if_failed(env);
-        }
-    }
-
-    /// Handles a Produce request that has already been validated, like [`ReplicaManager::on_produce`]. `refused` lists
+    /// Handles a Produce request that has already been validated, and sends the response now or later. `refused` lists
     /// the partitions that failed request validation or transaction verification, each with its error.
-    pub(in crate::broker) fn on_produce_verified(
+    pub(in crate::broker) fn on_produce(
         &mut self,
         reply_to: ReplyTo,
         from: NodeId,
@@ -189,11 +174,8 @@ impl ReplicaManager {
         if self.stored.is_empty() {
             return Vec::new();
         }
-        let is_mine = |(of, ..): &(Owner, u64, _)| *of == owner;
-        let (mine, others) = std::mem::take(&mut self.stored).into_iter().partition(is_mine);
-        self.stored = others;
-        let mine: Vec<(Owner, u64, Result<Offset, ErrorCode>)> = mine;
-        mine.into_iter().map(|(_, ticket, result)| (ticket, result)).collect()
+        let mine = self.stored.extract_if(.., |(of, ..)| *of == owner);
+        mine.map(|(_, ticket, result)| (ticket, result)).collect()
     }
 
     pub(in crate::broker) fn produce(
@@ -232,7 +214,7 @@ impl ReplicaManager {
     }
 
     fn complete_or_park(&mut self, mut produce: DelayedProduce, timeout: Micros, env: &mut Env<'_>) {
-        if self.is_satisfied(&mut produce, None) {
+        if self.are_satisfied(&mut produce.batches, None) {
             self.complete_produce(produce, env);
         } else {
             let id = self.produces.park_for(produce, env.now, timeout);
@@ -433,10 +415,6 @@ impl ReplicaManager {
             let mut waiting = batches.iter().filter(|batch| batch.waits);
             waiting.all(|batch| self.reached(batch.outcome.partition, batch.required) == Ok(true))
         })
-    }
-
-    fn is_satisfied(&self, produce: &mut DelayedProduce, only: Option<TopicPartition>) -> bool {
-        self.are_satisfied(&mut produce.batches, only)
     }
 
     /// Returns whether a delayed Produce request can complete, which means that none of its batches is still waiting

@@ -393,10 +393,7 @@ impl ReplicaManager {
         if self.blocked.is_empty() || self.is_locked(tp) {
             return;
         }
-        let (released, blocked) =
-            std::mem::take(&mut self.blocked).into_iter().partition(|(waited_for, _)| *waited_for == tp);
-        self.blocked = blocked;
-        let released: Vec<(TopicPartition, Blocked)> = released;
+        let released: Vec<_> = self.blocked.extract_if(.., |(waited_for, _)| *waited_for == tp).collect();
         for (_, request) in released {
             match request {
                 Blocked::Produce { reply_to, from, version, request, refused } => {

@@ -373,15 +373,6 @@ impl NetworkClient {
         api.version(&self.era, self.connections[index].peer()?)
     }
 
-    /// Returns the `transaction.version` feature level that a broker reported, or 0 if the broker is not connected.
-    pub fn transaction_version(&self, with: impl Into<Route>) -> i16 {
-        let index = self.connections.binary_search_by_key(&with.into(), |connection| connection.route);
-        index.map_or(0, |index| match self.connections[index].state {
-            ConnectionState::Ready { transaction_version, .. } => transaction_version,
-            _ => 0,
-        })
-    }
-
     /// Whether the client is connected to a broker, and therefore knows the broker's Kafka release.
     pub fn is_connected(&self, node: NodeId) -> bool {
         let index = self.connections.binary_search_by_key(&node.into(), |connection| connection.route);
@@ -507,11 +498,11 @@ impl NetworkClient {
                 connection.setup_failures = 0;
             }
             (
-                ChannelEvent::Connected { peer, transaction_version },
+                ChannelEvent::Connected { peer, .. },
                 ConnectionState::Connecting { .. } | ConnectionState::CheckingApiVersions { .. },
             ) => {
                 let connection = &mut self.connections[index];
-                connection.transition_to(ConnectionState::Ready { peer, transaction_version });
+                connection.transition_to(ConnectionState::Ready { peer });
                 connection.failures = 0;
                 connection.setup_failures = 0;
                 self.mark_active(index, env.now);

@@ -7,7 +7,7 @@ impl Bench {
     /// a log one buffer at a time, and `buffers` has the batches that each read returns.
     pub(crate) fn load(&mut self, buffers: Vec<Vec<RecordBatch>>, end: End) {
         let partition = self.coordinator.partition_of(GROUP);
-        self.coordinator.on_resignation(partition, &mut self.env.env());
+        self.coordinator.resign(partition, false, &mut self.env.env());
         self.coordinator.on_election(partition, self.env.now);
         let reading = Reading { buffers, end };
         self.coordinator.on_loaded(partition, &reading, &mut self.env.env());
@@ -67,7 +67,7 @@ fn a_stuck_load_blocks_the_loading_of_other_partitions() {
     assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)), "for ever");
     bench.coordinator.on_election(own + 1, bench.env.now);
     assert_eq!((bench.coordinator.to_load(), bench.coordinator.deadline()), (None, None));
-    bench.coordinator.on_resignation(own, &mut bench.env.env());
+    bench.coordinator.resign(own, false, &mut bench.env.env());
     let next = bench.coordinator.to_load().map(|partition| partition.partition);
     assert_eq!((next, bench.coordinator.deadline()), (Some(own + 1), Some(bench.env.now)));
 }
@@ -84,7 +84,7 @@ fn a_new_coordinator_loads_groups_and_offsets_from_the_log() {
     let partition = bench.coordinator.partition_of(GROUP);
     let log = std::mem::take(&mut bench.log);
     bench.ask(join(&members[1], "other wishes"));
-    bench.coordinator.on_resignation(partition, &mut bench.env.env());
+    bench.coordinator.resign(partition, false, &mut bench.env.env());
     assert_eq!(bench.joined()[0].error, Some(ErrorCode::NOT_COORDINATOR), "the waiting JoinGroup fails");
     assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)));
     assert_eq!(bench.heartbeat(&members[0], generation), Some(ErrorCode::NOT_COORDINATOR));
@@ -127,7 +127,7 @@ fn a_tombstone_removes_an_offset() {
         if with_tombstone {
             log.push(set.entries()[0].clone());
         }
-        bench.coordinator.on_resignation(partition, &mut bench.env.env());
+        bench.coordinator.resign(partition, false, &mut bench.env.env());
         bench.coordinator.on_election(partition, bench.env.now);
         let reading = Reading { buffers: vec![log.clone()], end: End::Reached };
         bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
@@ -139,7 +139,7 @@ fn a_tombstone_removes_an_offset() {
 fn an_old_release_returns_not_coordinator_while_loading() {
     let mut bench = Bench::of("1.1");
     let partition = bench.coordinator.partition_of(GROUP);
-    bench.coordinator.on_resignation(partition, &mut bench.env.env());
+    bench.coordinator.resign(partition, false, &mut bench.env.env());
     bench.coordinator.on_election(partition, bench.env.now);
     assert_eq!(bench.fetch(), Err(Some(ErrorCode::NOT_COORDINATOR)));
 }

@@ -31,18 +31,6 @@ impl FirstSequence {
             FirstSequence::Any => Ok(()),
         }
     }
-
-    /// Returns the error for a non-zero first sequence number if the partition leader has seen only a transaction
-    /// marker from the producer. A marker has the producer's epoch, but no sequence number.
-    ///
-    /// Only tests call this method. The simulated log gets the error from `MarkerOnly`, which also distinguishes
-    /// release 2.0.0 from 2.0.1.
-    pub fn after_a_marker(self) -> ErrorCode {
-        match self {
-            FirstSequence::ZeroOrUnknown => ErrorCode::UNKNOWN_PRODUCER_ID,
-            FirstSequence::Zero | FirstSequence::Any => ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
-        }
-    }
 }
 
 #[cfg(test)]
@@ -57,7 +45,5 @@ mod tests {
         assert_eq!(FirstSequence::Zero.check(7), Err(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER));
         assert_eq!(FirstSequence::ZeroOrUnknown.check(7), Err(ErrorCode::UNKNOWN_PRODUCER_ID));
         assert_eq!(FirstSequence::Any.check(7), Ok(()));
-        assert_eq!(FirstSequence::ZeroOrUnknown.after_a_marker(), ErrorCode::UNKNOWN_PRODUCER_ID);
-        assert_eq!(FirstSequence::Any.after_a_marker(), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
     }
 }

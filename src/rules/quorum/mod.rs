@@ -19,7 +19,6 @@ pub mod isr_order;
 pub mod last_known_leader;
 pub mod late_registration;
 pub mod leaderless_voter;
-pub mod left_out;
 pub mod log_setting_synonyms;
 pub mod lost_election;
 pub mod lost_heartbeat;

@@ -58,7 +58,8 @@ fn a_real_coordinators_records_round_trip() {
                 ]));
                 // The simulator reads version 4 of the offset commit value in `__consumer_offsets`, but does not write
                 // it. Write the value in version 3 instead, and check that reading it back gives the same fields.
-                let older = OffsetAndMetadata::read(&read.write_version(3)).expect("a committed offset");
+                let older =
+                    OffsetAndMetadata::read(&read.write_version(3, None)).expect("a committed offset");
                 assert_eq!(older, read);
             }
             (Key::Unknown { .. }, _) => {

@@ -109,7 +109,7 @@ fn producer_state_matches_kafkas_snapshots() {
         for path in &snapshots {
             let bytes = disk.read_path(path).expect("a listed file exists");
             let producers = producer_state::decode(&bytes).expect("data written by Kafka can be decoded");
-            let sorted = producer_state::encode(&producers);
+            let sorted = producer_state::encode(producers.iter());
             assert_eq!(sorted.len(), bytes.len(), "{path}");
             assert!(producers.len() > 1 || sorted == bytes, "{path}");
             compared += producers.len();
@@ -276,8 +276,7 @@ fn relive(case: &str, batches: Vec<RecordBatch>) -> PartitionLog {
         .collect();
     assert_eq!(batches.len(), recorded_batches.len(), "{case}");
     let rules = rules("3.9.1");
-    let create =
-        PartitionLog::create_with(LOG_DIRECTORY, partition(case), &config, rules, Time::ZERO, &mut disk);
+    let create = PartitionLog::create(LOG_DIRECTORY, partition(case), &config, rules, Time::ZERO, &mut disk);
     let mut log = create.expect("no fault");
     let mut lives = [0, 2, 4].into_iter().peekable();
     log.assign_epoch(LeaderEpoch(lives.next().expect("there is a first epoch")), &mut disk)
@@ -421,7 +420,7 @@ fn the_same_appends_give_the_same_files() {
     let manager = opened.expect("an empty directory").manager;
     manager.checkpoint_recovery_points(&logs, &mut disk).expect("no fault");
     let ends = logs.iter().map(|log| (log.partition(), log.end_offset()));
-    manager.checkpoint_high_watermarks(ends, &mut disk).expect("no fault");
+    manager.checkpoint_high_watermarks(ends, &mut Default::default(), &mut disk).expect("no fault");
     manager.checkpoint_log_start_offsets(&logs, &mut disk).expect("no fault");
     for (name, entries) in [
         ("recovery-point-offset-checkpoint", 16),
@@ -493,7 +492,15 @@ fn checkpoints_of_a_log_directory_have_the_same_lines() {
             let offsets =
                 checkpoint::read_offsets(&path, &mut disk).expect("data written by Kafka can be decoded");
             let flush = rules("3.9.1").directory_flush;
-            checkpoint::write_offsets(LOG_DIRECTORY, name, offsets, flush, &mut disk).expect("no fault");
+            checkpoint::write_offsets(
+                LOG_DIRECTORY,
+                name,
+                offsets,
+                &mut Default::default(),
+                flush,
+                &mut disk,
+            )
+            .expect("no fault");
             let ours = disk.read_path(&path).expect("the file is written");
             assert_eq!(sorted_lines(&ours), sorted_lines(&bytes), "{set}/{name}");
         }
@@ -664,7 +671,7 @@ fn the_same_appends_give_the_same_files_in_0_10_2() {
     }
     manager.checkpoint_recovery_points(&logs, &mut disk).expect("no fault");
     let ends = logs.iter().map(|log| (log.partition(), log.end_offset()));
-    manager.checkpoint_high_watermarks(ends, &mut disk).expect("no fault");
+    manager.checkpoint_high_watermarks(ends, &mut Default::default(), &mut disk).expect("no fault");
     manager.mark_clean_shutdown(&mut disk).expect("no fault");
 
     let mut compared = 0;

@@ -4,7 +4,7 @@ use crate::kafka::log_support::{append, batch, config, era, write};
 use kafka::disk::{Disk, DiskError};
 use kafka::ids::{BrokerId, Offset, TopicPartition};
 use kafka::log::inspect;
-use kafka::log::log_manager::{LOG_DIRECTORY, LogManager, OpenError, Opened};
+use kafka::log::log_manager::{LOG_DIRECTORY, LogManager, OpenError, Opened, has_topic_ids};
 use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::log::partition_metadata::TopicId;
 use kafka::time::Time;
@@ -39,7 +39,7 @@ fn first_life(release: &str, disk: &mut SimDisk) -> (LogManager, Vec<PartitionLo
     append(&mut logs[1], batch(3, "not flushed", 2000), 0, disk);
     manager.checkpoint_recovery_points(&logs, disk).expect("no fault");
     let high_watermarks = [(partition(0), Offset(3)), (partition(1), Offset(2))];
-    manager.checkpoint_high_watermarks(high_watermarks, disk).expect("no fault");
+    manager.checkpoint_high_watermarks(high_watermarks, &mut Default::default(), disk).expect("no fault");
     (manager, logs)
 }
 
@@ -156,12 +156,12 @@ fn start_offsets_are_checkpointed_from_0_11_on() {
 #[test]
 fn a_deleted_partition_is_removed_after_a_minute() {
     let mut disk = SimDisk::new();
-    let (mut manager, _) = first_life("2.8.1", &mut disk);
-    manager.delete(partition(0), Time(5), &mut disk).expect("no fault");
-    manager
+    let (mut manager, logs) = first_life("2.8.1", &mut disk);
+    manager.delete(&logs[0], Time(5), &mut disk).expect("no fault");
+    let again = manager
         .create(partition(0), &config(), Time(6), &mut disk)
         .expect("the partition can be created again at once");
-    manager.delete(partition(0), Time(7), &mut disk).expect("no fault");
+    manager.delete(&again, Time(7), &mut disk).expect("no fault");
     let names = |disk: &mut SimDisk| {
         let names = disk.list(LOG_DIRECTORY).expect("the directory exists");
         names.into_iter().filter(|name| name.starts_with("orders")).collect::<Vec<_>>()
@@ -183,8 +183,8 @@ fn a_deleted_partition_is_removed_after_a_minute() {
 #[test]
 fn topic_ids_are_kept_from_2_8_on() {
     let mut disk = SimDisk::new();
-    let (manager, mut logs) = first_life("2.8.1", &mut disk);
-    assert!(manager.has_topic_ids());
+    let (_, mut logs) = first_life("2.8.1", &mut disk);
+    assert!(has_topic_ids(era("2.8.1").release));
     let id = TopicId::parse("w4Rv4KV2QqG2B7s7VHdLcQ").expect("an id");
     logs[0].assign_topic_id(id, &mut disk).expect("no fault");
     let written = text(&disk, "orders-0/partition.metadata");
@@ -192,7 +192,7 @@ fn topic_ids_are_kept_from_2_8_on() {
     disk.end_of_life();
     let opened = open("2.8.1", &mut disk).expect("the log opens");
     assert_eq!((opened.logs[0].1.topic_id(), opened.logs[1].1.topic_id()), (Some(id), None));
-    assert!(!open("2.7.2", &mut SimDisk::new()).expect("a new disk").manager.has_topic_ids());
+    assert!(!has_topic_ids(era("2.7.2").release));
 }
 
 #[test]
@@ -209,7 +209,8 @@ fn disk_errors_are_returned_to_the_caller() {
     );
     assert_eq!(append, Err(LogError::Disk(DiskError::Full)));
     let old = text(&disk, "replication-offset-checkpoint");
-    let failed = manager.checkpoint_high_watermarks([(partition(0), Offset(9))], &mut disk);
+    let failed =
+        manager.checkpoint_high_watermarks([(partition(0), Offset(9))], &mut Default::default(), &mut disk);
     assert_eq!(failed, Err(LogError::Disk(DiskError::Full)));
     assert_eq!(text(&disk, "replication-offset-checkpoint"), old, "the old checkpoint must be kept");
     disk.fault(DiskFault::Broken(true));

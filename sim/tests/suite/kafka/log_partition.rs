@@ -196,7 +196,7 @@ fn segments_roll_by_record_timestamps_or_by_the_clock() {
         assert_eq!(log.segments().count(), segments, "{timestamp}");
     }
     // Without record timestamps, the broker's clock decides when to roll a new segment.
-    let mut log = PartitionLog::create_with(
+    let mut log = PartitionLog::create(
         "/kafka-logs",
         kafka::ids::TopicPartition::new("plain", 0),
         &config,
@@ -386,11 +386,11 @@ fn segments_below_the_start_offset_are_deleted_except_the_last() {
     let all = bases(&log);
     assert!(all.len() >= 4, "{all:?}");
     let name = |base: i64| format!("{base:020}.log");
-    assert!(!log.has_old_segments());
+    assert_eq!(log.old_segments(), 0);
 
     // Advance the log start offset into the second segment. The next retention check must delete the first segment.
     log.advance_start_offset(Offset(all[1] + 1), &mut disk).expect("the offset is in the log");
-    assert!(log.has_old_segments());
+    assert_eq!(log.old_segments(), 1);
     assert_eq!(
         file(&disk, &name(all[0])).map(|_| ()),
         Some(()),

@@ -129,8 +129,7 @@ pub fn disk() -> SimDisk {
 
 /// Creates an empty log for the partition `orders-0` that behaves as in the given Kafka release.
 pub fn new_log(release: &str, config: &TopicConfig, disk: &mut SimDisk) -> PartitionLog {
-    PartitionLog::create_with(LOG_DIRECTORY, orders(), config, rules(release), Time::ZERO, disk)
-        .expect("no fault")
+    PartitionLog::create(LOG_DIRECTORY, orders(), config, rules(release), Time::ZERO, disk).expect("no fault")
 }
 
 /// Builds a batch of `count` records, the first of which has `timestamp`.

@@ -125,8 +125,7 @@ fn the_same_appends_give_kafkas_files() {
         let mut disk = disk();
         let settings = config();
         let rules = rules(release);
-        let made =
-            PartitionLog::create_with(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, &mut disk);
+        let made = PartitionLog::create(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, &mut disk);
         let mut log = made.expect("no fault");
         let batches = sent(release, case);
         let mut life = batches[0].0;
@@ -167,7 +166,7 @@ fn transaction_log_records_are_encoded_as_in_kafka() {
             );
             let read = TransactionLogValue::read(&value).expect("a value");
             let order = HashOrder::of_transactions(&Era::parse(release).expect("a release"));
-            assert_eq!(read.write_in(version, order), value, "{release}");
+            assert_eq!(read.write(version, order), value, "{release}");
         }
     }
 }
@@ -231,7 +230,7 @@ fn the_offsets_topic_does_not_check_sequence_numbers() {
     let mut disk = disk();
     let partition = TopicPartition::new("__consumer_offsets", 0);
     let (settings, rules) = (config(), rules("2.8.2"));
-    let made = PartitionLog::create_with(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, &mut disk);
+    let made = PartitionLog::create(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, &mut disk);
     let mut log = made.expect("no fault");
     assert_eq!(send(&mut log, (7, 1), 0, &mut disk), Ok(Offset(0)));
     assert_eq!(send(&mut log, (7, 1), 0, &mut disk), Ok(Offset(1)));
@@ -338,7 +337,7 @@ fn new_follower(leader: &PartitionLog, disk: &mut SimDisk) -> PartitionLog {
     let partition = TopicPartition::new("copy", 0);
     let settings = leader.config().clone();
     let rules = rules("3.9.2");
-    let made = PartitionLog::create_with(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, disk);
+    let made = PartitionLog::create(LOG_DIRECTORY, partition, &settings, rules, Time::ZERO, disk);
     let mut follower = made.expect("no fault");
     while follower.end_offset() < leader.end_offset() {
         let from = follower.end_offset();

@@ -61,14 +61,7 @@ impl KRaftControl {
     pub(super) fn format_directories(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let (config, era) = (&data.config.log_dirs, &self.era);
         let mut format = |position, path: &str| {
-            meta_properties::format_one_of_several(
-                path,
-                position,
-                data.config.id,
-                era,
-                env.now,
-                &mut *env.disk,
-            )
+            meta_properties::format(path, position, data.config.id, era, env.now, &mut *env.disk)
         };
         for (position, path) in config.paths.iter().enumerate() {
             let id = match data.replicas.is_online(position).then(|| format(position, path)) {

@@ -63,7 +63,7 @@ enum Registering {
 
 impl Lifecycle {
     /// Creates the lifecycle of a broker that has not started.
-    pub fn new() -> Lifecycle {
+    pub(super) fn new() -> Lifecycle {
         Lifecycle { phase: Phase::New, registering: None, epoch: BrokerEpoch(-1), controller_started: false }
     }
 
@@ -90,12 +90,6 @@ impl Lifecycle {
         };
         assert!(is_allowed, "a broker in ZooKeeper mode cannot go from {from:?} to {to:?}");
         self.phase = to;
-    }
-}
-
-impl Default for Lifecycle {
-    fn default() -> Lifecycle {
-        Lifecycle::new()
     }
 }
 

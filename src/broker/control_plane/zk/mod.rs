@@ -29,7 +29,7 @@ pub mod to_controller;
 mod topic_admin;
 pub mod topic_configs;
 
-pub use requests::{CarriedOut, Control};
+pub use requests::CarriedOut;
 
 use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::broker::dynamic_defaults::DynamicDefaults;
@@ -51,6 +51,7 @@ use isr_writer::IsrWriter;
 use lifecycle::Lifecycle;
 use offsets_topic::TopicCreation;
 use producer_ids::PendingClaim;
+use requests::Control;
 use shutdown::Shutdown;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -108,7 +109,7 @@ impl ZooKeeperControl {
             dynamic_defaults: DynamicDefaults::new(config),
             config_requests: SortedMap::new(),
             lifecycle: Lifecycle::new(),
-            requests: Control::new(),
+            requests: Control::default(),
             isr_writer: IsrWriter::new(era.rules.expired_isr_write),
             log_dir_events: Vec::new(),
             shutdown: None,

@@ -48,7 +48,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The newest controller epoch that the broker has accepted, and the queue of requests from the controller.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct Control {
     /// The newest controller epoch that the broker has accepted.
     pub controller_epoch: ControllerEpoch,
@@ -94,17 +94,6 @@ struct Sender {
 }
 
 impl Control {
-    /// Creates the initial state: the broker has received no request from a controller yet.
-    pub fn new() -> Control {
-        Control {
-            controller_epoch: ControllerEpoch(0),
-            last: CarriedOut::default(),
-            waiting: VecDeque::new(),
-            awaits_fetcher: false,
-            unsent: None,
-        }
-    }
-
     /// Handles the expiry of the broker's ZooKeeper session.
     ///
     /// The oldest queued controller request may be waiting for topic configs from ZooKeeper. Some Kafka releases then
@@ -126,12 +115,6 @@ impl Control {
                 missing.retain(|topic| !read.iter().any(|read| read.topic == *topic));
             }
         }
-    }
-}
-
-impl Default for Control {
-    fn default() -> Control {
-        Control::new()
     }
 }
 

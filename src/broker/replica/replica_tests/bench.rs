@@ -188,11 +188,11 @@ impl Bench {
         let (manager, mut env) = (&mut self.manager, self.test.env());
         match request {
             Request::Produce(request) => {
-                manager.on_produce(reply_to, from, version, request, &mut env);
+                manager.on_produce(reply_to, from, version, request, Vec::new(), &mut env);
             }
             Request::Fetch(request) => {
                 let request = request.for_version(version);
-                manager.on_fetch(reply_to, from, version, request, &mut env);
+                manager.on_fetch(reply_to, from, version, request, None, &mut env);
             }
             Request::ListOffsets(request) => {
                 let request = request.for_version(version);
