@@ -16,7 +16,7 @@ use super::new_topic::check_partition_limit;
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
     Next, Step, assignment, broker_ids, children_of, data_of, exists, failed, found, listed, names, only,
-    unexpected,
+    registered_brokers, unexpected,
 };
 use crate::collections::{Collect, SortedSet};
 use crate::command::{OperatorError, refuse};
@@ -27,7 +27,7 @@ use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::api_error::ApiError;
-use crate::messages::zookeeper::{Op, OpResult};
+use crate::messages::zookeeper::Op;
 use crate::zookeeper::session::Outcome;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,15 +119,7 @@ impl AddPartitions {
                 Ok(Next::Ask(reads))
             }
             Stage::Brokers(ids) => {
-                let read = std::mem::take(ids).into_iter().zip(outcome);
-                let brokers: Vec<BrokerMetadata> = read
-                    .filter_map(|(id, result)| match result {
-                        Ok(OpResult::Data(ZnodeData::Broker { rack, .. }, _)) => {
-                            Some(BrokerMetadata { id, rack })
-                        }
-                        _ => None,
-                    })
-                    .collect();
+                let brokers = registered_brokers(ids, outcome);
                 Ok(self.place(&brokers, era)?)
             }
             Stage::Write => match only(outcome) {

@@ -17,8 +17,8 @@
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
-    Next, Step, WriteConfig, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,
-    only, unexpected, validate_settings,
+    Next, Step, WriteConfig, broker_ids, children_of, data_of, exists, failed, found, listed, names, only,
+    registered_brokers, unexpected, validate_settings,
 };
 use super::topic_name;
 use crate::collections::{Collect, SortedSet};
@@ -31,7 +31,7 @@ use crate::config::TieredStorage;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic};
-use crate::messages::zookeeper::{OpResult, ZkError};
+use crate::messages::zookeeper::{Op, ZkError};
 use crate::node::Entropy;
 use crate::zookeeper::session::Outcome;
 use std::collections::BTreeMap;
@@ -113,14 +113,7 @@ impl CreateTopic {
             }
             Stage::Brokers(ids) => {
                 // Skip a broker whose znode has disappeared since the brokers were listed.
-                let read = std::mem::take(ids).into_iter().zip(outcome);
-                let brokers = read.filter_map(|(id, result)| match result {
-                    Ok(OpResult::Data(ZnodeData::Broker { rack, .. }, _)) => {
-                        Some(BrokerMetadata { id, rack })
-                    }
-                    _ => None,
-                });
-                let brokers = brokers.collect();
+                let brokers = registered_brokers(ids, outcome);
                 self.place(brokers, era, entropy)
             }
             Stage::Exists => {
@@ -166,7 +159,7 @@ impl CreateTopic {
                     )
                 });
                 let data = ZnodeData::Topic(Arc::new(assignment.collect_btree_map()));
-                Ok(Next::Ask(vec![create(topic_path(self.topic), data)]))
+                Ok(Next::Ask(vec![Op::create(topic_path(self.topic), data)]))
             }
             Stage::Create => match only(outcome) {
                 Ok(_) => Ok(Next::Done),

@@ -10,12 +10,12 @@
 //! Left out: `--if-exists`, and lists of topics. From 3.0 on Kafka's tool sends a request to a broker, which rejects it
 //! if deletion is disabled, and waits for the deletion.
 
-use super::tool::{Next, Step, children_of, create, failed, names, only, unexpected};
+use super::tool::{Next, Step, children_of, failed, names, only, unexpected};
 use crate::common::is_internal;
 use crate::common::znode::{DELETE_TOPICS, TOPICS, ZnodeData};
 use crate::era::{Era, Release};
 use crate::ids::Topic;
-use crate::messages::zookeeper::ZkError;
+use crate::messages::zookeeper::{Op, ZkError};
 use crate::zookeeper::session::Outcome;
 
 /// The state of a running command that deletes a topic.
@@ -63,7 +63,7 @@ impl DeleteTopic {
 
 /// Returns the operation that marks a topic for deletion.
 pub(crate) fn mark(topic: Topic) -> Next {
-    Next::Ask(vec![create(format!("{DELETE_TOPICS}/{topic}").into(), ZnodeData::Empty)])
+    Next::Ask(vec![Op::create(format!("{DELETE_TOPICS}/{topic}").into(), ZnodeData::Empty)])
 }
 
 /// Handles the result of marking a topic for deletion ([`mark`]). A topic that was already marked is not an error.

@@ -9,7 +9,7 @@
 //! as the command's error.
 
 use super::tool::{
-    Next, Step, assignment, children_of, create, data_of, failed, listed, names, only, shown, unexpected,
+    Next, Step, children_of, data_of, failed, listed, names, only, partitions_of, shown, unexpected,
 };
 use crate::collections::Collect;
 use crate::command::refuse;
@@ -17,7 +17,7 @@ use crate::common::znode::{PREFERRED_REPLICA_ELECTION, TOPICS, ZnodeData, partit
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{Topic, TopicPartition};
-use crate::messages::zookeeper::{OpResult, ZkError};
+use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
 use std::collections::BTreeSet;
 
@@ -64,18 +64,12 @@ impl ElectPreferredLeaders {
                 Ok(self.read_topics())
             }
             Stage::Existing(topics) => {
-                let mut existing = BTreeSet::new();
-                for (topic, result) in std::mem::take(topics).into_iter().zip(outcome) {
-                    let numbers = assignment(result);
-                    existing.extend(
-                        numbers.keys().map(|partition| TopicPartition { topic, partition: *partition }),
-                    );
-                }
+                let existing = partitions_of(topics, outcome);
                 let valid = self.partitions.intersection(&existing).copied().collect();
                 let left_out = self.partitions.difference(&existing).copied().collect();
                 self.stage = Stage::Create { left_out };
                 let data = ZnodeData::PreferredReplicaElection(valid);
-                Ok(Next::Ask(vec![create(PREFERRED_REPLICA_ELECTION.into(), data)]))
+                Ok(Next::Ask(vec![Op::create(PREFERRED_REPLICA_ELECTION.into(), data)]))
             }
             Stage::Create { left_out } => match only(outcome) {
                 Ok(_) if left_out.is_empty() => Ok(Next::Done),

@@ -6,7 +6,7 @@
 //!
 //! Left out: Kafka's own paths for ACLs and credentials. Here all entities are under `/config`.
 
-use super::tool::{Next, Step, create, data_of, unexpected};
+use super::tool::{Next, Step, data_of, unexpected};
 use crate::common::entity::EntityChanges;
 use crate::common::znode::{CONFIG_CHANGES, ZnodeData};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -48,11 +48,11 @@ impl ChangeEntities {
                 if of_entity.iter().zip(&outcome).all(|(is, result)| !is || result.is_ok()) =>
             {
                 self.stage = Stage::Notify;
-                let notify = |entity: &Arc<str>| Op::Create {
-                    path: format!("{CONFIG_CHANGES}/config_change_").into(),
-                    data: ZnodeData::ConfigChange(Arc::clone(entity)),
-                    ephemeral: false,
-                    sequential: true,
+                let notify = |entity: &Arc<str>| {
+                    Op::create_sequential(
+                        format!("{CONFIG_CHANGES}/config_change_"),
+                        ZnodeData::ConfigChange(Arc::clone(entity)),
+                    )
                 };
                 self.changes.keys().map(notify).collect()
             }
@@ -87,9 +87,10 @@ impl ChangeEntities {
             } else {
                 let parents = entity.match_indices('/').map(|(end, _)| format!("/config/{}", &entity[..end]));
                 ops.extend(
-                    parents.map(|parent| (false, create(parent.into(), ZnodeData::Config(Arc::default())))),
+                    parents
+                        .map(|parent| (false, Op::create(parent.into(), ZnodeData::Config(Arc::default())))),
                 );
-                ops.push((true, create(path, data)));
+                ops.push((true, Op::create(path, data)));
             }
             self.written.push((Arc::clone(entity), settings));
         }

@@ -35,7 +35,7 @@ pub(crate) mod topic_name;
 pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 
-use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Obstacle, ToolTarget};
+use crate::client::{ClientSettings, NetworkClient, Obstacle, ToolTarget};
 use crate::collections::Collect;
 use crate::command::{Delivery, NodeCommand, OperatorError};
 use crate::common::acl::Acl;
@@ -253,15 +253,9 @@ impl Operator {
     pub fn new(era: Era, brokers: Vec<NodeId>) -> Operator {
         let (_, request_timeout) = at_leader::timeouts(&era);
         // The defaults of `AdminClientConfig`.
-        let same = |wait: u64| ExponentialBackoff::new(Micros(wait * 1000), Micros(wait * 1000));
         let settings = ClientSettings {
-            request_timeout,
-            reconnect: same(50),
-            retry: same(100),
             metadata_max_age: Micros::from_millis(300_000),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
+            ..ClientSettings::sequential(request_timeout, Micros::from_millis(100))
         };
         Operator {
             has_zookeeper: true,

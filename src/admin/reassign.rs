@@ -11,15 +11,15 @@
 //! Left out: log directories.
 
 use super::tool::{
-    Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,
-    only, shown, unexpected,
+    Next, Step, broker_ids, children_of, data_of, exists, failed, found, listed, names, only, partitions_of,
+    shown, unexpected,
 };
 use crate::collections::{Collect, SortedSet};
 use crate::command::{NodeCommand, OperatorError};
 use crate::common::znode::{BROKER_IDS, REASSIGN_PARTITIONS, ZnodeData, topic_path};
 use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Topic, TopicPartition};
-use crate::messages::zookeeper::ZkError;
+use crate::messages::zookeeper::{Op, ZkError};
 use crate::zookeeper::session::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,13 +66,7 @@ impl ReassignPartitions {
                 Ok(Next::Ask(reads))
             }
             Stage::Topics(topics) => {
-                let mut existing = SortedSet::new();
-                for (topic, result) in std::mem::take(topics).into_iter().zip(outcome) {
-                    let numbers = assignment(result);
-                    existing.extend(
-                        numbers.keys().map(|partition| TopicPartition { topic, partition: *partition }),
-                    );
-                }
+                let existing = partitions_of(topics, outcome);
                 let unknown = self.targets.keys().filter(|partition| !existing.contains(partition));
                 let unknown: Vec<String> = unknown.map(|partition| shown(*partition, era)).collect();
                 if !unknown.is_empty() {
@@ -112,7 +106,7 @@ impl ReassignPartitions {
                 }
                 self.stage = Stage::Create;
                 let data = ZnodeData::ReassignPartitions(Arc::clone(&self.targets));
-                Ok(Next::Ask(vec![create(REASSIGN_PARTITIONS.into(), data)]))
+                Ok(Next::Ask(vec![Op::create(REASSIGN_PARTITIONS.into(), data)]))
             }
             Stage::Create => match only(outcome) {
                 Ok(_) => Ok(Next::Done),

@@ -1,15 +1,16 @@
 //! Helpers that the ZooKeeper tools share: step-by-step ZooKeeper operations, and Kafka's error messages.
 
+use super::placement::BrokerMetadata;
 use crate::collections::SharedSort;
 use crate::command::OperatorError;
 use crate::common::znode::{ReplicaAssignment, ZnodeData};
 use crate::config::{BrokerConfig, InvalidTopicConfig};
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, TopicPartition};
+use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// What an admin tool that works on ZooKeeper does next.
@@ -39,11 +40,6 @@ pub(super) fn children_of(path: Path) -> Op {
     Op::GetChildren { path, watch: false }
 }
 
-/// Returns an operation that creates a persistent znode.
-pub(super) fn create(path: Path, data: ZnodeData) -> Op {
-    Op::Create { path, data, ephemeral: false, sequential: false }
-}
-
 /// Returns an admin tool error with this message and the code UNKNOWN_SERVER_ERROR, for a failure that has no specific
 /// error code in Kafka.
 pub(super) fn failed(message: impl Into<String>) -> OperatorError {
@@ -52,15 +48,7 @@ pub(super) fn failed(message: impl Into<String>) -> OperatorError {
 
 /// Converts a ZooKeeper error that the tool does not handle to an operator error with ZooKeeper's message.
 pub(crate) fn unexpected(error: ZkError, path: &str) -> OperatorError {
-    let code = match error {
-        ZkError::NoNode => "NoNode",
-        ZkError::NodeExists => "NodeExists",
-        ZkError::BadVersion => "BadVersion",
-        ZkError::NotEmpty => "Directory not empty",
-        ZkError::SessionExpired => "Session expired",
-        ZkError::RuntimeInconsistency => "RuntimeInconsistency",
-    };
-    failed(format!("KeeperErrorCode = {code} for {path}"))
+    failed(format!("KeeperErrorCode = {} for {path}", error.name()))
 }
 
 /// Returns the result of the single ZooKeeper operation that an admin tool sent in its previous step.
@@ -99,6 +87,24 @@ pub(super) fn assignment(result: Result<OpResult, ZkError>) -> Arc<BTreeMap<i32,
         Ok(OpResult::Data(ZnodeData::Topic(partitions), _)) => partitions,
         _ => Arc::default(),
     }
+}
+
+/// Returns the partitions that these topics have. `outcome` has the result of reading each topic's znode.
+pub(super) fn partitions_of(topics: &[Topic], outcome: Outcome) -> BTreeSet<TopicPartition> {
+    let mut partitions = BTreeSet::new();
+    for (&topic, result) in topics.iter().zip(outcome) {
+        partitions.extend(assignment(result).keys().map(|&partition| TopicPartition { topic, partition }));
+    }
+    partitions
+}
+
+/// Returns the brokers that are still registered. `outcome` has the result of reading each broker's znode.
+pub(super) fn registered_brokers(ids: &[BrokerId], outcome: Outcome) -> Vec<BrokerMetadata> {
+    let registered = |(&id, result): (&BrokerId, _)| match result {
+        Ok(OpResult::Data(ZnodeData::Broker { rack, .. }, _)) => Some(BrokerMetadata { id, rack }),
+        _ => None,
+    };
+    ids.iter().zip(outcome).filter_map(registered).collect()
 }
 
 /// Formats a partition as Kafka's admin tools do: `[topic,0]` before 1.0, and `topic-0` from 1.0 on.
@@ -144,7 +150,8 @@ impl WriteConfig {
     /// Returns the next ZooKeeper operation to try: either creating the topic's config znode, or updating it.
     pub fn ask(&self) -> Next {
         let (path, data) = (self.path.clone(), self.data.clone());
-        let op = if self.creating { create(path, data) } else { Op::SetData { path, data, version: None } };
+        let op =
+            if self.creating { Op::create(path, data) } else { Op::SetData { path, data, version: None } };
         Next::Ask(vec![op])
     }
 

@@ -7,7 +7,7 @@
 //!
 //! A broker takes the same steps for an AlterConfigs or IncrementalAlterConfigs request (`AdminZkClient`).
 
-use super::config_alteration::ConfigAlteration;
+use super::config_alteration::{Changes, ConfigAlteration};
 use super::tool::{
     Next, Step, WriteConfig, data_of, exists, failed, found, only, unexpected, validate_settings,
 };
@@ -53,39 +53,22 @@ enum Stage {
 }
 
 impl AlterTopicConfig {
-    pub fn new(topic: Topic, changes: BTreeMap<String, Option<String>>) -> AlterTopicConfig {
-        let (entity, topic) = (format!("topics/{topic}").into(), Some(topic));
+    pub fn new(topic: Topic, changes: Changes) -> AlterTopicConfig {
+        AlterTopicConfig::of_entity(format!("topics/{topic}").into(), Some(topic), changes)
+    }
+
+    pub fn of_client(client_id: Option<&str>, changes: Changes) -> AlterTopicConfig {
+        AlterTopicConfig::of_entity(ClientQuota::entity(client_id), None, changes)
+    }
+
+    pub fn of_broker(broker: Option<BrokerId>, changes: Changes) -> AlterTopicConfig {
+        AlterTopicConfig::of_entity(broker_entity(broker).into(), None, changes)
+    }
+
+    fn of_entity(entity: Arc<str>, topic: Option<Topic>, changes: Changes) -> AlterTopicConfig {
         AlterTopicConfig {
             entity,
             topic,
-            changes,
-            settings: BTreeMap::new(),
-            stage: Stage::Begin,
-            request: None,
-            tiered_storage: TieredStorage::Accepted,
-        }
-    }
-
-    pub fn of_client(client_id: Option<&str>, changes: BTreeMap<String, Option<String>>) -> AlterTopicConfig {
-        AlterTopicConfig {
-            entity: ClientQuota::entity(client_id),
-            topic: None,
-            changes,
-            settings: BTreeMap::new(),
-            stage: Stage::Begin,
-            request: None,
-            tiered_storage: TieredStorage::Accepted,
-        }
-    }
-
-    pub fn of_broker(
-        broker: Option<BrokerId>,
-        changes: BTreeMap<String, Option<String>>,
-    ) -> AlterTopicConfig {
-        let entity = broker_entity(broker).into();
-        AlterTopicConfig {
-            entity,
-            topic: None,
             changes,
             settings: BTreeMap::new(),
             stage: Stage::Begin,
@@ -174,12 +157,10 @@ impl AlterTopicConfig {
                     return Ok(writing.ask());
                 }
                 self.stage = Stage::Notify;
-                Ok(Next::Ask(vec![Op::Create {
-                    path: format!("{CONFIG_CHANGES}/config_change_").into(),
-                    data: ZnodeData::ConfigChange(Arc::clone(&self.entity)),
-                    ephemeral: false,
-                    sequential: true,
-                }]))
+                Ok(Next::Ask(vec![Op::create_sequential(
+                    format!("{CONFIG_CHANGES}/config_change_"),
+                    ZnodeData::ConfigChange(Arc::clone(&self.entity)),
+                )]))
             }
             Stage::Notify => match only(outcome) {
                 // `NodeExists` counts as success: a config change notification with this sequence number already

@@ -92,13 +92,7 @@ impl Broker {
     pub fn new(config: BrokerConfig, era: Era, node: NodeId) -> Broker {
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::ZooKeeper(ZooKeeperControl::new(&config, &era, node));
-        Broker {
-            control,
-            data: DataPlane::new(config, era, node),
-            parked: Vec::new(),
-            client_ids: Arc::default(),
-            started_at: Timestamp::NONE,
-        }
+        Broker::of_planes(DataPlane::new(config, era, node), control)
     }
 
     /// Creates a broker in KRaft mode that has not started, for this controller quorum.
@@ -106,13 +100,11 @@ impl Broker {
         era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::KRaft(Box::new(KRaftControl::new(&config, &era, quorum)));
-        Broker {
-            control,
-            data: DataPlane::new(config, era, node),
-            parked: Vec::new(),
-            client_ids: Arc::default(),
-            started_at: Timestamp::NONE,
-        }
+        Broker::of_planes(DataPlane::new(config, era, node), control)
+    }
+
+    fn of_planes(data: DataPlane, control: ControlPlane) -> Broker {
+        Broker { data, control, parked: Vec::new(), client_ids: Arc::default(), started_at: Timestamp::NONE }
     }
 
     /// Returns the broker's metadata image, or `None` in ZooKeeper mode.

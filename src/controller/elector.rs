@@ -73,7 +73,7 @@ fn epoch(result: &Result<OpResult, ZkError>) -> Option<(ControllerEpoch, ZkVersi
 
 fn create_epoch(epoch: ControllerEpoch) -> Op {
     let data = ZnodeData::ControllerEpoch(epoch);
-    Op::Create { path: CONTROLLER_EPOCH.into(), data, ephemeral: false, sequential: false }
+    Op::create(CONTROLLER_EPOCH.into(), data)
 }
 
 fn set_epoch(epoch: ControllerEpoch, version: ZkVersion) -> Op {

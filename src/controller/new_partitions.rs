@@ -13,7 +13,7 @@ use super::{KafkaController, Step};
 use crate::collections::Collect;
 use crate::common::znode::{self, ZnodeData};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicPartition, ZkVersion};
-use crate::messages::zookeeper::{Op, Path};
+use crate::messages::zookeeper::Op;
 use crate::note::controller::LeadershipReason;
 use crate::zookeeper::session::Outcome;
 use std::collections::BTreeSet;
@@ -62,24 +62,22 @@ impl KafkaController {
         which: StateZnodes,
         w: &mut Work<'_, '_>,
     ) {
-        let create =
-            |path: Path, data: ZnodeData| Op::Create { path, data, ephemeral: false, sequential: false };
         let partitions = decisions.iter().map(|decision| decision.partition);
         let ops: Vec<Op> = match which {
             StateZnodes::OfTopics => {
                 let topics: BTreeSet<Topic> = partitions.map(|partition| partition.topic).collect_btree_set();
                 topics
                     .into_iter()
-                    .map(|topic| create(znode::partitions_path(topic), ZnodeData::Empty))
+                    .map(|topic| Op::create(znode::partitions_path(topic), ZnodeData::Empty))
                     .collect()
             }
             StateZnodes::OfPartitions => {
-                partitions.map(|one| create(znode::partition_path(one), ZnodeData::Empty)).collect()
+                partitions.map(|one| Op::create(znode::partition_path(one), ZnodeData::Empty)).collect()
             }
             StateZnodes::States => {
                 let state = |decision: &LeaderAndIsrUpdate| ZnodeData::PartitionState(decision.state.clone());
                 let path = |decision: &LeaderAndIsrUpdate| znode::state_path(decision.partition);
-                decisions.iter().map(|decision| create(path(decision), state(decision))).collect()
+                decisions.iter().map(|decision| Op::create(path(decision), state(decision))).collect()
             }
         };
         let then = match which {

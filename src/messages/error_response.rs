@@ -24,7 +24,6 @@ use super::txn_offset_commit::TxnOffsetCommitResponse;
 use super::{ApiKey, Message, Request, Response};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, TopicPartition};
-use crate::time::Micros;
 
 /// The APIs for which [`Request::error_response`] has a response.
 pub const REFUSABLE: &[ApiKey] = &[
@@ -76,12 +75,9 @@ impl Request {
         let each_with_error = || listed.clone().map(|partition| (partition, error)).collect();
         let share_session = || ShareAcknowledgeResponse { error: Some(code), ..Default::default() };
         Some(match self {
-            Request::Produce(produce) if produce.acks != Acks::None => ProduceResponse {
-                partitions: listed.map(|partition| refused_write(partition, code)).collect(),
-                throttle_time: Micros::ZERO,
-                unmet: Vec::new(),
+            Request::Produce(produce) if produce.acks != Acks::None => {
+                ProduceResponse::of(listed.map(|partition| refused_write(partition, code)).collect()).into()
             }
-            .into(),
             Request::Fetch(fetch) => refused_fetch(fetch, code)?.into(),
             Request::ListOffsets(_) => {
                 ListOffsetsResponse { partitions: listed.map(|partition| (partition, Err(code))).collect() }
@@ -134,7 +130,8 @@ pub(super) fn refused_write(partition: TopicPartition, error: ErrorCode) -> Prod
     }
 }
 
-pub(super) fn refused_read(partition: TopicPartition, error: ErrorCode) -> FetchedPartition {
+/// Returns the part of a Fetch response that rejects one partition.
+pub(crate) fn refused_read(partition: TopicPartition, error: ErrorCode) -> FetchedPartition {
     FetchedPartition {
         partition,
         error: Some(error),
@@ -156,15 +153,8 @@ fn refused_fetch(request: &FetchRequest, error: ErrorCode) -> Option<FetchRespon
         matches!(error, ErrorCode::FETCH_SESSION_ID_NOT_FOUND | ErrorCode::INVALID_FETCH_SESSION_EPOCH);
     let refused =
         request.partitions.iter().filter(|_| !is_of_session).map(|one| refused_read(one.partition, error));
-    let response = FetchResponse {
-        error: is_of_session.then_some(error),
-        session: 0,
-        partitions: refused.collect(),
-        cut_off: 0,
-        throttle_time: Micros::ZERO,
-        withheld: Vec::new(),
-        incomplete_batches: Vec::new(),
-    };
+    let response =
+        FetchResponse { error: is_of_session.then_some(error), ..FetchResponse::of(refused.collect()) };
     (is_of_session || !response.partitions.is_empty()).then_some(response)
 }
 

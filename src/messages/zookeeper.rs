@@ -204,6 +204,16 @@ pub struct Stat {
 }
 
 impl Op {
+    /// Creates a persistent znode.
+    pub fn create(path: Path, data: ZnodeData) -> Op {
+        Op::Create { path, data, ephemeral: false, sequential: false }
+    }
+
+    /// Creates a persistent znode whose path is `prefix` followed by a sequence number.
+    pub fn create_sequential(prefix: String, data: ZnodeData) -> Op {
+        Op::Create { path: prefix.into(), data, ephemeral: false, sequential: true }
+    }
+
     /// Returns the path of the znode that the operation applies to.
     pub fn path(&self) -> &Path {
         match self {

@@ -161,13 +161,8 @@ impl RaftClient {
             TopicConfig { segment_ms: settings.metadata_segment_ms, ..settings.topic_defaults.clone() };
         let log_directory = Arc::clone(&settings.log_dirs.metadata);
         let settings = ClientSettings {
-            request_timeout: config.request_timeout,
             reconnect: ExponentialBackoff::new(Micros::from_millis(50), Micros::from_millis(500)),
-            retry: ExponentialBackoff::new(config.retry_backoff, config.retry_backoff),
-            metadata_max_age: Micros(u64::MAX),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
+            ..ClientSettings::sequential(config.request_timeout, config.retry_backoff)
         };
         RaftClient {
             own,

@@ -66,12 +66,7 @@ impl ZooKeeper {
         let mut zxid = 0;
         for path in PERSISTENT_PATHS {
             zxid += 1;
-            let op = Op::Create {
-                path: (*path).into(),
-                data: ZnodeData::Empty,
-                ephemeral: false,
-                sequential: false,
-            };
+            let op = Op::create((*path).into(), ZnodeData::Empty);
             tree.write(op, zxid, SessionId(0)).expect("PERSISTENT_PATHS lists parents before their children");
         }
         ZooKeeper { tree: Arc::new(tree), zxid, sessions: Sessions::default(), watches: Watches::default() }
@@ -83,7 +78,7 @@ impl ZooKeeper {
         self.zxid += (i64::from(epoch) << 32) + 1;
         let data =
             ZnodeData::ProducerIdBlock { broker: BrokerId::NONE, start: 0, end: first_producer_id - 1 };
-        let op = Op::Create { path: PRODUCER_IDS.into(), data, ephemeral: false, sequential: false };
+        let op = Op::create(PRODUCER_IDS.into(), data);
         Arc::make_mut(&mut self.tree)
             .write(op, self.zxid, SessionId(0))
             .expect("no broker has claimed producer ids");

@@ -16,6 +16,7 @@ use crate::log::compression::CompressionType;
 use crate::log::conversion;
 use crate::log::records::{CONTROL, RecordsError};
 use crate::messages::Message;
+use crate::messages::error_response::refused_read;
 use crate::messages::fetch::{
     AbortedTransaction, CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition,
     IsolationLevel,
@@ -473,7 +474,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Builds the part of a Fetch response that rejects one partition. `codes` are those of the response.
+    /// Builds the part of a Fetch response that rejects one partition.
     fn refused(
         &self,
         fetch: &DelayedFetch,
@@ -488,17 +489,9 @@ impl ReplicaManager {
         });
         let names_leader = super::current_leader::is_in_fetch_response(fetch.request.replica, fetch.version);
         FetchedPartition {
-            last_stable_offset: None,
-            aborted: Vec::new(),
-            partition: requested.partition,
-            error: Some(error),
-            high_watermark: Offset::NONE,
             log_start_offset: Some(Offset::NONE),
-            diverging_epoch: None,
-            preferred_replica: None,
             current_leader: self.current_leader(requested.partition, error).filter(|_| names_leader),
-            snapshot: None,
-            records: Vec::new(),
+            ..refused_read(requested.partition, error)
         }
     }
 }

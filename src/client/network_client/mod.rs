@@ -93,6 +93,21 @@ macro_rules! settings_of {
 settings_of!(ProducerConfig, ConsumerConfig);
 
 impl ClientSettings {
+    /// Creates the settings of a server or a tool that has one request in flight on a connection, and whose metadata
+    /// does not expire. Its back-offs do not grow.
+    pub(crate) fn sequential(request_timeout: Micros, retry_backoff: Micros) -> ClientSettings {
+        const RECONNECT: Micros = Micros::from_millis(50);
+        ClientSettings {
+            request_timeout,
+            reconnect: ExponentialBackoff::new(RECONNECT, RECONNECT),
+            retry: ExponentialBackoff::new(retry_backoff, retry_backoff),
+            metadata_max_age: Micros(u64::MAX),
+            connection_setup: None,
+            max_in_flight: 1,
+            rebootstraps: false,
+        }
+    }
+
     /// Enables or disables `socket.connection.setup.timeout.ms`, according to the Kafka behaviour that is being
     /// simulated (see `rules::setup_timeout`). If the timeout is enabled in a release that is too old to have the
     /// setting, Kafka's defaults apply: 10 seconds at first, growing to 30 seconds.
@@ -192,17 +207,7 @@ impl NetworkClient {
 
     /// Creates the client with which a component of a broker sends requests to other brokers, one at a time.
     pub(crate) fn between_brokers(config: &BrokerConfig, era: &Era, component: Component) -> NetworkClient {
-        const RECONNECT: Micros = Micros::from_millis(50);
-        let back_off = ExponentialBackoff::new(RECONNECT, RECONNECT);
-        let settings = ClientSettings {
-            request_timeout: config.request_timeout,
-            reconnect: back_off,
-            retry: back_off,
-            metadata_max_age: Micros(u64::MAX),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
-        };
+        let settings = ClientSettings::sequential(config.request_timeout, Micros::from_millis(50));
         NetworkClient::new(era.clone(), settings, Vec::new()).of_part(component.number())
     }
 

@@ -23,7 +23,6 @@ mod publisher;
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::broker::groups::InternalTopic;
-use crate::client::backoff::ExponentialBackoff;
 use crate::client::{ClientSettings, NetworkClient};
 use crate::common::Component;
 use crate::config::{BrokerConfig, ConfigDescriber, TopicConfig};
@@ -116,16 +115,8 @@ impl KRaftControl {
         era: &Arc<Era>,
         quorum: &Arc<QuorumConfig>,
     ) -> KRaftControl {
-        let same = |millis| ExponentialBackoff::new(Micros::from_millis(millis), Micros::from_millis(millis));
-        let settings = ClientSettings {
-            request_timeout: config.controller_socket_timeout.min(FORWARDING_TIMEOUT),
-            reconnect: same(50),
-            retry: same(100),
-            metadata_max_age: Micros(u64::MAX),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
-        };
+        let request_timeout = config.controller_socket_timeout.min(FORWARDING_TIMEOUT);
+        let settings = ClientSettings::sequential(request_timeout, Micros::from_millis(100));
         KRaftControl {
             era: Arc::clone(era),
             quorum: Arc::clone(quorum),

@@ -76,12 +76,10 @@ impl PendingWrite {
 
 /// Returns the operation that creates an ISR change notification for the controller.
 fn notification(partitions: &Arc<[TopicPartition]>) -> Op {
-    Op::Create {
-        path: format!("{}/isr_change_", znode::ISR_CHANGES).into(),
-        data: ZnodeData::IsrChange(Arc::clone(partitions)),
-        ephemeral: false,
-        sequential: true,
-    }
+    Op::create_sequential(
+        format!("{}/isr_change_", znode::ISR_CHANGES),
+        ZnodeData::IsrChange(Arc::clone(partitions)),
+    )
 }
 
 impl IsrWriter {

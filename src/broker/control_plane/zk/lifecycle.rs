@@ -167,15 +167,8 @@ impl ZooKeeperControl {
     }
 
     fn prepare(&mut self, env: &mut Env<'_>) {
-        let mut ops: Vec<Op> = PERSISTENT_PATHS
-            .iter()
-            .map(|path| Op::Create {
-                path: (*path).into(),
-                data: ZnodeData::Empty,
-                ephemeral: false,
-                sequential: false,
-            })
-            .collect();
+        let mut ops: Vec<Op> =
+            PERSISTENT_PATHS.iter().map(|path| Op::create((*path).into(), ZnodeData::Empty)).collect();
         ops.push(TopicConfigs::list_topics());
         let ticket = self.session.submit(SessionUser::Broker, ops, env);
         self.lifecycle.transition(Phase::Preparing(ticket));

@@ -13,12 +13,10 @@ use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
 impl ZooKeeperControl {
     /// Creates a znode under `/log_dir_event_notification`.
     pub(super) fn notify_log_dir_event(&mut self, data: &DataPlane, env: &mut Env<'_>) {
-        let create = Op::Create {
-            path: format!("{LOG_DIR_EVENTS}/log_dir_event_").into(),
-            data: ZnodeData::LogDirEvent(data.config.id),
-            ephemeral: false,
-            sequential: true,
-        };
+        let create = Op::create_sequential(
+            format!("{LOG_DIR_EVENTS}/log_dir_event_"),
+            ZnodeData::LogDirEvent(data.config.id),
+        );
         self.log_dir_events.push(self.session.submit(SessionUser::Broker, vec![create], env));
     }
 

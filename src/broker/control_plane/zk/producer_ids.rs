@@ -136,7 +136,7 @@ impl ZooKeeperControl {
             (None, Some(Err(ZkError::NoNode))) => {
                 let first = 0..ProducerIds::BLOCK;
                 let block = claim(broker, &first);
-                let create = Op::Create { path: path(), data: block, ephemeral: false, sequential: false };
+                let create = Op::create(path(), block);
                 self.submit_claim_op(create, Some(first), by, env);
             }
             // The broker did not get the block of producer ids, and must try again. Either another broker updated the
