@@ -15,8 +15,7 @@
 
 use super::open_transactions::Ended;
 use super::partition_log::{LogError, PartitionLog};
-use super::segment;
-use super::segment::unless_missing;
+use super::segment::{self, unless_missing};
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::Offset;
 use crate::messages::fetch::AbortedTransaction;

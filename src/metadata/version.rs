@@ -235,26 +235,23 @@ impl MetadataVersion {
         self < MetadataVersion::IBP_3_6_IV0
     }
 
-    fn look_up(self, first: i16, table: &[(MetadataVersion, i16)]) -> i16 {
-        table.iter().rev().find(|(since, _)| *since <= self).map_or(first, |(_, version)| *version)
+    fn look_up(self, table: &[(MetadataVersion, i16)]) -> i16 {
+        table.iter().rev().find(|(since, _)| *since <= self).map_or(0, |(_, version)| *version)
     }
 
     /// Returns the schema version in which the controller writes a RegisterBrokerRecord.
     pub fn register_broker_record_version(self) -> i16 {
-        self.look_up(
-            0,
-            &[
-                (MetadataVersion::IBP_3_3_IV3, 1),
-                (MetadataVersion::IBP_3_4_IV0, 2),
-                (MetadataVersion::IBP_3_7_IV2, 3),
-                (MetadataVersion::IBP_4_3_IV0, 4),
-            ],
-        )
+        self.look_up(&[
+            (MetadataVersion::IBP_3_3_IV3, 1),
+            (MetadataVersion::IBP_3_4_IV0, 2),
+            (MetadataVersion::IBP_3_7_IV2, 3),
+            (MetadataVersion::IBP_4_3_IV0, 4),
+        ])
     }
 
     /// Returns the schema version in which the controller writes a PartitionRecord.
     pub fn partition_record_version(self) -> i16 {
-        self.look_up(0, &[(MetadataVersion::IBP_3_7_IV2, 1), (MetadataVersion::IBP_4_0_IV1, 2)])
+        self.look_up(&[(MetadataVersion::IBP_3_7_IV2, 1), (MetadataVersion::IBP_4_0_IV1, 2)])
     }
 
     /// Returns the schema version in which the controller writes a PartitionChangeRecord.

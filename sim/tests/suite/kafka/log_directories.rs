@@ -491,16 +491,9 @@ fn checkpoints_of_a_log_directory_have_the_same_lines() {
             write(&mut disk, &path, &bytes);
             let offsets =
                 checkpoint::read_offsets(&path, &mut disk).expect("data written by Kafka can be decoded");
-            let flush = rules("3.9.1").directory_flush;
-            checkpoint::write_offsets(
-                LOG_DIRECTORY,
-                name,
-                offsets,
-                &mut Default::default(),
-                flush,
-                &mut disk,
-            )
-            .expect("no fault");
+            let (written, flush) = (&mut Default::default(), rules("3.9.1").directory_flush);
+            checkpoint::write_offsets(LOG_DIRECTORY, name, offsets, written, flush, &mut disk)
+                .expect("no fault");
             let ours = disk.read_path(&path).expect("the file is written");
             assert_eq!(sorted_lines(&ours), sorted_lines(&bytes), "{set}/{name}");
         }
