@@ -393,8 +393,8 @@ impl World {
     /// Schedules a command for a node, such as to produce records, at the virtual time `at`. If `at` is in the past,
     /// the command is scheduled for the current time.
     pub fn submit_at(&mut self, at: Time, node: NodeId, command: NodeCommand) {
-        let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
-        self.kernel.scheduler.calendar.add(key, node, command);
+        let command = Pending::Command(node, Box::new(command));
+        self.kernel.scheduler.schedule(at.max(self.nodes.now), 0, EventId::default(), command);
     }
 }
 

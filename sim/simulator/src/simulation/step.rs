@@ -47,8 +47,7 @@ impl World {
         loop {
             let scheduler = &mut self.kernel.scheduler;
             let (node, turn) = scheduler.turns.next();
-            let (arrival, planned) = (scheduler.queue.next(), scheduler.calendar.next());
-            let first = turn.min(arrival).min(planned);
+            let first = turn.min(scheduler.queue.next());
             if first.at > until || first.at == Time::NEVER {
                 if until != Time::NEVER {
                     self.sample_metrics(until);
@@ -64,15 +63,7 @@ impl World {
             );
             self.sample_metrics(first.at);
             self.nodes.now = first.at;
-            let acted = if first == turn {
-                self.take_turn(NodeId(node as u16))
-            } else if first == arrival {
-                self.take_pending()
-            } else {
-                let (node, command) =
-                    self.kernel.scheduler.calendar.pop().expect("a scheduled command is due");
-                self.give(node, EventId::default(), Work::Command(Box::new(command)))
-            };
+            let acted = if first == turn { self.take_turn(NodeId(node as u16)) } else { self.take_pending() };
             if acted.is_some() {
                 return acted;
             }
@@ -82,7 +73,7 @@ impl World {
     /// Returns the time of the next scheduled event, if there is one.
     pub fn next_at(&self) -> Option<Time> {
         let scheduler = &self.kernel.scheduler;
-        let first = scheduler.turns.next().1.min(scheduler.queue.next()).min(scheduler.calendar.next());
+        let first = scheduler.turns.next().1.min(scheduler.queue.next());
         (first.at != Time::NEVER).then_some(first.at)
     }
 
@@ -604,7 +595,7 @@ impl World {
         // nodes that are also in a busy loop. Any message from them interrupts the skipping anyway.
         let busy = machines.iter().enumerate().filter(|(_, machine)| machine.spin.is_none());
         let turns = busy.map(|(other, _)| scheduler.turns.get(other)).min().unwrap_or(Key::NEVER);
-        let elsewhere = turns.min(scheduler.queue.next()).min(scheduler.calendar.next()).at;
+        let elsewhere = turns.min(scheduler.queue.next()).at;
         let machine = &mut machines[index];
         let spin = Spin { since: machine.busy_until, cost };
         machine.busy_until = spin.end_of_turn(elsewhere.min(machine.latest_end_of(spin)));

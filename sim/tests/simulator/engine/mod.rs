@@ -5,7 +5,6 @@ mod disk_packed;
 mod disk_shrunk;
 mod disk_volumes;
 mod disk_write_back;
-mod kernel_calendar;
 mod kernel_clock;
 mod kernel_encoding_groups;
 mod kernel_entropy;

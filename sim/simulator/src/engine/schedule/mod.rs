@@ -1,6 +1,5 @@
 //! Decides what happens next: the queue of future events, the order of simultaneous ones, and the random values.
 
-pub mod calendar;
 pub mod chacha;
 pub mod entropy;
 pub mod queue;

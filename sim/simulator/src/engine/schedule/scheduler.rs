@@ -1,6 +1,5 @@
 //! The future events of a run.
 
-use super::calendar::Calendar;
 use super::entropy::{Domain, Entropy, mix};
 use super::queue::{Key, Queue, Turns};
 use crate::base::facts::EventId;
@@ -45,8 +44,6 @@ pub struct Scheduler {
     pub queue: Queue<(EventId, Pending)>,
     /// The time at which each node next needs the CPU.
     pub turns: Turns,
-    /// The commands to nodes that were scheduled in advance, such as a workload's `send()` calls.
-    pub calendar: Calendar<NodeCommand>,
     /// The source of all random values in the run.
     pub entropy: Entropy,
     /// True if the run's seed is 0. That seed turns off network jitter and the random time offsets of periodic tasks.
@@ -90,7 +87,6 @@ impl Scheduler {
         Scheduler {
             queue: Queue::default(),
             turns: Turns::new(nodes),
-            calendar: Calendar::default(),
             entropy: Entropy::new(seed),
             calm: seed == 0,
             cause: EventId::default(),
