@@ -51,11 +51,6 @@ pub enum Fact<'a> {
         /// The node to which the request is sent. The sending node is not stored here, because it is reported together
         /// with each [`Fact`].
         to: NodeId,
-        /// Which of the sender's connections to the receiver carries the request, for example the data connection or
-        /// the coordinator connection ([`Channel`]).
-        channel: Channel,
-        /// The version of the Kafka API in which the request is sent.
-        version: i16,
         /// The request body.
         request: &'a Request,
         /// Whether the request was sent, delivered, held back or released by an injected fault, or lost.

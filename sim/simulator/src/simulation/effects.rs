@@ -146,7 +146,7 @@ impl World {
         packet: Packet,
         leaves: Time,
     ) {
-        let Packet::Request { version, ref request, .. } = packet else {
+        let Packet::Request { ref request, .. } = packet else {
             unreachable!("the caller passes only requests");
         };
         let mut verdict = if alive {
@@ -159,8 +159,7 @@ impl World {
         }
         if self.is_watched() {
             for event in send_events(verdict) {
-                let fact = Fact::Request { to, channel, version, request, event };
-                self.record(id, node, fact);
+                self.record(id, node, Fact::Request { to, request, event });
             }
         }
         let Kernel { network, scheduler, .. } = &mut self.kernel;
@@ -303,20 +302,7 @@ impl World {
             timeline.take(id, cause, node, &fact, context);
         }
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
-        self.recorder.record(id, cause, self.nodes.now, node, fact, known);
-        self.kernel.turns_to(Category::Kernel);
-    }
-
-    /// Reports to the event recorder that a node has received a command.
-    pub(super) fn record_command(
-        &mut self,
-        id: EventId,
-        node: NodeId,
-        command: &kafka::command::NodeCommand,
-    ) {
-        self.kernel.turns_to(Category::Story);
-        let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
-        self.recorder.record_command(id, self.kernel.cause, node, command, known);
+        self.recorder.record(id, cause, node, fact, known);
         self.kernel.turns_to(Category::Kernel);
     }
 
@@ -326,8 +312,8 @@ impl World {
             return;
         }
         let Some(connection) = self.kernel.network.connections.get(id) else { return };
-        let ((from, to), channel) = (connection.ends(direction), connection.channel);
-        if let Some(fact) = packet_fact(packet, to, channel, MessageEvent::Lost) {
+        let (from, to) = connection.ends(direction);
+        if let Some(fact) = packet_fact(packet, to, MessageEvent::Lost) {
             // Log what happened to the packet under the simulator event that sent it. Every entry of the story must
             // belong to an event. This packet's arrival is not an event, because no process handles the packet.
             let sent_by = self.kernel.scheduler.cause;
@@ -340,23 +326,16 @@ impl World {
             let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
             match self.recorder.is_live() {
                 true => self.recorder.on_undelivered(sent_by, from, &fact, known),
-                false => self.recorder.record(sent_by, sent_by, self.nodes.now, from, fact, known),
+                false => self.recorder.record(sent_by, sent_by, from, fact, known),
             }
         }
     }
 }
 
 /// Describes a request or response packet as a [`Fact`] for the event recorder. Returns `None` for any other packet.
-pub(crate) fn packet_fact(
-    packet: &Packet,
-    to: NodeId,
-    channel: Channel,
-    event: MessageEvent,
-) -> Option<Fact<'_>> {
+pub(crate) fn packet_fact(packet: &Packet, to: NodeId, event: MessageEvent) -> Option<Fact<'_>> {
     match packet {
-        Packet::Request { version, request, .. } => {
-            Some(Fact::Request { to, channel, version: *version, request, event })
-        }
+        Packet::Request { request, .. } => Some(Fact::Request { to, request, event }),
         Packet::Response { response, .. } => Some(Fact::Response { to, response, event }),
         _ => None,
     }

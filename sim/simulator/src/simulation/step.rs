@@ -242,14 +242,14 @@ impl World {
         let network = &mut self.kernel.network;
         let (id, input) = match work {
             Work::Request { reply_to, version, mut request } => {
-                let (from, channel) = network.as_accepted(reply_to.connection)?;
+                let (from, _) = network.as_accepted(reply_to.connection)?;
                 let id = self.begin(EventKind::Request, node, cause, version as u32);
                 let hash = &mut self.kernel.hash;
                 hash.put(u64::from(reply_to.connection.0) | u64::from(reply_to.ordinal) << 32);
                 encoding::request(hash, &request);
                 if self.is_watched() {
                     let event = MessageEvent::Arrived;
-                    let fact = Fact::Request { to: node, channel, version, request: &request, event };
+                    let fact = Fact::Request { to: node, request: &request, event };
                     self.record(id, from, fact);
                 }
                 if !self.programs.request_faults.is_idle()
@@ -306,7 +306,7 @@ impl World {
                 let id = self.begin(EventKind::Command, node, cause, 0);
                 encoding::command(&mut self.kernel.hash, &command);
                 if self.recorder.is_on() {
-                    self.record_command(id, node, &command);
+                    self.record(id, node, Fact::Command(&command));
                 }
                 self.log_for_application(id, node, || What::Call((*command).clone()));
                 if let Some(handed) = Handed::of(&command) {

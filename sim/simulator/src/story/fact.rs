@@ -14,7 +14,6 @@ use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use kafka::node::{ChannelEvent, ExitReason};
 use kafka::note::{Decided, Note, ReplicaNote};
-use std::fmt::Debug;
 
 impl MessageEvent {
     /// Returns the lowest level of detail at which the run's output shows this network event.
@@ -59,12 +58,6 @@ impl Fact<'_> {
     }
 }
 
-/// Returns the printed line for a command that a node receives, or `None` if effects are not being recorded.
-pub(super) fn word_command(command: &dyn Debug, context: &LineContext<'_>) -> Option<Wording> {
-    context.if_recorded(Zoom::Effects)?;
-    Some(plain(Zoom::Effects, format!("receives command {command:?}")))
-}
-
 /// Returns the printed line for a fact. Returns `None` if the event has no line at the level of detail that is being
 /// recorded.
 pub(super) fn word(fact: &Fact<'_>, context: &LineContext<'_>) -> Option<Wording> {
@@ -92,7 +85,10 @@ pub(super) fn word(fact: &Fact<'_>, context: &LineContext<'_>) -> Option<Wording
                 _ => message_lines::response(response, context.names, era),
             })
         }
-        Fact::Command(command) => word_command(command, context),
+        Fact::Command(command) => {
+            context.if_recorded(Zoom::Effects)?;
+            Some(plain(Zoom::Effects, format!("receives command {command:?}")))
+        }
         Fact::Waits(Wait { what: awaited_event, partition, why: reason }) => {
             let of = partition.filter(|_| context.many);
             let wording = plain(Zoom::Story, format!("waits for {awaited_event}: {reason}"));

@@ -13,7 +13,6 @@ use kafka::log::batch::RecordBatch;
 use kafka::node::ChannelEvent;
 use kafka::note::value::{AsValue, Fields, Naming, Value};
 use kafka::note::{Note, ReplicaNote};
-use std::fmt::Debug;
 use std::sync::Arc;
 
 /// The origin of an event in a story.
@@ -92,7 +91,11 @@ impl Kept {
                 let is_answer = ("is_answer", Value::Flag(true));
                 kept(Source::Message, fate(*event), vec![api, ("to", to.value(&naming)), is_answer])
             }
-            Fact::Command(command) => Kept::of_command(command),
+            Fact::Command(command) => kept(
+                Source::Command,
+                "Command",
+                vec![("command", Value::Text(format!("{command:?}").into()))],
+            ),
             Fact::Channel { to, event, .. } => {
                 let kind = match event {
                     ChannelEvent::Connected { .. } => "Connected",
@@ -107,12 +110,6 @@ impl Kept {
                 Kept { partition: *partition, ..kept(Source::Wait, "Waits", fields) }
             }
         }
-    }
-
-    /// Returns the structured data of a command that a node receives.
-    pub(super) fn of_command(command: &dyn Debug) -> Kept {
-        let fields = vec![("command", Value::Text(format!("{command:?}").into()))];
-        Kept { source: Source::Command, kind: "Command", partition: None, records: Vec::new(), fields }
     }
 
     /// Returns whether any field of the fact equals `text`.

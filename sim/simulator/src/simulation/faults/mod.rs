@@ -320,8 +320,8 @@ impl World {
         network.release(scheduler, rule, now, &mut |connection, direction, packet| {
             if recorder.is_on() {
                 let (from, to) = connection.ends(direction);
-                if let Some(fact) = packet_fact(packet, to, connection.channel, MessageEvent::Released) {
-                    recorder.record(id, cause, now, from, fact, known);
+                if let Some(fact) = packet_fact(packet, to, MessageEvent::Released) {
+                    recorder.record(id, cause, from, fact, known);
                 }
             }
         });

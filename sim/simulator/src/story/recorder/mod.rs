@@ -180,36 +180,22 @@ impl Recorder {
     /// Adds a fact that happened on `node` to the story. `event` is the id of the event that is being handled, such as
     /// the arrival of a message. `cause` is the id of the earlier event that triggered `event`.
     #[inline]
-    pub fn record(
-        &mut self,
-        event: EventId,
-        cause: EventId,
-        at: Time,
-        node: NodeId,
-        fact: Fact<'_>,
-        known: Known<'_>,
-    ) {
+    pub fn record(&mut self, event: EventId, cause: EventId, node: NodeId, fact: Fact<'_>, known: Known<'_>) {
+        let origin = Origin { at: known.nodes.now, event, cause };
         if self.is_live() {
-            self.record_live(Origin { at, event, cause }, node, fact, known);
+            self.record_live(origin, node, fact, known);
         } else if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
             // The selected level of detail hides this request or response. This is the common case: most events are
             // requests and responses, and the default level does not record them.
             self.aside = None;
         } else if self.on {
-            self.record_fact(event, cause, at, node, fact, known);
+            self.record_fact(origin, node, fact, known);
         }
     }
 
     #[inline(never)]
-    fn record_fact(
-        &mut self,
-        event: EventId,
-        cause: EventId,
-        at: Time,
-        node: NodeId,
-        fact: Fact<'_>,
-        known: Known<'_>,
-    ) {
+    fn record_fact(&mut self, origin: Origin, node: NodeId, fact: Fact<'_>, known: Known<'_>) {
+        let Origin { at, event, .. } = origin;
         let nodes = known.nodes;
         self.add_timer_moves(at);
         self.timer_moves.discard_after(node, &fact);
@@ -235,7 +221,6 @@ impl Recorder {
         let mut table = fact.changed_replica().filter(|changed| self.tables.awaits(*changed));
         self.aside = None;
         if is_news || self.closest > Zoom::Story {
-            let origin = Origin { at, event, cause };
             table = self.add_line_for(origin, node, &fact, is_news, known).or(table);
         }
         if let Some(partition) = table {

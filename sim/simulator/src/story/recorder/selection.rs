@@ -1,17 +1,12 @@
 //! Selects the events that get a line in the timeline of a cluster with real clients. These are the events that an
 //! application can notice. The steps of the replication and controller protocols that lead to them are left out.
-//!
-//! Commands get a line only in the story of a scenario, at the highest level of detail.
 
-use super::{Known, Origin, Recorder, line};
-use crate::base::facts::{EventId, Fact, MessageEvent};
+use crate::base::facts::{Fact, MessageEvent};
 use crate::base::layout::{offset_range, shortened};
-use crate::story::fact::{is_noticeable, word, word_command};
-use crate::story::kept::Kept;
+use crate::story::fact::{is_noticeable, word};
 use crate::story::wording::{LineContext, Wording, isr, plain};
 use crate::story::{Zoom, group_lines, transaction_lines};
 use kafka::collections::{Collect, SortedMap};
-use kafka::command::NodeCommand;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::ApiKey;
@@ -102,35 +97,6 @@ fn as_usual(
 ) -> Option<Selected> {
     let wording = word(fact, context).filter(|wording| wording.zoom == Zoom::Story)?;
     Some(Selected { wording, similar: Some(similar()) })
-}
-
-impl Recorder {
-    /// Adds a command that `node` is about to handle to the story.
-    pub(crate) fn record_command(
-        &mut self,
-        event: EventId,
-        cause: EventId,
-        node: NodeId,
-        command: &NodeCommand,
-        Known { nodes, ledger }: Known<'_>,
-    ) {
-        if self.is_live() || !self.has_begun {
-            return;
-        }
-        let (at, before) = (nodes.now, EventId(event.0.saturating_sub(1)));
-        self.add_timer_moves(at);
-        if self.tables.are_due(at) {
-            self.draw();
-        }
-        self.aside = None;
-        let (many, closest) = (self.lanes.many(before, nodes), self.closest);
-        let context =
-            LineContext { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
-        let Some(wording) = word_command(command, &context) else { return };
-        let lanes = self.lanes.draw(before, nodes);
-        let line = line(Origin { at, event, cause }, Kept::of_command(command), wording, lanes, &context);
-        self.add(line, None);
-    }
 }
 
 impl Leaders {
