@@ -121,17 +121,6 @@ pub struct World {
     application_log: Option<Vec<application_log::Entry>>,
 }
 
-/// The reason why the simulation stopped before an awaited condition became true.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Stopped {
-    /// The run reached its limit on virtual time.
-    TimeOut,
-    /// The run reached its limit on the number of events.
-    EventBudget,
-    /// No further events are scheduled.
-    Idle,
-}
-
 impl World {
     /// Returns whether the node's process is in a busy loop: it wakes up repeatedly without changing anything.
     pub fn spins(&self, node: NodeId) -> bool {

@@ -3,9 +3,8 @@
 use super::names::Names;
 use super::wording::{isr, joined, outcome};
 use super::{group_lines, quorum_lines, share_lines, transaction_lines};
-use crate::base::nodes::Nodes;
 use kafka::era::Era;
-use kafka::ids::{BrokerId, LeaderEpoch, NodeId};
+use kafka::ids::{BrokerId, LeaderEpoch};
 use kafka::messages::delete_topics::TopicKey;
 use kafka::messages::fetch::FetchResponse;
 use kafka::messages::incremental_alter_configs::ConfigResource;
@@ -434,10 +433,4 @@ fn zookeeper_response(answer: &ZooKeeperResponse, era: &Era) -> String {
         ZooKeeperAnswer::Closed => "closed".to_owned(),
         ZooKeeperAnswer::WatchesSet => "watches set".to_owned(),
     }
-}
-
-/// Formats the sender and receiver of a message: `broker-1 → broker-2`.
-pub fn route(from: NodeId, to: NodeId, nodes: &Nodes) -> String {
-    let (sender, receiver) = (nodes.name(from), nodes.name(to));
-    format!("{sender} → {receiver}")
 }

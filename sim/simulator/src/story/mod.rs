@@ -85,16 +85,4 @@ impl Zoom {
     fn closest() -> Zoom {
         CLOSEST.get().copied().unwrap_or(Zoom::Effects)
     }
-
-    /// All levels of detail, lowest first.
-    pub const ALL: &'static [Zoom] = &[Zoom::Story, Zoom::Messages, Zoom::Effects];
-
-    /// Returns the name of this level of detail, as `--zoom` accepts it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Zoom::Story => "story",
-            Zoom::Messages => "messages",
-            Zoom::Effects => "effects",
-        }
-    }
 }

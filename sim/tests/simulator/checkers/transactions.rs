@@ -6,14 +6,15 @@ use kafka::error::ErrorCode;
 use kafka::log::records::{ControlRecord, transactional};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
-use simulator::history::accounts::transactions::{Decided, End, Transactions, decided};
+use simulator::history::accounts::transactions::{Decided, End, decided};
 
 const PRODUCER: NodeId = NodeId(4);
 const SUCCESSOR: NodeId = NodeId(5);
 
 fn small() -> Small {
     let mut small = Small::new(["a0"; 3], 0, 1).commit("a0");
-    small.ledger.transactions = Transactions::of_producers(&[(PRODUCER, "shop"), (SUCCESSOR, "shop")]);
+    small.ledger.transactions.add_producer(PRODUCER, "shop");
+    small.ledger.transactions.add_producer(SUCCESSOR, "shop");
     small
 }
 

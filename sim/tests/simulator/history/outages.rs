@@ -36,7 +36,8 @@ fn partitions() -> [TopicPartition; 3] {
 /// `min.insync.replicas`.
 fn seconds(result: &RunResult) -> [(u64, u64); 3] {
     partitions().map(|partition| {
-        let outage = result.world.outages.of(partition, result.ended);
+        let mut all = result.world.outages.all(result.ended);
+        let outage = all.find(|(of, _)| *of == partition).map(|(_, outage)| outage).unwrap_or_default();
         (outage.leaderless.0 / 1_000_000, outage.below_min_isr.0 / 1_000_000)
     })
 }
@@ -52,11 +53,9 @@ fn a_partition_waits_for_its_next_leader_from_the_kill_on() {
     // `min.insync.replicas`. Partition `u-0` has two of its three replicas left, which satisfies
     // `min.insync.replicas`.
     assert_eq!(seconds(&result), [(session, session + 5), (0, 0), (session, 0)]);
-    let (worst, _) = result.world.outages.longest_leaderless(result.ended).unwrap();
+    let (worst, outage) = result.world.outages.longest_leaderless(result.ended).unwrap();
     assert_eq!(worst, TopicPartition::new("t", 0));
-    let total = result.world.outages.total(result.ended);
-    assert_eq!(total.leaderless.0 / 1_000_000, 2 * session);
-    assert_eq!(total.longest_leaderless.0 / 1_000_000, session);
+    assert_eq!(outage.longest_leaderless.0 / 1_000_000, session);
 }
 
 #[test]

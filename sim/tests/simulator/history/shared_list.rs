@@ -23,15 +23,11 @@ fn the_list_behaves_like_a_vec() {
                 list.insert(place, step * 2);
                 model.insert(place, step * 2);
             }
-            3 if place < model.len() => {
-                list.replace(place, step);
-                model[place] = step;
-            }
             4 if step % 5 == 0 => {
                 list.drop_front(place);
                 model.drain(..place);
             }
-            6 if place < model.len() => {
+            3 | 6 if place < model.len() => {
                 *list.get_mut(place).unwrap() = step;
                 model[place] = step;
             }

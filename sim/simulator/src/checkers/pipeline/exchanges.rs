@@ -29,9 +29,7 @@ impl Checks {
         if !self.on || !is_simulated() {
             return;
         }
-        self.tap.pass(|| {
-            Message::new(event, exchange, Content::Request(Box::new(request.0.clone()), request.1), nodes)
-        });
+        self.tap.pass(|| Message::new(exchange, Content::Request(Box::new(request.0.clone())), nodes));
         self.late_heartbeats.on_request(exchange.client, request.0, nodes);
         match request.0 {
             Request::Produce(produce) => self.ledger.rewritten.on_request(exchange.server, produce, nodes),
@@ -51,7 +49,7 @@ impl Checks {
         if !self.on {
             return;
         }
-        self.tap.pass(|| Message::new(event, exchange, Content::Response(Box::new(response.clone())), nodes));
+        self.tap.pass(|| Message::new(exchange, Content::Response(Box::new(response.clone())), nodes));
         let context = &mut self.judge.context(Moment::of(event, nodes), &self.ledger);
         read_conditions::on_response(exchange, response, context);
         expected_errors::on_response(exchange, response, context);

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 /// A fault or repair of a volume (the device that holds one log directory).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum VolumeFault {
     /// Every operation fails with EIO.
     Broken,

@@ -19,7 +19,6 @@ use std::sync::Arc;
 
 /// Why retention or compaction removed a record from a broker's log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RemovalCause {
     /// Retention deleted the record's segment because of `retention.ms`.
     RetentionTime,

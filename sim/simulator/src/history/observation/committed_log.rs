@@ -438,12 +438,6 @@ impl CommittedLog {
         all.filter(lacks).take(most).cloned().collect()
     }
 
-    /// Returns whether a replica lacks any committed batch, checking the whole committed log.
-    pub fn lacks(mut self, index: usize) -> bool {
-        self.replicas[index].complete = 0;
-        self.first_missing(index).is_some()
-    }
-
     /// Stores a leader's value of `min.insync.replicas`, and updates the lowest value seen so far.
     pub fn set_minimum(&mut self, minimum: usize) {
         self.min_insync_replicas = minimum;

@@ -157,13 +157,6 @@ impl<T: Clone> SharedList<T> {
         self.push(element);
         self.extend(after);
     }
-
-    /// Replaces the element at `index`.
-    pub fn replace(&mut self, index: usize, element: T) {
-        let after = self.split_off(index);
-        self.push(element);
-        self.extend(after.into_iter().skip(1));
-    }
 }
 
 impl<T: PartialEq> SharedList<T> {

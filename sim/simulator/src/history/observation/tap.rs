@@ -3,22 +3,16 @@
 //! Keeping that state makes the server's next step copy it, so only the analysis of a failure uses the tap.
 
 use super::exchange::Exchange;
-use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Process};
 use kafka::messages::{Request, Response};
 use kafka::raft::metadata_log::MetadataLog;
-use kafka::time::Time;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, OnceLock};
 
 /// A request that a server is about to handle, or a response that it sends.
 #[derive(Clone)]
 pub struct Message {
-    pub event: EventId,
-    pub at: Time,
     pub exchange: Exchange,
-    /// The incarnation of the server's process.
-    pub life: u32,
     /// The server before it handles the request, or after the step in which it has responded.
     pub server: Arc<Process>,
     pub content: Content,
@@ -26,22 +20,13 @@ pub struct Message {
 
 #[derive(Clone)]
 pub enum Content {
-    /// A request with its version.
-    Request(Box<Request>, i16),
+    Request(Box<Request>),
     Response(Box<Response>),
 }
 
 impl Message {
-    pub fn new(event: EventId, exchange: Exchange, content: Content, nodes: &Nodes) -> Message {
-        let slot = nodes.slot(exchange.server);
-        Message {
-            event,
-            at: nodes.now,
-            exchange,
-            life: slot.life,
-            server: Arc::clone(&slot.process),
-            content,
-        }
+    pub fn new(exchange: Exchange, content: Content, nodes: &Nodes) -> Message {
+        Message { exchange, server: Arc::clone(&nodes.slot(exchange.server).process), content }
     }
 }
 
@@ -65,7 +50,7 @@ impl Tap {
     pub fn pass(&self, message: impl FnOnce() -> Message) {
         let Some(observer) = self.0.get() else { return };
         let message = message();
-        if !matches!(&message.content, Content::Request(request, _) if fetches_metadata(request)) {
+        if !matches!(&message.content, Content::Request(request) if fetches_metadata(request)) {
             // An observer may stop listening before the run ends.
             observer.send(message).ok();
         }

@@ -45,6 +45,7 @@ use kafka::messages::Response;
 use kafka::partition_map::PartitionMap;
 use kafka::time::{Micros, Time};
 use readers::Readers;
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 /// How long one partition, or several partitions combined, had no leader or fewer in-sync replicas than
@@ -252,11 +253,6 @@ impl Outages {
         self.readers.unread_since(group, partition)
     }
 
-    /// Returns a partition's outage times up to `now`.
-    pub fn of(&self, partition: TopicPartition, now: Time) -> Outage {
-        self.partitions.get(partition).map_or(Outage::default(), |partition| partition.outage(now))
-    }
-
     /// Returns the outage times up to `now` of every partition, except those of internal topics.
     pub fn all(&self, now: Time) -> impl Iterator<Item = (TopicPartition, Outage)> {
         let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
@@ -273,7 +269,8 @@ impl Outages {
 
     /// Returns the partition with the longest continuous time without a leader, if any. The first partition wins a tie.
     pub fn longest_leaderless(&self, now: Time) -> Option<(TopicPartition, Outage)> {
-        worst(self.all(now), |outage| outage.longest_leaderless)
+        let leaderless = self.all(now).filter(|(_, outage)| outage.longest_leaderless > Micros::ZERO);
+        leaderless.min_by_key(|(_, outage)| Reverse(outage.longest_leaderless))
     }
 
     /// Returns when the longest time without a leader began for a partition, and the current one if it has no leader.
@@ -284,24 +281,6 @@ impl Outages {
     ) -> Option<(Time, Option<Time>)> {
         let stopwatch = self.partitions.get(partition)?.leaderless;
         Some((stopwatch.start_of_longest(now), stopwatch.since))
-    }
-
-    /// Returns the partition with the longest continuous time below `min.insync.replicas`, if any. The first partition
-    /// wins a tie.
-    pub fn longest_below_min_isr(&self, now: Time) -> Option<(TopicPartition, Outage)> {
-        worst(self.all(now), |outage| outage.longest_below_min_isr)
-    }
-
-    /// Returns the combined outage times of all partitions except those of internal topics: total times are summed, and
-    /// longest times are the maximum.
-    pub fn total(&self, now: Time) -> Outage {
-        self.all(now).fold(Outage::default(), |all, (_, one)| Outage {
-            leaderless: all.leaderless + one.leaderless,
-            longest_leaderless: all.longest_leaderless.max(one.longest_leaderless),
-            below_min_isr: all.below_min_isr + one.below_min_isr,
-            longest_below_min_isr: all.longest_below_min_isr.max(one.longest_below_min_isr),
-            highest_minimum: all.highest_minimum.max(one.highest_minimum),
-        })
     }
 
     /// Updates the measurements of how long each partition is unavailable. Called after an event.
@@ -422,17 +401,4 @@ fn update_partition(
         Some(_) => return,
     }
     partitions.get_mut(of).expect("the partition is already tracked").update(context);
-}
-
-pub fn worst(
-    all: impl Iterator<Item = (TopicPartition, Outage)>,
-    by: impl Fn(&Outage) -> Micros,
-) -> Option<(TopicPartition, Outage)> {
-    let mut worst: Option<(TopicPartition, Outage)> = None;
-    for (partition, outage) in all {
-        if by(&outage) > worst.map_or(Micros::ZERO, |(_, worst)| by(&worst)) {
-            worst = Some((partition, outage));
-        }
-    }
-    worst
 }

@@ -134,7 +134,9 @@ impl Figures {
                 self.written += record.count;
                 self.unconfirmed += if record.acks == Acks::None { record.count } else { 0 };
             }
-            Outcome::Failed(..) => *self.failed.entry(record.result.error()).or_default() += record.count,
+            Outcome::Failed(..) => {
+                *self.failed.entry(record.result.error_name()).or_default() += record.count
+            }
         }
         match record.fate {
             RecordFate::Aborted => self.aborted += record.count,

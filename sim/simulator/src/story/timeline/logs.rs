@@ -2,7 +2,7 @@
 
 use crate::base::facts::EventId;
 use crate::story::names::Names;
-use kafka::collections::{SharedSort, SortedMap};
+use kafka::collections::SortedMap;
 use kafka::ids::Offset;
 use kafka::log::partition_log::{BatchInfo, PartitionLog};
 
@@ -98,14 +98,6 @@ impl Log {
     fn remove(&mut self, place: usize, event: EventId, removal: Removal) {
         self.cells[place].until = Some(event);
         self.removals.push((place, removal));
-    }
-
-    /// Returns the batches that were in the log after `event`, in offset order.
-    pub fn at(&self, event: EventId) -> Vec<&Cell> {
-        let is_there = |cell: &&Cell| cell.from <= event && cell.until.is_none_or(|until| until > event);
-        let mut there: Vec<&Cell> = self.cells.iter().filter(is_there).collect();
-        there.shared_sort_by_key(|cell| cell.batch.base_offset);
-        there
     }
 }
 

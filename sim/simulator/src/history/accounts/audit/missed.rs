@@ -4,7 +4,6 @@ use kafka::ids::{Offset, TopicPartition};
 
 /// The records of one partition that retention or DeleteRecords deleted before a reader had read them.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct DeletedUnread {
     /// The name of the reader: `group` followed by the group id, or the name of a consumer without a group.
     pub reader: String,
@@ -21,7 +20,6 @@ pub struct DeletedUnread {
 
 /// A key whose value a reader has received, and whose tombstone expired before the reader reached it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct MissedTombstone {
     /// The name of the reader: `group` followed by the group id, or the name of a consumer without a group.
     pub reader: String,

@@ -180,7 +180,8 @@ pub(super) fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
 }
 
 impl SendResult {
-    /// Returns the name of the error with which `send()` failed. It is empty if `send()` did not fail.
+    /// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
+    /// Empty if `send()` did not fail.
     pub fn error_name(&self) -> &'static str {
         self.error
     }
@@ -188,12 +189,6 @@ impl SendResult {
     /// Returns whether the application's `send()` was acknowledged, failed, or has no result yet.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
-    }
-
-    /// Returns the name of the Kafka error with which `send()` failed, as it is called in the producer's Kafka release.
-    /// Empty if `send()` did not fail.
-    pub fn error(&self) -> &'static str {
-        self.error
     }
 }
 

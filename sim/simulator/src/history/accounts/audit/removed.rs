@@ -15,7 +15,6 @@ use std::sync::Arc;
 
 /// The removal by retention or compaction of the records of one `send()` call.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub struct Removed {
     /// The time at which the records were first removed from a replica.
     pub at: Time,

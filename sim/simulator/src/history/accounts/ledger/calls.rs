@@ -374,15 +374,8 @@ impl Ledger {
         self.open.iter().filter_map(|send| self.get(*send))
     }
 
-    /// Returns the longest wait for the result of a `send()` call to this partition, including calls that still wait at
-    /// `now`. A call that names only a topic counts once its result has named the partition.
-    pub fn longest_wait(&self, partition: TopicPartition, now: Time) -> Micros {
-        let completed = self.longest.get(&partition).copied().unwrap_or_default();
-        let open = self.open().filter(|send| send.partition == partition);
-        open.map(|send| send.waited(now)).fold(completed, Micros::max)
-    }
-
-    /// Returns the longest wait for the result of any `send()` call, and that call's partition.
+    /// Returns the longest wait for the result of any `send()` call, and that call's partition. Calls that still wait at
+    /// `now` are included.
     pub fn longest_wait_of_all(&self, now: Time) -> Option<(TopicPartition, Micros)> {
         let mut waits = SortedMap::clone(&self.longest);
         for send in self.open() {

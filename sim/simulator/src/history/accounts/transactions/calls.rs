@@ -104,7 +104,7 @@ impl AddAssign for Count {
 }
 
 impl Transactions {
-    pub(crate) fn add_producer(&mut self, node: NodeId, id: &str) {
+    pub fn add_producer(&mut self, node: NodeId, id: &str) {
         let application = Application { transactional_id: id.into(), ..Application::default() };
         Arc::make_mut(&mut self.applications).insert(node, application);
     }
@@ -115,15 +115,6 @@ impl Transactions {
             application.calls.iter().any(|(call, ..)| *call == TransactionCall::Commit)
         };
         self.applications.iter().filter(move |(_, application)| commits(application)).map(|(node, _)| *node)
-    }
-
-    /// Creates the account for these producers and their `transactional.id`s.
-    pub fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
-        let mut transactions = Transactions::default();
-        for (node, id) in ids {
-            transactions.add_producer(*node, id);
-        }
-        transactions
     }
 
     /// Called when an application calls its producer. Assigns a `send()` call to the current transaction, and tracks
