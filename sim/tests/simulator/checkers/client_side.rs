@@ -2,7 +2,7 @@
 
 use super::*;
 use simulator::checkers::Violation;
-use simulator::history::accounts::client_side::{Anomaly, Kind};
+use simulator::history::accounts::client_side::Kind;
 
 #[test]
 fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
@@ -26,8 +26,8 @@ fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
 
 #[test]
 fn an_anomaly_that_violates_a_property_has_no_explanation() {
-    let anomaly = Anomaly { kind: Kind::NonmonotonicSend, about: vec!["m1".to_owned()], by_loss: 0 };
-    assert!(anomaly.because(&[]).is_some());
+    let because = |violations: &[Violation]| Kind::NonmonotonicSend.because(1, 0, violations);
+    assert!(because(&[]).is_some());
     let violation = Violation {
         property: "producer-order",
         partition: TopicPartition::new("t", 0),
@@ -36,5 +36,5 @@ fn an_anomaly_that_violates_a_property_has_no_explanation() {
         event: Default::default(),
         report: Vec::new(),
     };
-    assert_eq!(anomaly.because(&[violation]), None);
+    assert_eq!(because(&[violation]), None);
 }

@@ -50,7 +50,8 @@ fn failed_writes_are_reported_even_if_the_verdict_holds() {
     assert_eq!(total.expect("the producer is running").to_string(), "7", "Kafka's metric has the same count");
     assert!(figures.waited() >= Micros(8_000_000), "a failed send counts as waiting until it fails");
     assert!(figures.below_min_isr() > Micros(40_000_000) && figures.leaderless() == Micros::ZERO);
-    assert!(figures.damage()[0].starts_with("all 7 records FAILED ("), "{:?}", figures.damage());
+    let damage = figures.damage(result.experience().stuck);
+    assert!(damage[0].starts_with("all 7 records FAILED ("), "{damage:?}");
     assert!(result.verdict.holds(), "failed sends violate no property");
 }
 

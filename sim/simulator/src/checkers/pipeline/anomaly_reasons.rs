@@ -3,15 +3,7 @@
 
 use crate::checkers::violation::Violation;
 use crate::history::accounts::anomalies::Found;
-use crate::history::accounts::client_side::{Anomaly, Kind};
-
-impl Anomaly {
-    /// Returns an explanation of how this anomaly, such as a duplicate record, can occur although Kafka behaves
-    /// correctly. Returns `None` if one of the property violations in `violations` can account for the anomaly.
-    pub fn because(&self, violations: &[Violation]) -> Option<&'static str> {
-        self.kind.because(self.about.len(), self.by_loss, violations)
-    }
-}
+use crate::history::accounts::client_side::Kind;
 
 impl Found<'_> {
     /// Explains the anomaly, unless one of the violations can account for it.
@@ -61,7 +53,8 @@ impl Kind {
         }
     }
 
-    /// Explains `count` anomalies of this kind, of which data loss has caused `by_loss`. See [`Anomaly::because`].
+    /// Explains how `count` anomalies of this kind, of which data loss has caused `by_loss`, can occur although Kafka
+    /// behaves correctly. Returns `None` if one of the violations can account for them.
     pub fn because(self, count: usize, by_loss: usize, violations: &[Violation]) -> Option<&'static str> {
         let (properties, why) = self.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));

@@ -4,7 +4,7 @@
 //! were not committed do not count as missing. Neither do records that retention or compaction has removed: `unread.rs`
 //! reports what readers missed because of them.
 
-use super::client_side::{Anomaly, Kind};
+use super::client_side::Kind;
 use super::consumed::Reads;
 use super::ledger::{Outcome, Send};
 use super::numbering::StoredBatch;
@@ -319,16 +319,6 @@ impl LostBatches<'_> {
 }
 
 impl Accounts<'_> {
-    /// Returns the anomalies that the clients have observed by the end of a run.
-    pub fn anomalies(self) -> Vec<Anomaly> {
-        let anomaly = |found: Found<'_>| Anomaly {
-            kind: found.kind,
-            about: found.labels().collect(),
-            by_loss: found.by_loss(),
-        };
-        all(self).into_iter().map(anomaly).collect()
-    }
-
     /// Returns the offset of the second copy of some record that a consumer has received twice.
     pub(crate) fn first_duplicate(self) -> Option<(TopicPartition, Offset)> {
         duplicates(self).occurrences.first().map(|found| (found.partition, found.offsets.start))

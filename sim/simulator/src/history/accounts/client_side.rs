@@ -3,7 +3,7 @@
 //!
 //! Broker state is not used, and an anomaly is reported even if it has a valid reason. For example, a position that
 //! `auto.offset.reset` has moved looks like skipped records, because `poll` does not report the reset. So there can be
-//! an anomaly although no property is violated. The report then explains it ([`Anomaly::because`]).
+//! an anomaly although no property is violated. The report then explains it ([`Kind::because`]).
 //!
 //! This file has the kinds of anomaly, and finds those that show in one `poll`. `anomalies.rs` finds the others when
 //! the run ends.
@@ -44,18 +44,6 @@ impl Kind {
             Kind::Unseen => "unseen",
         }
     }
-}
-
-/// The occurrences of one kind of anomaly that clients have observed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Anomaly {
-    /// The kind of the anomaly.
-    pub kind: Kind,
-    /// A label for each record that shows the anomaly, such as each duplicated record. The label is the record's value
-    /// if that is short text, and otherwise the record's offset.
-    pub about: Vec<String>,
-    /// How many of the records listed in `about` have this anomaly as a result of data loss.
-    pub by_loss: usize,
 }
 
 /// Returns where a `poll` skips or repeats offsets. It starts at `from`, and the one before ended at `previous`.

@@ -19,6 +19,7 @@ mod stuck;
 pub use experience::{Experience, RECORDS_PROCESSED_AGAIN};
 pub use stuck::Unfinished;
 
+use crate::base::layout::counted;
 use crate::base::nodes::Process;
 use crate::history::accounts::audit::{Audit, AuditedRecord, RecordFate};
 use crate::history::accounts::ledger::Outcome;
@@ -252,13 +253,8 @@ impl Figures {
 
     /// Returns a short phrase for each kind of client failure that occurred, such as failed `send()` calls or failed
     /// commits. Lost records are not included, because they are reported as part of the run's overall result.
-    /// Every unfinished record is included, even if it is merely in flight.
-    pub fn damage(&self) -> Vec<String> {
-        self.damage_with(Unfinished::all(self))
-    }
-
-    /// Returns the phrases of [`Figures::damage`], in which only the `stuck` records count as unfinished.
-    pub fn damage_with(&self, stuck: Unfinished) -> Vec<String> {
+    /// Only the `stuck` records count as unfinished.
+    pub fn damage(&self, stuck: Unfinished) -> Vec<String> {
         let mut damage = Vec::new();
         if self.failed() > 0 {
             let (failed_records, total_records) = (self.failed(), self.wanted());
@@ -282,18 +278,13 @@ impl Figures {
             damage.push(format!("`poll` THREW {exceptions}", exceptions = kinds(&self.failed_polls)));
         }
         if !self.failed_commits.is_empty() {
-            let errors = kinds(&self.failed_commits);
-            damage.push(match self.failed_commits.values().sum::<u64>() {
-                1 => format!("1 offset commit FAILED ({errors})"),
-                count => format!("{count} offset commits FAILED ({errors})"),
-            });
+            let commits = counted(self.failed_commits.values().sum(), "offset commit", "offset commits");
+            damage.push(format!("{commits} FAILED ({errors})", errors = kinds(&self.failed_commits)));
         }
         if !self.failed_calls.is_empty() {
-            let exceptions = kinds(&self.failed_calls);
-            damage.push(match self.failed_calls.values().sum::<u64>() {
-                1 => format!("1 transactional call THREW ({exceptions})"),
-                count => format!("{count} transactional calls THREW ({exceptions})"),
-            });
+            let calls =
+                counted(self.failed_calls.values().sum(), "transactional call", "transactional calls");
+            damage.push(format!("{calls} THREW ({exceptions})", exceptions = kinds(&self.failed_calls)));
         }
         damage
     }
@@ -311,13 +302,8 @@ impl Figures {
     }
 
     /// Returns a one-line summary of what the clients experienced: how many records were acknowledged, failed, were
-    /// lost and were read, and how long the clients waited.
-    pub fn in_words(&self) -> String {
-        self.in_words_with(self.damage())
-    }
-
-    /// Returns the line of [`Figures::in_words`] with other phrases for the failures.
-    pub fn in_words_with(&self, failures: Vec<String>) -> String {
+    /// lost and were read, and how long the clients waited. `failures` has the phrases for the failures.
+    pub fn in_words(&self, failures: Vec<String>) -> String {
         let mut parts = Vec::new();
         if self.wanted() > 0 {
             parts.push(self.written_in_words());
@@ -347,13 +333,9 @@ impl Figures {
         if parts.is_empty() { "no records were sent or read".to_owned() } else { parts.join("; ") }
     }
 
-    /// Returns the client statistics as pairs of label and number, for tables that compare runs.
-    pub fn numbers(&self) -> Vec<(&'static str, u64)> {
-        self.numbers_with(Unfinished::all(self))
-    }
-
-    /// Returns the pairs of [`Figures::numbers`], in which only the `stuck` records count as unanswered or never sent.
-    pub(crate) fn numbers_with(&self, stuck: Unfinished) -> Vec<(&'static str, u64)> {
+    /// Returns the client statistics as pairs of label and number, for tables that compare runs. Only the `stuck`
+    /// records count as unanswered or never sent.
+    pub(crate) fn numbers(&self, stuck: Unfinished) -> Vec<(&'static str, u64)> {
         vec![
             ("records lost", self.lost),
             ("records failed", self.failed()),

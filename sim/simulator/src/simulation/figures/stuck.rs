@@ -3,7 +3,7 @@
 //! A run can end at any moment, so even a healthy producer leaves records without a result, records in an open
 //! transaction, and records that a step has not sent yet. Only those that are stuck are damage.
 
-use super::{Figures, LONG_WAIT};
+use super::LONG_WAIT;
 use crate::base::nodes::{Process, Status};
 use crate::history::accounts::audit::{Audit, RecordFate};
 use crate::history::accounts::ledger::{Outcome, Send};
@@ -18,7 +18,7 @@ use kafka::time::{Micros, Time};
 /// connections, API versions, metadata, the producer id and replication.
 const MOST_MESSAGES: u64 = 30;
 
-/// Numbers of records that are not finished when a run ends. [`Figures`] describes each field.
+/// Numbers of records that are not finished when a run ends. [`super::Figures`] describes each field.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Unfinished {
     pub unanswered: u64,
@@ -28,12 +28,6 @@ pub struct Unfinished {
 }
 
 impl Unfinished {
-    /// Returns all unfinished records of a run.
-    pub(super) fn all(figures: &Figures) -> Unfinished {
-        let Figures { unanswered, under_way, never_sent, open, .. } = *figures;
-        Unfinished { unanswered, under_way, never_sent, open }
-    }
-
     /// Returns the unfinished records of a run that are stuck.
     pub(super) fn stuck(world: &World, audit: &Audit) -> Unfinished {
         let ledger = &world.checks.ledger;
