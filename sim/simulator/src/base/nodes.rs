@@ -39,6 +39,12 @@ pub enum Process {
 }
 
 impl Process {
+    /// Returns whether this is a simulated producer or consumer.
+    #[inline]
+    pub(crate) fn is_client(&self) -> bool {
+        matches!(self, Process::Producer(_) | Process::Consumer(_))
+    }
+
     /// Returns the KRaft controller and its Raft client, if this process is a dedicated controller or a combined node.
     #[inline]
     pub fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
@@ -183,6 +189,11 @@ pub struct Nodes {
 }
 
 impl Nodes {
+    /// Returns the ids of all nodes, in order.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.slots.len() as u16).map(NodeId)
+    }
+
     /// Returns whether a node is a real client of `trial serve`.
     #[inline]
     pub(crate) fn is_external(&self, node: NodeId) -> bool {
@@ -199,7 +210,7 @@ impl Nodes {
 
     /// Returns the nodes that run admin commands. Only `trial serve` can have more than one.
     pub fn operators(&self) -> impl Iterator<Item = NodeId> {
-        (0..self.slots.len() as u16).map(NodeId).filter(|node| self.is_operator(*node))
+        self.ids().filter(|node| self.is_operator(*node))
     }
 
     fn is_operator(&self, node: NodeId) -> bool {
@@ -280,9 +291,7 @@ impl Nodes {
 
     /// Returns every broker that is running or paused, in node order.
     pub fn brokers(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
-        (0..self.slots.len())
-            .map(|index| NodeId(index as u16))
-            .filter_map(|node| Some((node, self.broker(node)?)))
+        self.ids().filter_map(|node| Some((node, self.broker(node)?)))
     }
 
     /// Returns the broker id and node of every broker, whether or not it is running.
@@ -356,15 +365,14 @@ impl Nodes {
     /// Returns the node that considers itself the active controller. Of several, returns the one with the highest
     /// epoch.
     pub fn active_controller(&self) -> Option<(NodeId, ControllerEpoch)> {
-        let active = |index: usize| {
-            let node = NodeId(index as u16);
+        let active = |node: NodeId| {
             let epoch = match self.quorum_controller(node) {
                 Some((controller, _)) => ControllerEpoch(controller.active_epoch()?.0),
                 None => self.broker(node)?.controller_epoch()?,
             };
             Some((node, epoch))
         };
-        (0..self.slots.len()).filter_map(active).max_by_key(|(_, epoch)| *epoch)
+        self.ids().filter_map(active).max_by_key(|(_, epoch)| *epoch)
     }
 
     /// Updates the simulator's own copy of the committed KRaft metadata from the controller on `node`. Does nothing and

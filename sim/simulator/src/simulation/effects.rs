@@ -31,8 +31,11 @@ use kafka::time::{Micros, Time};
 /// only 10 s. A client picks its first `bootstrap.servers` entry at random. With the full two minutes, the result of
 /// starting a client while a broker is down would therefore depend on the seed.
 fn connect_timeout(slot: &NodeSlot) -> Micros {
-    let is_client = matches!(*slot.process, Process::Producer(_) | Process::Consumer(_));
-    if is_client && !has_shortened_timeout(slot) { SYSTEM_CONNECT_TIMEOUT } else { CONNECTION_SETUP_TIMEOUT }
+    if slot.process.is_client() && !has_shortened_timeout(slot) {
+        SYSTEM_CONNECT_TIMEOUT
+    } else {
+        CONNECTION_SETUP_TIMEOUT
+    }
 }
 
 /// Returns whether a node is a client that gives up a connection attempt sooner than Kafka's would.

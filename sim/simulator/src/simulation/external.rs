@@ -48,7 +48,8 @@ impl World {
         self.kernel.network.rules.all_clients = self.nodes.all_clients;
         self.recorder = Recorder::for_real_clients();
         // Copy ZooKeeper's links: no step has run yet, so they still have the default latency and bandwidth.
-        self.add_external_node(ALL_CLIENTS, era.clone(), machine, NodeId::ZOOKEEPER);
+        let node = self.add_node(ALL_CLIENTS, era.clone(), machine, NodeId::ZOOKEEPER);
+        self.start_external_node(node);
     }
 
     /// Returns the node of the real client with this `client.id`, and adds it if it is new.
@@ -61,9 +62,8 @@ impl World {
         if self.nodes.external().count() > MOST_CLIENT_IDS {
             return all;
         }
-        let (era, machine) =
-            (self.nodes.slot(all).era.clone(), self.kernel.machines[usize::from(all.0)].clone());
-        let node = self.add_external_node(&name, era, machine, all);
+        let node = self.add_node_like(&name, all);
+        self.start_external_node(node);
         for (_, broker) in Vec::from_iter(self.nodes.broker_nodes()) {
             self.configure_broker(broker, |broker| broker.add_client_id(node, client_id));
         }
@@ -74,30 +74,30 @@ impl World {
     pub(crate) fn add_operator(&mut self) -> NodeId {
         let first = self.nodes.operators().next().expect("every world has an operator");
         let name = format!("{}-{}", self.nodes.name(first), self.nodes.operators().count() + 1);
-        let (era, machine) =
-            (self.nodes.slot(first).era.clone(), self.kernel.machines[usize::from(first.0)].clone());
-        let node = self.add_node(&name, era, machine, first);
+        let node = self.add_node_like(&name, first);
         self.kernel.network.rules.aliases.insert(node, first);
         self.start_process(node, EventId::default());
         node
     }
 
-    fn add_external_node(&mut self, name: &str, era: Era, machine: Machine, links_of: NodeId) -> NodeId {
-        let node = self.add_node(name, era, machine, links_of);
+    fn start_external_node(&mut self, node: NodeId) {
         let slot = &mut self.nodes.slots[usize::from(node.0)];
         (slot.status, slot.life) = (Status::Up, 1);
         self.change_accounts(|accounts| _ = accounts.real.insert(node));
         let event = self.begin(EventKind::Start, node, EventId::default(), 1);
         self.finish(event);
-        node
     }
 
     /// Adds a node that is down, and whose process would do nothing.
     pub(super) fn add_idle_node(&mut self, name: &str) -> NodeId {
         let all = self.nodes.all_clients.expect("the cluster accepts external clients");
-        let (era, machine) =
-            (self.nodes.slot(all).era.clone(), self.kernel.machines[usize::from(all.0)].clone());
-        self.add_node(name, era, machine, all)
+        self.add_node_like(name, all)
+    }
+
+    /// Adds a node with the release, the machine and the links of `original`.
+    fn add_node_like(&mut self, name: &str, original: NodeId) -> NodeId {
+        let machine = self.kernel.machines[usize::from(original.0)].clone();
+        self.add_node(name, self.nodes.slot(original).era.clone(), machine, original)
     }
 
     /// Adds a node whose process has not started.

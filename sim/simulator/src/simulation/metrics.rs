@@ -36,8 +36,7 @@ impl World {
     #[cold]
     fn sample_metrics_at(&mut self, due: Time) {
         self.nodes.now = self.nodes.now.max(due);
-        let usages: Vec<Option<Usage>> =
-            (0..self.nodes.slots.len()).map(|index| self.usage(NodeId(index as u16))).collect();
+        let usages: Vec<Option<Usage>> = self.nodes.ids().map(|node| self.usage(node)).collect();
         self.metrics.sample(&self.nodes, &|node| usages[usize::from(node.0)]);
     }
 }

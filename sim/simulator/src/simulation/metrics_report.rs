@@ -19,16 +19,15 @@ impl Metrics {
     /// Returns every metric of every running process.
     pub fn all(&self, world: &World) -> Vec<(String, Vec<(&'static str, Value)>)> {
         let nodes = &world.nodes;
-        let of_node = |index: usize| {
-            let (node, slot) = (NodeId(index as u16), &nodes.slots[index]);
+        let of_node = |node: NodeId| {
             let usage = world.usage(node);
             let named = self
                 .names(nodes, node)
                 .into_iter()
                 .filter_map(|name| Some((name, self.read(nodes, node, name, usage.as_ref())?)));
-            (slot.name.to_string(), named.collect::<Vec<_>>())
+            (nodes.name(node).to_owned(), named.collect::<Vec<_>>())
         };
-        (0..nodes.slots.len()).map(of_node).filter(|(_, metrics)| !metrics.is_empty()).collect()
+        nodes.ids().map(of_node).filter(|(_, metrics)| !metrics.is_empty()).collect()
     }
 }
 

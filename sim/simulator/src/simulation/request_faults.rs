@@ -3,7 +3,6 @@
 use super::World;
 use super::faults::Code;
 use crate::base::facts::{EventId, MessageRuleId, Side};
-use crate::base::nodes::Process;
 use crate::engine::net::rules::{Effects, Verdict};
 use crate::programs::ServesPrograms;
 use crate::programs::request_faults::{Planned, RequestFault, Sender, Summary, Treatment};
@@ -35,9 +34,7 @@ impl World {
     /// Returns `None` if `client` is not a producer or consumer.
     fn summary(&self, client: NodeId, connection: ConnectionId, request: &Request) -> Option<Summary> {
         let is_real = self.nodes.is_external(client);
-        if !is_real
-            && !matches!(*self.nodes.slot(client).process, Process::Producer(_) | Process::Consumer(_))
-        {
+        if !is_real && !self.nodes.slot(client).process.is_client() {
             return None;
         }
         let sender = Sender {

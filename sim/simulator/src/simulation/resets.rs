@@ -21,7 +21,7 @@ impl World {
         assert!(resets <= MOST_RESETS, "{resets} resets leave no unused identifiers");
         self.resets = resets;
         self.kernel.scheduler.entropy.vary_identifiers(resets);
-        for node in (0..self.nodes.slots.len()).map(|index| NodeId(index as u16)) {
+        for node in self.nodes.ids() {
             self.skip_used_identifiers(node);
         }
     }

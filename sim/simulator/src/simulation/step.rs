@@ -388,7 +388,7 @@ impl World {
         let network = &mut self.kernel.network;
         let new = network.notify_connected(connection);
         let (to, channel) = new.or_else(|| network.as_opened(connection))?;
-        let is_client = matches!(*self.nodes.slot(node).process, Process::Producer(_) | Process::Consumer(_));
+        let is_client = self.nodes.slot(node).process.is_client();
         let is_delayed = self.nodes.slot(to).status == Status::Paused
             || self.kernel.machines[usize::from(to.0)].server.is_some();
         let event = if new.is_some() && is_client && is_delayed {

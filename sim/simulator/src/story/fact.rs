@@ -7,7 +7,6 @@ use super::wording::plain;
 use super::wording::{LineContext, Wording};
 use super::{Zoom, client_lines, lines, message_lines};
 use crate::base::facts::{LifeEvent, Wait};
-use crate::base::nodes::Process;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
@@ -135,8 +134,7 @@ fn message(
 }
 
 fn life(life: LifeEvent, exit: Option<ExitReason>, context: &LineContext<'_>) -> Option<String> {
-    let is_client =
-        matches!(*context.nodes.slot(context.node).process, Process::Producer(_) | Process::Consumer(_));
+    let is_client = context.nodes.slot(context.node).process.is_client();
     let text = match (life, exit) {
         (LifeEvent::Started, _) => return None, // The process reports its own start, in more detail.
         (LifeEvent::Ended, None) if is_client => "is KILLED: loses its memory",

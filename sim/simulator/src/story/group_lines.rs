@@ -51,21 +51,13 @@ pub(super) fn member(id: &str) -> &str {
 /// Returns the group membership of the consumer whose event is being printed. Returns `None` if the node is not a
 /// consumer with a group.
 pub(super) fn member_of<'a>(context: &LineContext<'a>) -> Option<&'a Member> {
-    member_on(context.node, context.nodes)
-}
-
-/// Returns the group membership of the consumer on `node`, if it has one.
-pub(super) fn member_on(node: NodeId, nodes: &Nodes) -> Option<&Member> {
-    match &*nodes.slot(node).process {
-        Process::Consumer(consumer) => consumer.member(),
-        _ => None,
-    }
+    context.nodes.member(context.node)
 }
 
 /// Describes what the application thread on `node` is doing, in the style of `jstack`. `spins` says that the thread is
 /// in a busy loop.
 pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
-    let member = member_on(node, nodes);
+    let member = nodes.member(node);
     let has_ended = member.is_some_and(|member| member.application.has_ended());
     match member.map(|member| member.application.doing) {
         _ if has_ended => "its application has exited and does not poll".to_owned(),

@@ -3,7 +3,6 @@
 //! Nothing else in the story would mention these partitions. No client is waiting for a response, and no error is
 //! reported.
 
-use super::group_lines::member_on;
 use crate::base::facts::Wait;
 use crate::base::groups::GroupView;
 use crate::base::layout::few;
@@ -19,8 +18,8 @@ use std::collections::BTreeSet;
 /// that subscribes to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: SortedMap<&str, Vec<(NodeId, &Member)>> = SortedMap::new();
-    for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
-        if let Some(member) = member_on(node, nodes).filter(|_| nodes.slot(node).status == Status::Up) {
+    for node in nodes.ids() {
+        if let Some(member) = nodes.member(node).filter(|_| nodes.slot(node).status == Status::Up) {
             groups.entry(member.membership.group()).or_default().push((node, member));
         }
     }

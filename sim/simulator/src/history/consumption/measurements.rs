@@ -262,7 +262,7 @@ impl Measurements {
 /// Returns when the first of a group's current members subscribed to the topic of a partition.
 pub(super) fn subscribed_at(reader: &Reader, partition: TopicPartition, nodes: &Nodes) -> Option<Time> {
     let Reader::Group(group) = reader else { return None };
-    let members = (0..nodes.slots.len()).filter_map(|index| nodes.member(NodeId(index as u16)));
+    let members = nodes.ids().filter_map(|node| nodes.member(node));
     let subscribers = members.filter(|member| {
         member.membership.group() == group && member.membership.topics().contains(&partition.topic)
     });

@@ -262,7 +262,7 @@ pub(super) fn joiner(node: NodeId, member: &Member) -> Option<Joiner> {
 /// Returns the members of a group that wait for an assignment, except for the one on `node`.
 fn other_joiners(node: NodeId, group: &str, nodes: &Nodes) -> Vec<Joiner> {
     let mut joiners = Vec::new();
-    for other in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
+    for other in nodes.ids() {
         let Some(member) = nodes.member(other) else { continue };
         let is_running = nodes.slot(other).status != Status::Down && !member.is_closed();
         if other != node && is_running && **member.membership.group() == *group {

@@ -9,7 +9,7 @@ use super::consumer_groups_seen;
 use super::consumer_groups_seen::{ConsumerGroupChange, ConsumerGroupSeen, Coordinator};
 use super::history::History;
 use crate::base::groups::GroupView;
-use crate::base::nodes::{Nodes, Process, Status};
+use crate::base::nodes::{Nodes, Status};
 use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::consumer::member::Member;
 use kafka::group::coordinator::GroupCoordinator;
@@ -301,11 +301,8 @@ pub(crate) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<GroupView<'a>>
 
 /// Returns the running consumers that are members of a group or are trying to join it.
 pub(crate) fn members<'a>(nodes: &'a Nodes, group: &str) -> Vec<(NodeId, &'a Member)> {
-    let slots = nodes.slots.iter().enumerate().filter(|(_, slot)| slot.status != Status::Down);
-    let members = slots.filter_map(|(index, slot)| match &*slot.process {
-        Process::Consumer(consumer) => Some((NodeId(index as u16), consumer.member()?)),
-        _ => None,
-    });
+    let running = nodes.ids().filter(|node| nodes.slot(*node).status != Status::Down);
+    let members = running.filter_map(|node| Some((node, nodes.member(node)?)));
     members.filter(|(_, member)| **member.membership.group() == *group).collect()
 }
 

@@ -82,7 +82,7 @@ impl Cause {
 
     /// Returns the reason why no group can commit offsets. This stands in for a group whose id is not known.
     fn of_all_groups(nodes: &Nodes) -> Option<Cause> {
-        let members = (0..nodes.slots.len()).filter_map(|index| nodes.member(NodeId(index as u16)));
+        let members = nodes.ids().filter_map(|node| nodes.member(node));
         let causes = members.map(|member| {
             Cause::below_min_isr(
                 nodes,

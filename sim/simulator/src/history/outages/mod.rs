@@ -166,11 +166,8 @@ impl Context<'_> {
         if !self.any_cut {
             return true;
         }
-        let nodes = (0..self.nodes.slots.len()).map(|index| NodeId(index as u16));
-        let is_client = |node: &NodeId| {
-            matches!(*self.nodes.slot(*node).process, Process::Producer(_) | Process::Consumer(_))
-        };
-        let mut clients = nodes.filter(is_client).peekable();
+        let is_client = |node: &NodeId| self.nodes.slot(*node).process.is_client();
+        let mut clients = self.nodes.ids().filter(is_client).peekable();
         clients.peek().is_none() || clients.any(|client| self.can_communicate(client, broker))
     }
 }
@@ -214,7 +211,7 @@ impl Outages {
     /// Stores the errors of a response, if a producer or a consumer receives it.
     #[inline]
     pub(crate) fn observe_response(&mut self, receiver: NodeId, response: &Response, nodes: &Nodes) {
-        if matches!(*nodes.slot(receiver).process, Process::Producer(_) | Process::Consumer(_)) {
+        if nodes.slot(receiver).process.is_client() {
             self.errors.on_response(receiver, response, nodes);
         }
     }

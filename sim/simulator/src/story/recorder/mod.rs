@@ -451,7 +451,7 @@ impl Recorder {
                 }
             }
             Fact::Delivery(Delivery::Worked(portion)) => {
-                let member = super::group_lines::member_on(node, nodes);
+                let member = nodes.member(node);
                 member.into_iter().for_each(|member| self.names.on_work(member.membership.group(), portion));
             }
             Fact::Note(Note::Replica(partition, note)) => {

@@ -7,7 +7,7 @@
 //! A reading visits every partition, group and transactional id. A cluster with very many of them is therefore read
 //! less often, except at faults.
 
-use super::details::{Details, Machines, all_nodes};
+use super::details::{Details, Machines};
 use super::{Timeline, TimelineContext};
 use crate::base::facts::EventId;
 use crate::base::nodes::{Nodes, Process};
@@ -53,7 +53,7 @@ impl Timeline {
             self.sample(event, context);
         }
         if self.samples.last() == Some(&event) {
-            all_nodes(nodes).for_each(|node| _ = self.read_node(event, node, nodes, machines));
+            nodes.ids().for_each(|node| _ = self.read_node(event, node, nodes, machines));
             self.details.sample(event, nodes, machines);
             return;
         }
@@ -96,7 +96,7 @@ impl Timeline {
     pub(super) fn sample(&mut self, event: EventId, context: TimelineContext<'_>) {
         if self.samples.last() != Some(&event) && self.is_in_window(context.nodes.now) {
             self.samples.push(event);
-            all_nodes(context.nodes).for_each(|node| self.measure(event, node, context, is_in_timeline));
+            context.nodes.ids().for_each(|node| self.measure(event, node, context, is_in_timeline));
         }
     }
 

@@ -113,7 +113,7 @@ impl Details {
 
     /// Records which links are cut.
     pub(super) fn read_links(&mut self, event: EventId, nodes: &Nodes, machines: &dyn Machines) {
-        let pairs = all_nodes(nodes).flat_map(|from| all_nodes(nodes).map(move |to| (from, to)));
+        let pairs = nodes.ids().flat_map(|from| nodes.ids().map(move |to| (from, to)));
         self.cuts.set(event, pairs.filter(|(from, to)| machines.is_cut(*from, *to)).collect());
     }
 
@@ -137,8 +137,4 @@ impl Details {
             }
         }
     }
-}
-
-pub(super) fn all_nodes(nodes: &Nodes) -> impl Iterator<Item = NodeId> + use<> {
-    (0..nodes.slots.len()).map(|index| NodeId(index as u16))
 }

@@ -3,8 +3,8 @@
 //! Most timers are reset long before they expire, for example by every heartbeat. A timer is listed only if the node
 //! that should reset it is down, paused or cut off, or is later than a healthy node would be.
 
+use super::Machines;
 use super::coordinators::{groups_of, transactions_of};
-use super::{Machines, all_nodes};
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
 use kafka::collections::{SharedSort, SortedMap};
@@ -40,7 +40,7 @@ pub(super) fn awaited(
     member_ids: &SortedMap<Arc<str>, NodeId>,
 ) -> Vec<Timer> {
     let mut search = TimerSearch { nodes, machines, member_ids, found: Vec::new() };
-    for node in all_nodes(nodes).filter(|node| nodes.slot(*node).status == Status::Up) {
+    for node in nodes.ids().filter(|node| nodes.slot(*node).status == Status::Up) {
         search.of_control_plane(node);
         search.of_consumer(node);
         if let Some(broker) = nodes.broker(node) {
