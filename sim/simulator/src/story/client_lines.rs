@@ -1,7 +1,7 @@
 //! Builds the lines about clients in the story. These lines describe the events that clients report, and the results
 //! that clients deliver to their applications.
 
-use super::wording::{LineContext, Wording, epoch_of, listed, plain, story_line};
+use super::wording::{LineContext, Wording, listed, once, plain, story_line};
 use super::{Zoom, group_lines, quorum_lines, share_lines, transaction_lines};
 use crate::base::layout::few;
 use crate::base::nodes::Process;
@@ -52,26 +52,19 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         ClientNote::ProducerIdGiven { id, epoch } => {
             plain(Zoom::Story, format!("is idempotent: it has producer id {id}, epoch {epoch}"))
         }
-        ClientNote::ProducerIdGivenUp { decided } => {
-            let text = "DISCARDS its producer id and requests a new one";
-            Wording { decided: Some(*decided), ..plain(Zoom::Story, text) }
+        ClientNote::ProducerIdGivenUp { .. } => {
+            plain(Zoom::Story, "DISCARDS its producer id and requests a new one")
         }
-        ClientNote::NumbersFromZero { partition, epoch, decided } => {
-            let wording = listed(
-                Zoom::Story,
-                "restarts its sequence numbers FROM 0, in producer epoch ",
-                epoch.to_string(),
-                "",
-            );
-            context.ongoing(*partition, Wording { decided: Some(*decided), ..wording })
+        ClientNote::NumbersFromZero { partition, epoch, .. } => {
+            let before = "restarts its sequence numbers FROM 0, in producer epoch ";
+            context.ongoing(*partition, listed(Zoom::Story, before, epoch.to_string(), ""))
         }
         ClientNote::AsksForEpoch { transactional_id } => {
             plain(Zoom::Story, format!("sends InitProducerId for {transactional_id}"))
         }
         ClientNote::TransactionCoordinatorFound { transactional_id, broker } => {
             let broker = context.broker(*broker);
-            let text = format!("finds the coordinator of {transactional_id}: {broker}");
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once(format!("finds the coordinator of {transactional_id}: {broker}"))
         }
         ClientNote::TransactionsReady { id, epoch } => {
             plain(Zoom::Story, format!("has producer id {id}, epoch {epoch}"))
@@ -82,30 +75,27 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             plain(Zoom::Story, format!("adds {partitions} to its transaction"))
         }
         ClientNote::CoordinatorBusy => {
-            let text = "waits: its coordinator is still completing the previous transaction";
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once("waits: its coordinator is still completing the previous transaction")
         }
-        ClientNote::Fenced { decided } => {
-            Wording { decided: *decided, ..plain(Zoom::Story, "is FENCED: its producer epoch is too old") }
+        ClientNote::Fenced { .. } => plain(Zoom::Story, "is FENCED: its producer epoch is too old"),
+        ClientNote::TopicDenied { topic } => {
+            once(format!("gets TOPIC_AUTHORIZATION_FAILED for the metadata of {topic}"))
         }
-        ClientNote::TopicDenied { .. } | ClientNote::ProducerDenied { .. } => {
-            super::security_lines::of_client(note, context)
+        ClientNote::ProducerDenied { error, is_fatal, .. } => {
+            let error = error.name(context.era());
+            once(match is_fatal {
+                true => format!("has a FATAL error, and can send NO further records: {error}"),
+                false => format!("gets {error}: its waiting sends fail, and later ones try again"),
+            })
         }
-        ClientNote::CanOnlyAbort { error, decided } => {
-            let text = format!("can only ABORT its transaction: {error}", error = error.name(context.era()));
-            Wording { decided: *decided, ..plain(Zoom::Story, text) }
+        ClientNote::CanOnlyAbort { error, .. } => {
+            plain(Zoom::Story, format!("can only ABORT its transaction: {}", error.name(context.era())))
         }
-        ClientNote::TransactionsEnd { error, decided } => {
-            let text = format!(
-                "has a FATAL error, and can run NO further transactions: {error}",
-                error = error.name(context.era())
-            );
-            Wording { decided: *decided, ..plain(Zoom::Story, text) }
+        ClientNote::TransactionsEnd { error, .. } => {
+            let error = error.name(context.era());
+            plain(Zoom::Story, format!("has a FATAL error, and can run NO further transactions: {error}"))
         }
-        ClientNote::BufferFull { .. } => {
-            let text = "its buffer is FULL: the application blocks in send()";
-            Wording { once: true, ..plain(Zoom::Story, text) }
-        }
+        ClientNote::BufferFull { .. } => once("its buffer is FULL: the application blocks in send()"),
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {
                 1 => format!(
@@ -113,7 +103,7 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
                 ),
                 _ => format!("{partition}: a batch is rejected as too large: splits it into {parts} batches"),
             };
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once(text)
         }
         ClientNote::SenderDies => {
             plain(Zoom::Story, "its sender thread DIES of StackOverflowError: nothing more is sent")
@@ -124,17 +114,13 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         ),
         ClientNote::FetchedInVain { partition, is_paused } => {
             let why = if *is_paused { "the partition is paused" } else { "fetch position not validated" };
-            let text = format!("{partition}: discards fetched records: {why}");
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once(format!("{partition}: discards fetched records: {why}"))
         }
         ClientNote::SendHangs { .. } => {
-            let text = "`send()` loops forever choosing a partition: the application HANGS";
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once("`send()` loops forever choosing a partition: the application HANGS")
         }
         ClientNote::Rebootstraps => {
-            let text =
-                "cannot reach any known broker: discards its metadata, and uses bootstrap.servers again";
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once("cannot reach any known broker: discards its metadata, and uses bootstrap.servers again")
         }
         ClientNote::TopicForgotten { topic } => {
             plain(Zoom::Story, format!("expires the metadata of idle topic {topic}"))
@@ -174,9 +160,8 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             Zoom::Story,
             format!(
                 "{partition_prefix}validates its position {position} with the leader: \
-                 {leader_epoch} ended at {end_offset}",
-                partition_prefix = context.of(*partition),
-                leader_epoch = epoch_of(*epoch)
+                 epoch {epoch} ended at {end_offset}",
+                partition_prefix = context.of(*partition)
             ),
         ),
         ClientNote::PositionReset { partition, offset } => plain(
@@ -184,15 +169,14 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             format!("{partition_prefix}position set to {offset}", partition_prefix = context.of(*partition)),
         ),
         ClientNote::CoordinatorFound { .. } | ClientNote::EpochRefused { .. } => {
-            Wording { once: true, ..plain(Zoom::Story, group_lines::of_member(note, context)) }
+            once(group_lines::of_member(note, context))
         }
         ClientNote::Joins { .. }
         | ClientNote::DealsOut { .. }
         | ClientNote::PollTimedOut { .. }
         | ClientNote::RevokesSlowly { .. } => plain(Zoom::Story, group_lines::of_member(note, context)),
-        ClientNote::InstanceFenced { decided } => {
-            let text = "is FENCED, and stops its heartbeats: its group.instance.id has another member id";
-            Wording { decided: Some(*decided), once: true, ..plain(Zoom::Story, text) }
+        ClientNote::InstanceFenced { .. } => {
+            once("is FENCED, and stops its heartbeats: its group.instance.id has another member id")
         }
         ClientNote::Polls | ClientNote::PollReturned { .. } if context.closest < Zoom::Effects => {
             return None;

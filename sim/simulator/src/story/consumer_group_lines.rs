@@ -2,7 +2,7 @@
 
 use super::Zoom;
 use super::wording::{LineContext, partitions};
-use crate::base::layout::few;
+use crate::base::layout::{counted, few};
 use kafka::era::Era;
 use kafka::group::rebalance::EpochReason;
 use kafka::messages::consumer_group_heartbeat::{
@@ -69,10 +69,7 @@ pub(super) fn note(note: &GroupNote, context: &LineContext<'_>) -> (Zoom, String
 
 /// The messages name topics by id, so their lines have only the number of partitions.
 fn count(partitions: &TopicPartitions) -> String {
-    match partitions.iter().map(|(_, numbers)| numbers.len()).sum::<usize>() {
-        1 => "1 partition".to_owned(),
-        count => format!("{count} partitions"),
-    }
+    counted(partitions.iter().map(|(_, numbers)| numbers.len() as u64).sum(), "partition", "partitions")
 }
 
 pub(super) fn heartbeat(heartbeat: &ConsumerGroupHeartbeatRequest) -> String {

@@ -2,7 +2,7 @@
 //! report, and the details that are printed for group requests and responses.
 
 use super::Zoom;
-use super::wording::{LineContext, Wording, listed, load_time, partitions, plain};
+use super::wording::{LineContext, Wording, joined, listed, load_time, or_ok, partitions, plain, results};
 use crate::base::layout::few;
 use crate::base::nodes::{Nodes, Process};
 use bytes::Bytes;
@@ -17,10 +17,10 @@ use kafka::error::ErrorCode;
 use kafka::group::rebalance::Reason;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
-use kafka::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
+use kafka::messages::heartbeat::HeartbeatRequest;
 use kafka::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
 use kafka::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse};
-use kafka::messages::offset_commit::{OffsetCommitRequest, OffsetCommitResponse};
+use kafka::messages::offset_commit::OffsetCommitRequest;
 use kafka::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
 use kafka::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 use kafka::note::{ClientNote, GroupNote, OffsetsRemoval};
@@ -191,8 +191,7 @@ pub(super) fn committed(
     result: Result<(), CommitError>,
     era: &Era,
 ) -> Wording {
-    let offsets = offsets.iter().map(|(partition, offset)| format!("{partition} at {offset}"));
-    let offsets = super::wording::joined(offsets);
+    let offsets = partitions_at(offsets);
     match result {
         Ok(()) => plain(Zoom::Messages, format!("has committed {offsets}")),
         Err(error) => {
@@ -231,44 +230,32 @@ impl LineContext<'_> {
 
 /// Returns the printed line for an event that a group coordinator reports about a group.
 pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> (Zoom, String) {
+    let (zoom, text) = event_of_group(group, note, context);
+    (zoom, format!("group {group}: {text}"))
+}
+
+fn event_of_group(group: &str, note: &GroupNote, context: &LineContext<'_>) -> (Zoom, String) {
     let member = |id: &str| context.member(id);
-    match note {
-        GroupNote::MemberJoined { member: id } => {
-            (Zoom::Story, format!("group {group}: {member} is added", member = member(id)))
-        }
-        GroupNote::MemberLeft { member: id } => {
-            (Zoom::Story, format!("group {group}: {member} leaves", member = member(id)))
-        }
+    let text = match note {
+        GroupNote::MemberJoined { member: id } => format!("{} is added", member(id)),
+        GroupNote::MemberLeft { member: id } => format!("{} leaves", member(id)),
         GroupNote::MemberRemoved { member: id, late } => {
             let why = if *late { "rebalance timeout" } else { "heartbeat expired" };
-            (Zoom::Story, format!("group {group}: {member} is REMOVED: {why}", member = member(id)))
+            format!("{} is REMOVED: {why}", member(id))
         }
-        GroupNote::RebalanceBegan { generation, reason } => (
-            Zoom::Story,
-            format!(
-                "group {group}: rebalance, generation {generation} ends: {reason}",
-                reason = rebalance_reason(*reason)
-            ),
-        ),
+        GroupNote::RebalanceBegan { generation, reason } => {
+            format!("rebalance, generation {generation} ends: {}", rebalance_reason(*reason))
+        }
         GroupNote::GenerationBegan { generation, leader: Some(leader), members, .. } => {
             let members: Vec<String> = members.iter().map(|id| member(id)).collect();
             let (leader, members) = (member(leader), few(&members, ", "));
-            (
-                Zoom::Story,
-                format!("group {group}: generation {generation} starts with {members}; leader {leader}"),
-            )
+            format!("generation {generation} starts with {members}; leader {leader}")
         }
-        GroupNote::GenerationBegan { generation, .. } => {
-            (Zoom::Story, format!("group {group}: generation {generation} has no members"))
-        }
+        GroupNote::GenerationBegan { generation, .. } => format!("generation {generation} has no members"),
         GroupNote::Stable { generation } => {
-            (Zoom::Messages, format!("group {group}: generation {generation} is stable"))
+            return (Zoom::Messages, format!("generation {generation} is stable"));
         }
-        GroupNote::Committed { offsets } => {
-            let offsets = offsets.iter().map(|(partition, offset)| format!("{partition} at {offset}"));
-            let offsets = super::wording::joined(offsets);
-            (Zoom::Story, format!("group {group}: committed {offsets}"))
-        }
+        GroupNote::Committed { offsets } => format!("committed {}", partitions_at(offsets)),
         GroupNote::OffsetsForgotten { partitions: forgotten, cause } => {
             let why = match cause {
                 OffsetsRemoval::Expired => "expired (offsets.retention.minutes)",
@@ -276,41 +263,39 @@ pub(super) fn note(group: &str, note: &GroupNote, context: &LineContext<'_>) -> 
                 OffsetsRemoval::Requested => "an admin client asks for it",
                 OffsetsRemoval::Loaded => "the loaded log has a tombstone, which is now committed",
             };
-            let partitions = partitions(forgotten);
-            (Zoom::Story, format!("group {group}: offsets of {partitions} are DELETED: {why}"))
+            format!("offsets of {} are DELETED: {why}", partitions(forgotten))
         }
-        GroupNote::Forgotten => {
-            (Zoom::Story, format!("group {group}: deleted because it has no members or offsets"))
-        }
+        GroupNote::Forgotten => "deleted because it has no members or offsets".to_owned(),
         GroupNote::Loaded { generation, members, offsets } => {
             let coordinator = context.nodes.broker(context.node).map(|broker| broker.groups());
             let is_consumer =
                 coordinator.is_some_and(|coordinator| coordinator.consumer_group(group).is_some());
             let counter = if is_consumer { "epoch" } else { "generation" };
-            let text = format!(
-                "group {group}: loaded from the log: {counter} {generation}, {members} members, \
-                 offsets of {offsets} partitions"
-            );
-            (Zoom::Story, text)
+            format!(
+                "loaded from the log: {counter} {generation}, {members} members, offsets of {offsets} partitions"
+            )
         }
         GroupNote::OffsetsPartitionRead { partition, bytes, records, took } => {
-            let offsets_partition_load_time = load_time(*partition, *bytes, *records, *took);
-            (Zoom::Story, format!("group {group}: {offsets_partition_load_time}"))
+            load_time(*partition, *bytes, *records, *took)
         }
-        GroupNote::DeletionReverted => (
-            Zoom::Story,
-            format!("group {group}: the deletion is reverted: its tombstones were not appended"),
-        ),
-        GroupNote::Unloaded => {
-            (Zoom::Story, format!("group {group}: unloaded because another broker is now its coordinator"))
+        GroupNote::DeletionReverted => {
+            "the deletion is reverted: its tombstones were not appended".to_owned()
         }
+        GroupNote::Unloaded => "unloaded because another broker is now its coordinator".to_owned(),
         of_new_coordinator => {
-            let of_share_group = super::share_lines::note(of_new_coordinator, context);
-            let (zoom, text) = of_share_group
+            return super::share_lines::note(of_new_coordinator, context)
                 .unwrap_or_else(|| super::consumer_group_lines::note(of_new_coordinator, context));
-            (zoom, format!("group {group}: {text}"))
         }
-    }
+    };
+    (Zoom::Story, text)
+}
+
+fn partitions_at(offsets: &[(TopicPartition, Offset)]) -> String {
+    joined(offsets.iter().map(|(partition, offset)| format!("{partition} at {offset}")))
+}
+
+fn sent_by(id: &str, generation: i32) -> String {
+    format!("sent by {} in generation {generation}", member(id))
 }
 
 pub(super) fn offset_commit(commit: &OffsetCommitRequest) -> String {
@@ -321,18 +306,10 @@ pub(super) fn offset_commit(commit: &OffsetCommitRequest) -> String {
     let sent_by_member = if commit.member.is_empty() {
         String::new()
     } else {
-        format!(
-            " sent by {member} in generation {generation}",
-            member = member(&commit.member),
-            generation = commit.generation
-        )
+        format!(" {}", sent_by(&commit.member, commit.generation))
     };
-    let (group, offsets_to_commit) = (&commit.group, super::wording::joined(partitions));
+    let (group, offsets_to_commit) = (&commit.group, joined(partitions));
     format!("for group {group}{sent_by_member}; offsets to commit: {offsets_to_commit}")
-}
-
-pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, era: &Era) -> String {
-    super::wording::outcome(None, &answer.partitions, era)
 }
 
 pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
@@ -342,13 +319,10 @@ pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
 
 pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, era: &Era) -> String {
     refused(answer.error, era, || {
-        super::wording::joined(answer.partitions.iter().map(|(partition, committed)| match committed {
-            Ok(committed) if committed.offset.0 < 0 => format!("{partition} none"),
-            Ok(committed) => {
-                format!("{partition} at {committed_offset}", committed_offset = committed.offset)
-            }
-            Err(error) => format!("{partition} {}", error.name(era)),
-        }))
+        results(&answer.partitions, era, |partition, committed| match committed.offset {
+            Offset(..0) => format!("{partition} none"),
+            offset => format!("{partition} at {offset}"),
+        })
     })
 }
 
@@ -401,16 +375,7 @@ pub(super) fn join_group_response(answer: &JoinGroupResponse, era: &Era) -> Stri
 }
 
 pub(super) fn heartbeat(heartbeat: &HeartbeatRequest) -> String {
-    format!(
-        "group {group}; sent by {member} in generation {generation}",
-        group = heartbeat.group,
-        member = member(&heartbeat.member),
-        generation = heartbeat.generation
-    )
-}
-
-pub(super) fn heartbeat_response(answer: &HeartbeatResponse, era: &Era) -> String {
-    refused(answer.error, era, || "ok".to_owned())
+    format!("group {}; {}", heartbeat.group, sent_by(&heartbeat.member, heartbeat.generation))
 }
 
 pub(super) fn leave_group(leave: &LeaveGroupRequest) -> String {
@@ -418,25 +383,20 @@ pub(super) fn leave_group(leave: &LeaveGroupRequest) -> String {
         Some(instance) if leaving.member.is_empty() => instance.to_string(),
         _ => member(&leaving.member).to_owned(),
     });
-    let (group, leaving_members) = (&leave.group, super::wording::joined(members));
+    let (group, leaving_members) = (&leave.group, joined(members));
     format!("group {group}; {leaving_members}")
 }
 
 pub(super) fn leave_group_response(answer: &LeaveGroupResponse, era: &Era) -> String {
     let first = answer.members.iter().find_map(|member| member.error);
-    refused(answer.error.or(first), era, || "ok".to_owned())
+    or_ok(answer.error.or(first), era)
 }
 
 pub(super) fn sync_group(sync: &SyncGroupRequest) -> String {
     let assignments =
         sync.assignments.iter().map(|(id, bytes)| format!("{} {}", member(id), assignment(bytes)));
-    let assignments = super::wording::joined(assignments);
-    let head = format!(
-        "group {group}; sent by {member} in generation {generation}",
-        group = sync.group,
-        member = member(&sync.member),
-        generation = sync.generation
-    );
+    let assignments = joined(assignments);
+    let head = format!("group {}; {}", sync.group, sent_by(&sync.member, sync.generation));
     if assignments.is_empty() { head } else { format!("{head}: {assignments}") }
 }
 

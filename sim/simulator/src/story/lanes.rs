@@ -26,19 +26,13 @@ const NEITHER: char = '·';
 
 /// A cached input for the broker status that each output line shows, such as the number of partitions that a broker
 /// leads. The value is recomputed only after an event that may have changed it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 struct Cached<T> {
     value: T,
     /// The id of the event during which the cached `value` was last computed, or `None` if it was never computed.
     as_of: Option<EventId>,
     /// The id of the latest event, such as a leader change, that may have made the cached `value` stale.
     changed: EventId,
-}
-
-impl<T: Default> Default for Cached<T> {
-    fn default() -> Cached<T> {
-        Cached { value: T::default(), as_of: None, changed: EventId::default() }
-    }
 }
 
 impl<T> Cached<T> {

@@ -2,7 +2,7 @@
 //! depends on a rule, the line names that rule.
 
 use super::Zoom;
-use super::wording::{LineContext, Wording, isr, listed, plain, story_line};
+use super::wording::{LineContext, Wording, isr, listed, once, plain, story_line};
 use kafka::common::znode::{BROKER_IDS, CONTROLLER, CONTROLLER_EPOCH, ZnodeData};
 use kafka::controller::{PartitionState, ReplicaState};
 use kafka::error::ErrorCode;
@@ -348,7 +348,7 @@ fn broker(note: &BrokerNote, context: &LineContext<'_>) -> Wording {
                 count(*partitions),
                 count(*replicas)
             );
-            Wording { once: true, ..plain(Zoom::Story, text) }
+            once(text)
         }
         BrokerNote::ShutdownHangs => plain(
             Zoom::Story,

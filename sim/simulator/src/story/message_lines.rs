@@ -1,7 +1,7 @@
 //! One-line descriptions of requests and responses: the API name, then only the most important fields.
 
 use super::names::Names;
-use super::wording::{isr, joined, outcome};
+use super::wording::{isr, joined, or_ok, outcome, results};
 use super::{group_lines, quorum_lines, share_lines, transaction_lines};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, LeaderEpoch};
@@ -263,10 +263,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             }))
         }
         Response::ListOffsets(list) => {
-            joined(list.partitions.iter().map(|(partition, result)| match result {
-                Ok(found) => format!("{partition} {}", found.offset),
-                Err(error) => format!("{partition} {}", error.name(era)),
-            }))
+            results(&list.partitions, era, |partition, found| format!("{partition} {}", found.offset))
         }
         Response::Metadata(metadata) => {
             let brokers: Vec<BrokerId> = metadata.brokers.iter().map(|(broker, _)| *broker).collect();
@@ -283,16 +280,16 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         }
         Response::LeaderAndIsr(control) => outcome(control.error, &control.partitions, era),
         Response::StopReplica(control) => outcome(control.error, &control.partitions, era),
-        Response::UpdateMetadata(control) => control.error.map_or("ok", |error| error.name(era)).to_owned(),
+        Response::UpdateMetadata(control) => or_ok(control.error, era),
         Response::ControlledShutdown(shutdown) => match shutdown.error {
             Some(error) => error.name(era).to_owned(),
             None => format!("the broker still leads {} partitions", shutdown.remaining.len()),
         },
-        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, era),
+        Response::OffsetCommit(answer) => outcome(None, &answer.partitions, era),
         Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, era),
         Response::FindCoordinator(answer) => group_lines::find_coordinator_response(answer, era),
         Response::JoinGroup(answer) => group_lines::join_group_response(answer, era),
-        Response::Heartbeat(answer) => group_lines::heartbeat_response(answer, era),
+        Response::Heartbeat(answer) => or_ok(answer.error, era),
         Response::ConsumerGroupHeartbeat(answer) => {
             super::consumer_group_lines::heartbeat_response(answer, era)
         }
@@ -303,22 +300,17 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Err(error) => error.name(era).to_owned(),
         },
         Response::AddPartitionsToTxn(answer) => outcome(None, &answer.partitions, era),
-        Response::AddOffsetsToTxn(answer) => transaction_lines::or_ok(answer.error, era),
+        Response::AddOffsetsToTxn(answer) => or_ok(answer.error, era),
         Response::EndTxn(answer) => transaction_lines::end_response(answer, era),
         Response::WriteTxnMarkers(answer) => transaction_lines::markers_response(answer, era),
         Response::TxnOffsetCommit(answer) => outcome(None, &answer.partitions, era),
-        Response::OffsetsForLeaderEpoch(answer) => {
-            joined(answer.partitions.iter().map(|(partition, result)| match result {
-                Ok(end) => {
-                    let end_offset = end.end_offset;
-                    match end.leader_epoch {
-                        Some(epoch) => format!("{partition}: epoch {epoch} ended at offset {end_offset}"),
-                        None => format!("{partition}: requested epoch ended at {end_offset}"),
-                    }
-                }
-                Err(error) => format!("{partition} {}", error.name(era)),
-            }))
-        }
+        Response::OffsetsForLeaderEpoch(answer) => results(&answer.partitions, era, |partition, end| {
+            let end_offset = end.end_offset;
+            match end.leader_epoch {
+                Some(epoch) => format!("{partition}: epoch {epoch} ended at offset {end_offset}"),
+                None => format!("{partition}: requested epoch ended at {end_offset}"),
+            }
+        }),
         Response::ListTransactions(answer) => match answer.error {
             None => transaction_lines::listed(&answer.transactions),
             Some(error) => error.name(era).to_owned(),
@@ -327,16 +319,11 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Ok(described) => transaction_lines::description(described),
             Err(error) => error.name(era).to_owned(),
         },
-        Response::AlterReplicaLogDirs(answer) => {
-            answer.error.map_or("ok", |error| error.name(era)).to_owned()
-        }
+        Response::AlterReplicaLogDirs(answer) => or_ok(answer.error, era),
         Response::DescribeProducers(answer) => transaction_lines::described(answer, era),
-        Response::DeleteRecords(answer) => {
-            joined(answer.partitions.iter().map(|(partition, result)| match result {
-                Ok(low_watermark) => format!("{partition} low watermark {low_watermark}"),
-                Err(error) => format!("{partition} {}", error.name(era)),
-            }))
-        }
+        Response::DeleteRecords(answer) => results(&answer.partitions, era, |partition, low_watermark| {
+            format!("{partition} low watermark {low_watermark}")
+        }),
         Response::ControllerRegistration(answer) => {
             answer.error.map_or("done", |error| error.name(era)).to_owned()
         }
@@ -390,13 +377,10 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         }
         Response::AlterPartition(alter) => match alter.error {
             Some(error) => error.name(era).to_owned(),
-            None => joined(alter.partitions.iter().map(|(partition, result)| match result {
-                Ok(state) => {
-                    let (isr, partition_epoch) = (isr(&state.isr), state.zk_version);
-                    format!("{partition}: ISR is {isr}, state version {partition_epoch}")
-                }
-                Err(error) => format!("{partition} {}", error.name(era)),
-            })),
+            None => results(&alter.partitions, era, |partition, state| {
+                let (isr, partition_epoch) = (isr(&state.isr), state.zk_version);
+                format!("{partition}: ISR is {isr}, state version {partition_epoch}")
+            }),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),
         other => share_lines::response(other, era).unwrap_or_else(|| format!("{other:?}")),

@@ -2,7 +2,7 @@
 //! and its controller, and the controller's decisions.
 
 use super::Zoom;
-use super::wording::{LineContext, Wording, epoch_of, isr, plain};
+use super::wording::{LineContext, Wording, isr, plain};
 use kafka::era::Era;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch};
@@ -197,8 +197,8 @@ pub fn note(note: &QuorumNote, context: &LineContext<'_>) -> Wording {
                 BrokerId::NONE => "NO leader".to_owned(),
                 leader => format!("leader {leader}"),
             };
-            let (leader_epoch, isr_members) = (epoch_of(*leader_epoch), isr(members));
-            controller_line(format!("{partition}: {leader}, {leader_epoch}, ISR {isr_members}{unclean}"))
+            let isr = isr(members);
+            controller_line(format!("{partition}: {leader}, epoch {leader_epoch}, ISR {isr}{unclean}"))
         }
         QuorumNote::ReplicasPlaced { partition } => {
             controller_line(format!("records the log directory of a replica of {partition}"))

@@ -2,10 +2,9 @@
 //! events that the transaction coordinator reports.
 
 use super::Zoom;
-use super::wording::{Wording, joined, outcome, plain};
+use super::wording::{Wording, joined, outcome, plain, results};
 use kafka::command::{ClientError, TransactionCall};
 use kafka::era::Era;
-use kafka::error::ErrorCode;
 use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use kafka::messages::describe_producers::{DescribeProducersResponse, ProducerState};
@@ -80,14 +79,11 @@ pub(super) fn end_response(answer: &EndTxnResponse, era: &Era) -> String {
 }
 
 pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String {
-    joined(answer.partitions.iter().map(|(partition, result)| match result {
-        Ok(producers) => {
-            let open_count = producers.iter().filter(|(producer, _)| producer.transaction.is_some()).count();
-            let producer_count = producers.len();
-            format!("{partition} has {producer_count} producers, {open_count} open transactions")
-        }
-        Err(error) => format!("{partition} {}", error.name(era)),
-    }))
+    results(&answer.partitions, era, |partition, producers| {
+        let open_count = producers.iter().filter(|(producer, _)| producer.transaction.is_some()).count();
+        let producer_count = producers.len();
+        format!("{partition} has {producer_count} producers, {open_count} open transactions")
+    })
 }
 
 /// Describes transactions as `kafka-transactions.sh list` does.
@@ -126,10 +122,6 @@ pub(super) fn producers(partition: TopicPartition, all: &[ProducerState]) -> Str
         [] => format!("partition {partition} has no known producers"),
         _ => format!("{partition}: {}", all.iter().map(one).collect::<Vec<_>>().join("; ")),
     }
-}
-
-pub(super) fn or_ok(error: Option<ErrorCode>, era: &Era) -> String {
-    error.map_or("ok", |error| error.name(era)).to_owned()
 }
 
 /// Describes the result of an application's call to the transactional producer API.

@@ -9,7 +9,7 @@ use crate::history::accounts::ledger::Ledger;
 use kafka::command::SendId;
 use kafka::era::Era;
 use kafka::error::ErrorCode;
-use kafka::ids::{BrokerId, LeaderEpoch, NodeId, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::note::Decided;
 use kafka::time::Micros;
 use std::fmt;
@@ -91,6 +91,11 @@ pub fn plain(zoom: Zoom, text: impl Into<String>) -> Wording {
     }
 }
 
+/// Creates a line of the story whose repetitions are only counted.
+pub(super) fn once(text: impl Into<String>) -> Wording {
+    Wording { once: true, ..plain(Zoom::Story, text) }
+}
+
 pub(super) fn listed(
     zoom: Zoom,
     before: impl Into<String>,
@@ -153,10 +158,6 @@ pub fn isr(ids: &[BrokerId]) -> String {
     format!("{{{}}}", ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(","))
 }
 
-pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
-    format!("epoch {epoch}")
-}
-
 /// Formats partitions as `t-0 t-1`, or as `nothing` if there are none.
 pub(super) fn partitions(partitions: &[TopicPartition]) -> String {
     let names: Vec<String> = partitions.iter().map(TopicPartition::to_string).collect();
@@ -178,6 +179,22 @@ pub(super) fn joined(parts: impl Iterator<Item = String>) -> String {
             first_two_partitions = parts[..2].join("; ")
         ),
     }
+}
+
+pub(super) fn or_ok(error: Option<ErrorCode>, era: &Era) -> String {
+    error.map_or("ok", |error| error.name(era)).to_owned()
+}
+
+/// Describes the result of each partition in a response: its error, or else what `describe` returns.
+pub(super) fn results<T>(
+    results: &[(TopicPartition, Result<T, ErrorCode>)],
+    era: &Era,
+    describe: impl Fn(&TopicPartition, &T) -> String,
+) -> String {
+    joined(results.iter().map(|(partition, result)| match result {
+        Ok(value) => describe(partition, value),
+        Err(error) => format!("{partition} {}", error.name(era)),
+    }))
 }
 
 pub(super) fn outcome<T: std::fmt::Display>(

@@ -372,22 +372,12 @@ impl Recorder {
 
     /// Stores the `client.id` of a member that the coordinator on `node` has just added to a consumer group.
     fn name_member(&mut self, node: NodeId, (group, member): (&str, &Arc<str>), nodes: &Nodes) {
-        let known =
-            nodes.broker(node).and_then(|broker| broker.groups().consumer_group(group)?.members.get(member));
-        let shared = || {
-            nodes
-                .broker(node)?
-                .groups()
-                .share_group(group)?
-                .members
-                .get(member)
-                .map(|it| &it.subscription.client)
-        };
-        known
-            .map(|it| &it.subscription.client)
-            .or_else(shared)
-            .into_iter()
-            .for_each(|client| self.news.named(member, client));
+        let Some(groups) = nodes.broker(node).map(|broker| broker.groups()) else { return };
+        let of_consumer = || Some(&groups.consumer_group(group)?.members.get(member)?.subscription.client);
+        let of_share = || Some(&groups.share_group(group)?.members.get(member)?.subscription.client);
+        if let Some(client) = of_consumer().or_else(of_share) {
+            self.news.named(member, client);
+        }
     }
 
     fn push(&mut self, entry: Entry) {
