@@ -6,7 +6,7 @@ use super::World;
 use crate::base::nodes::Nodes;
 use crate::base::real_programs::log_change::LogChange;
 use crate::engine::kernel::machine::Machine;
-use crate::history::observation::committed_log::{CommittedLog, find};
+use crate::history::observation::committed_log::CommittedLog;
 use kafka::collections::SortedMap;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -53,7 +53,7 @@ pub(super) fn read_batch(
     machines: &[Machine],
 ) -> Option<RecordBatch> {
     for seen in &log.replicas {
-        if find(&seen.batches, batch.base_offset) != Some(batch) {
+        if !seen.has(batch) {
             continue;
         }
         let Some(replica) = nodes.broker(seen.node).and_then(|broker| nodes.replica(broker, log.partition))

@@ -14,7 +14,7 @@
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::history::accounts::audit::{Audit, RecordFate};
 use crate::history::accounts::ledger::Outcome;
-use crate::history::observation::committed_log::{CommittedLog, Log, duplicate, find};
+use crate::history::observation::committed_log::{CommittedLog, duplicate};
 use crate::history::observation::history::{Change, History};
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{BrokerId, Offset, TopicPartition};
@@ -105,12 +105,11 @@ pub fn on_change(change: &Change, committed_log: &mut CommittedLog, context: &mu
     let mine = mine.filter(|drop| drop.batch.last_offset >= committed_log.deleted);
     let dropped: Vec<_> = mine.map(|drop| drop.batch).collect();
     for batch in dropped.into_iter().rev() {
-        let holds = |batches: &Log| find(batches, batch.base_offset) == Some(&batch);
         let anywhere = || {
             committed_log
                 .replicas
                 .iter()
-                .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some())
+                .any(|seen| seen.has(&batch) || duplicate(&seen.batches, &batch).is_some())
         };
         let Some(send) = context.ledger.send_of(committed_log.partition, &batch) else { continue };
         // A replica has dropped this batch. Only the loss of the copy that was acknowledged to the producer is a

@@ -109,9 +109,7 @@ pub fn on_cleaning(
     let mut check = Check::new(cleaning, &before, &after, committed_log, cleanup);
     // Skip the batches that the replica has since truncated or lost, because other checkers cover those. Such batches
     // are missing from `seen.batches`, which is the replica's log as it would be without compaction.
-    for held in
-        before.iter().filter(|held| find(&seen.batches, held.original.base_offset) == Some(&held.original))
-    {
+    for held in before.iter().filter(|held| seen.has(&held.original)) {
         check.batch(held, context);
     }
     let is_unlisted = |held: &&Held<'_>| {
@@ -352,10 +350,9 @@ pub(crate) fn on_truncation(
         let Some(seen) = committed_log.replica(node).filter(|_| !was_committed(&later, committed_log)) else {
             continue;
         };
-        let holds = |batch: &BatchInfo| find(&seen.batches, batch.base_offset) == Some(batch);
-        if holds(&later) {
+        if seen.has(&later) {
             cleanup.at_risk.push(risk);
-        } else if holds(&batch)
+        } else if seen.has(&batch)
             && batch.last_offset >= committed_log.deleted
             && was_committed(&batch, committed_log)
         {

@@ -12,7 +12,6 @@ use super::spans::Spans;
 use super::view::Accounts;
 use crate::base::record_name::RecordName;
 use crate::history::observation::cleanup::RemovalCause;
-use crate::history::observation::committed_log::find;
 use crate::history::observation::history::History;
 use kafka::collections::{Collect, SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
@@ -308,8 +307,7 @@ impl LostBatches<'_> {
             return false;
         };
         if let Some(leader) = committed_log.leader() {
-            return leader.start <= batch.last_offset
-                && find(&leader.batches, batch.base_offset) != Some(&batch);
+            return leader.start <= batch.last_offset && !leader.has(&batch);
         }
         let dropped = self.dropped.entry(send.partition).or_insert_with(|| {
             committed_log.drops.iter().map(|drop| (drop.batch.base_offset, drop.batch.crc)).collect_set()

@@ -65,7 +65,7 @@ pub struct Repetition {
 }
 
 /// The measurements of one reader.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Measurements {
     /// The time of the reader's first activity, or of the application's last call of `assign`.
     pub since: Time,
@@ -126,22 +126,7 @@ impl Processed {
 
 impl Measurements {
     pub(super) fn new(since: Time) -> Measurements {
-        Measurements {
-            since,
-            partitions: SortedMap::new(),
-            latency: Histogram::default(),
-            processed: SortedMap::new(),
-            highest_lag: None,
-            failed_commits: 0,
-            last_failed_commit: None,
-            longest_processing: Micros::ZERO,
-            rebalances: Rebalances::default(),
-            longest_wait: None,
-            wait_before_incident: None,
-            first_repeated: None,
-            repetitions: Vec::new(),
-            notable_waits: SortedMap::new(),
-        }
+        Measurements { since, ..Measurements::default() }
     }
 
     /// Counts the latency of so many records, of which `first` is the first.

@@ -9,7 +9,7 @@ use kafka::time::Time;
 use std::ops::Range;
 
 /// How far one reader has come in one partition.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(super) struct Progress {
     /// The reader's lowest position.
     pub start: Offset,
@@ -45,16 +45,9 @@ impl Progress {
             start,
             expects_sent_from: now,
             next: start,
-            done: Spans::default(),
-            reused: Spans::default(),
-            jumps: Vec::new(),
             polled_to: start,
-            in_deleted_topic: Offset::ZERO,
-            has_sought: false,
-            sought_from: Offset::ZERO,
-            losses_seen: 0,
             advanced_at: now,
-            repeated_at: None,
+            ..Progress::default()
         }
     }
 

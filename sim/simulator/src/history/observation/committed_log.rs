@@ -405,9 +405,7 @@ impl CommittedLog {
         let CommittedLog { committed, replicas, deleted, .. } = self;
         let seen = &mut replicas[index];
         while let Some(next) = committed.get(seen.complete) {
-            if next.batch.last_offset >= *deleted
-                && find(&seen.batches, next.batch.base_offset) != Some(&next.batch)
-            {
+            if seen.lacks(&next.batch, *deleted) {
                 return Some(seen.complete);
             }
             seen.complete += 1;
@@ -420,9 +418,7 @@ impl CommittedLog {
     pub fn first_unexcused(&self, index: usize, from: usize) -> Option<&Committed> {
         let seen = &self.replicas[index];
         self.committed.iter_from(from).find(|old| {
-            old.batch.last_offset >= self.deleted
-                && find(&seen.batches, old.batch.base_offset) != Some(&old.batch)
-                && self.excuse_of(&old.batch, old.minimum).is_none()
+            seen.lacks(&old.batch, self.deleted) && self.excuse_of(&old.batch, old.minimum).is_none()
         })
     }
 
@@ -431,11 +427,7 @@ impl CommittedLog {
         let Some(first) = self.first_missing(index) else { return Vec::new() };
         let seen = &self.replicas[index];
         let all = (first..self.committed.len()).filter_map(|place| self.committed.get(place));
-        let lacks = |one: &&Committed| {
-            one.batch.last_offset >= self.deleted
-                && find(&seen.batches, one.batch.base_offset) != Some(&one.batch)
-        };
-        all.filter(lacks).take(most).cloned().collect()
+        all.filter(|one| seen.lacks(&one.batch, self.deleted)).take(most).cloned().collect()
     }
 
     /// Stores a leader's value of `min.insync.replicas`, and updates the lowest value seen so far.
@@ -453,7 +445,7 @@ impl CommittedLog {
             return None;
         }
         let mut down = self.replicas.iter().filter(|seen| !seen.alive && self.lossy.contains(&seen.node));
-        down.find(|seen| find(&seen.batches, batch.base_offset) == Some(batch)).map(|seen| seen.node)
+        down.find(|seen| seen.has(batch)).map(|seen| seen.node)
     }
 
     /// Returns whether the replica on `node` was deleted in leader epoch `epoch` or later. A deletion counts only if
@@ -475,10 +467,8 @@ impl CommittedLog {
         let gone = self.committed.split_off(from);
         self.by_crc.truncate(from);
         let seen = &self.replicas[index];
-        let (kept, missing): (Vec<Committed>, Vec<Committed>) = gone.into_iter().partition(|old| {
-            old.batch.last_offset < self.deleted
-                || find(&seen.batches, old.batch.base_offset) == Some(&old.batch)
-        });
+        let (kept, missing): (Vec<Committed>, Vec<Committed>) =
+            gone.into_iter().partition(|old| !seen.lacks(&old.batch, self.deleted));
         let begin = self.committed_end();
         let kept_to = kept.last().map_or(Offset::ZERO, |last| last.batch.last_offset + 1);
         let limit = kept_to.max(seen.high_watermark);
@@ -534,11 +524,7 @@ impl CommittedLog {
     /// Returns the length of the prefix of the committed log that a replica has, in batches.
     pub(crate) fn common_prefix(&self, index: usize) -> usize {
         let seen = &self.replicas[index];
-        let held = |old: &&Committed| {
-            old.batch.last_offset < self.deleted
-                || find(&seen.batches, old.batch.base_offset) == Some(&old.batch)
-        };
-        self.committed.iter().take_while(held).count()
+        self.committed.iter().take_while(|old| !seen.lacks(&old.batch, self.deleted)).count()
     }
 
     /// Returns the batches that a restarted replica has lost with its first segments, so that its log begins at

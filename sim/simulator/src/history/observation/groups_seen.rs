@@ -21,7 +21,7 @@ use kafka::time::Time;
 use std::sync::Arc;
 
 /// The observed state of one consumer group.
-#[derive(Clone, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct GroupSeen {
     /// The time at which the group was first observed.
     pub first: Time,
@@ -69,16 +69,7 @@ fn epoch_at(log: &PartitionLog, offset: Offset) -> Option<LeaderEpoch> {
 impl GroupSeen {
     /// Creates the state of a group that is first observed at time `at`.
     fn new(at: Time) -> GroupSeen {
-        GroupSeen {
-            first: at,
-            generation: -1,
-            since: at,
-            committed: SortedMap::new(),
-            stored: SortedMap::new(),
-            committed_version: None,
-            stored_version: None,
-            consumer: None,
-        }
+        GroupSeen { first: at, generation: -1, since: at, ..GroupSeen::default() }
     }
 
     /// Updates the observed state of a group from its coordinator. Returns the partitions whose committed offset may

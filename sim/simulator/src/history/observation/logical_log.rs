@@ -11,7 +11,7 @@
 //! module queues a [`Task`] for the checkers.
 
 use super::cleanup::{CleanupHistory, Removal, RemovalCause, Stored, first_at};
-use super::committed_log::{CommittedLog, Log, Seen, find, holding};
+use super::committed_log::{CommittedLog, Log, Seen, holding};
 use kafka::broker::replica::view::ReplicaView;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
@@ -312,9 +312,8 @@ fn removed_elsewhere(
     let within = cleanup.cleaned.range(first_at(lowest_base)..first_at(gap.end));
     let removed = within.filter(|(batch, is_whole)| **is_whole && gap.contains(&batch.last_offset));
     let mut removed: Vec<BatchInfo> = removed.map(|(batch, _)| *batch).collect();
-    let leader = committed_log.leader().map(|leader| &leader.batches);
-    let is_of_leader =
-        |batch: &BatchInfo| leader.is_some_and(|log| find(log, batch.base_offset) == Some(batch));
+    let leader = committed_log.leader();
+    let is_of_leader = |batch: &BatchInfo| leader.is_some_and(|leader| leader.has(batch));
     let is_committed = |batch: &BatchInfo| {
         committed_log.committed_at(batch.base_offset).is_some_and(|old| old.batch == *batch)
     };
@@ -438,7 +437,7 @@ fn replace(seen: &mut Seen, new: Vec<BatchInfo>, start: Offset) -> (usize, Vec<B
     let dropped: Vec<BatchInfo> = seen.batches.iter().filter(is_dropped).copied().collect();
     let is_kept = |batch: &&BatchInfo| {
         let is_restored = seen.batches.get(0).is_some_and(|first| batch.last_offset < first.base_offset);
-        (is_restored || find(&seen.batches, batch.base_offset) == Some(*batch))
+        (is_restored || seen.has(batch))
             && dropped.first().is_none_or(|first| batch.base_offset < first.base_offset)
     };
     let kept = new.iter().take_while(is_kept).count();

@@ -4,7 +4,7 @@
 //! leader may never have had the deleted records, and writes new records at their offsets. Those records must be
 //! checked, so `deleted` falls to the first such offset. Other replicas may still have the earlier log start offset.
 
-use super::committed_log::{CommittedLog, Deletion, find};
+use super::committed_log::{CommittedLog, Deletion};
 use kafka::collections::SortedMap;
 use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
@@ -92,7 +92,7 @@ impl ReusedOffsets {
             return false;
         }
         let first = committed_log.committed.partition_point(|old| old.batch.last_offset < leader.start);
-        let is_lacked = |batch: &BatchInfo| find(&leader.batches, batch.base_offset) != Some(batch);
+        let is_lacked = |batch: &BatchInfo| !leader.has(batch);
         let lacked = committed_log.committed.iter_from(first).map(|old| old.batch).find(is_lacked);
         let from = lacked.map_or(leader.end, |batch| batch.base_offset.min(leader.end)).max(leader.start);
         let reuse =

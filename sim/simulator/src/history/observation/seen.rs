@@ -1,6 +1,6 @@
 //! The checkers' copy of a replica's state and log, which is updated from the broker after an event.
 
-use super::logs::Log;
+use super::logs::{Log, find};
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use kafka::log::leader_epochs::EpochEntry;
@@ -55,6 +55,18 @@ pub(crate) fn share_log(replicas: &mut [Seen], index: usize, kept: usize) {
 }
 
 impl Seen {
+    /// Returns whether the replica's log has this batch.
+    #[inline]
+    pub(crate) fn has(&self, batch: &BatchInfo) -> bool {
+        find(&self.batches, batch.base_offset) == Some(batch)
+    }
+
+    /// Returns whether the replica's log lacks a batch that it needs, because the batch is not below `deleted`.
+    #[inline]
+    pub(super) fn lacks(&self, batch: &BatchInfo, deleted: Offset) -> bool {
+        batch.last_offset >= deleted && !self.has(batch)
+    }
+
     pub(crate) fn empty(node: NodeId, broker: BrokerId) -> Seen {
         Seen {
             node,

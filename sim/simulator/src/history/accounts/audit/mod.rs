@@ -37,7 +37,7 @@ use super::transactions::{Decided, End, Written, decided, written};
 use crate::base::nodes::Nodes;
 use crate::base::record_name::RecordName;
 use crate::history::observation::cleanup::CleanupHistory;
-use crate::history::observation::committed_log::{CommittedLog, Declared, Deletion, Seen, duplicate, find};
+use crate::history::observation::committed_log::{CommittedLog, Declared, Deletion, Seen, duplicate};
 use crate::history::observation::history::History;
 use crate::history::observation::reused_offsets::ReusedOffsets;
 use kafka::collections::{SharedSort, SortedMap};
@@ -362,7 +362,7 @@ fn holders<'a>(
 }
 
 fn has_damaged_copy(committed_log: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> bool {
-    committed_log.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
+    committed_log.damaged.contains(&seen.node) && seen.has(batch)
 }
 
 fn fate(

@@ -6,7 +6,7 @@ use crate::base::nodes::Nodes;
 use crate::history::accounts::ledger::{Ledger, Outcome, Send};
 use crate::history::accounts::transactions::End;
 use crate::history::observation::cleanup::{CleanupHistory, Removal, RemovalCause};
-use crate::history::observation::committed_log::{CommittedLog, Seen, find};
+use crate::history::observation::committed_log::{CommittedLog, Seen};
 use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
@@ -215,7 +215,7 @@ impl Ending<'_> {
         }
         let has_any = |seen: &Seen| offsets.clone().any(|offset| stores(seen, Offset(offset)));
         copies.retain(|node| self.committed_log.replica(*node).is_some_and(has_any));
-        let is_in_log = self.deciding().any(|seen| find(&seen.batches, last.base_offset) == Some(&last));
+        let is_in_log = self.deciding().any(|seen| seen.has(&last));
         let was_obsolete =
             |(offset, removal): &(Offset, Removal)| self.was_obsolete(batch_of(*offset), *offset, removal);
         // If the partition has lost the batch, return `None` so that its records count as lost, not as compacted. The

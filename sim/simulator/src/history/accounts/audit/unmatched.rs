@@ -8,7 +8,7 @@ use super::fate::RecordFate;
 use crate::base::nodes::Nodes;
 use crate::history::accounts::ledger::{Ledger, Send};
 use crate::history::observation::cleanup::{CleanupHistory, Removal};
-use crate::history::observation::committed_log::{CommittedLog, Seen, find};
+use crate::history::observation::committed_log::{CommittedLog, Seen};
 use kafka::ids::Offset;
 use std::collections::VecDeque;
 
@@ -60,9 +60,7 @@ impl Unmatched {
         let removed_from = |seen: &Seen| {
             let Some(cleanup) = cleanup else { return 0 };
             let unmatched = cleanup.cleaned.keys().filter(|batch| ledger.send_of(partition, batch).is_none());
-            let own = unmatched.filter(|batch| {
-                batch.last_offset >= seen.start && find(&seen.batches, batch.base_offset) == Some(batch)
-            });
+            let own = unmatched.filter(|batch| batch.last_offset >= seen.start && seen.has(batch));
             let is_removed = |batch, offset| !cleanup.stores(seen, batch, Offset(offset));
             let removed = own.map(|batch| {
                 (batch.base_offset.0..=batch.last_offset.0)
