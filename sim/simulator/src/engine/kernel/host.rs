@@ -18,6 +18,11 @@ pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     run()
 }
 
+/// Returns the name of the runtime in which this build runs simulations: `madsim` or `bare`.
+pub fn host_name() -> &'static str {
+    if cfg!(all(madsim, feature = "madsim")) { "madsim" } else { "bare" }
+}
+
 /// Advances madsim's clock to the simulation's virtual time. Called after a series of events, not after every event.
 #[cfg(all(madsim, feature = "madsim"))]
 pub fn follow(now: kafka::time::Time) {

@@ -374,8 +374,8 @@ impl Ledger {
         self.open.iter().filter_map(|send| self.get(*send))
     }
 
-    /// Returns the longest wait for the result of any `send()` call, and that call's partition. Calls that still wait at
-    /// `now` are included.
+    /// Returns the longest wait for the result of any `send()` call, and that call's partition. Calls that still wait
+    /// at `now` are included.
     pub fn longest_wait_of_all(&self, now: Time) -> Option<(TopicPartition, Micros)> {
         let mut waits = SortedMap::clone(&self.longest);
         for send in self.open() {
