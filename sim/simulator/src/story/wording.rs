@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 /// The text of one line in the story. It consists of fixed text and a variable `item`, such as a record name. Lines of
 /// the same node can be merged if they differ only in `item`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Wording {
     /// The lowest level of detail at which the line is printed.
     pub zoom: Zoom,
@@ -75,20 +75,7 @@ pub(super) fn story_line((zoom, text): (Zoom, String)) -> Wording {
 
 /// Creates an output line that consists of `text` only. All optional fields, such as the partition, are left empty.
 pub fn plain(zoom: Zoom, text: impl Into<String>) -> Wording {
-    Wording {
-        zoom,
-        of: None,
-        before: text.into(),
-        item: None,
-        after: String::new(),
-        several: None,
-        records: 0,
-        decided: None,
-        table: None,
-        controller: false,
-        once: false,
-        gathers: false,
-    }
+    Wording { zoom, before: text.into(), ..Wording::default() }
 }
 
 /// Creates a line of the story whose repetitions are only counted.

@@ -356,9 +356,7 @@ impl SimDisk {
 
     /// Returns a file's current contents, even if the disk is broken or the file is unreadable.
     pub fn read_path(&self, path: &str) -> Option<Bytes> {
-        let Some(Entry::File(slot)) = self.tree.resolve(path) else { return None };
-        let file = &self.slots[slot as usize].file;
-        Some(file.read(0, file.length() as usize))
+        self.read_range(path, 0, usize::MAX)
     }
 
     /// Returns a copy of the disk from which `kafka::log::inspect` can read logs. In the copy, injected read faults are

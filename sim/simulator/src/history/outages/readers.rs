@@ -10,7 +10,6 @@
 
 use super::{Context, Partition, Stopwatch};
 use crate::base::facts::LifeEvent;
-use crate::base::nodes::Process;
 use kafka::collections::SortedMap;
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
@@ -60,8 +59,7 @@ impl Readers {
         let readers = Arc::make_mut(&mut self.0);
         match event {
             RebalanceEvent::Assigned(partitions) | RebalanceEvent::ReadsOn(partitions) => {
-                let Process::Consumer(consumer) = &*context.nodes.slot(node).process else { return };
-                let Some(member) = consumer.member() else { return };
+                let Some(member) = context.nodes.member(node) else { return };
                 let group: Arc<str> = Arc::from(&**member.membership.group());
                 for partition in partitions {
                     let by = &mut readers.entry((Arc::clone(&group), *partition)).or_default().by;
