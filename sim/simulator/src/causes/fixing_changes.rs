@@ -44,18 +44,6 @@ impl Cause {
             Cause::Known(name) => name,
         }
     }
-
-    /// Returns a sentence that describes this cause of a failure, such as a known Kafka bug.
-    pub fn about(&self) -> &'static str {
-        match self {
-            Cause::Rule(change) => change.value_before().about,
-            Cause::Release(_) => {
-                "An upgrade to this Kafka release fixes the failure. \
-                 Trial could not identify which of the release's changes is the fix."
-            }
-            Cause::Known(name) => known(name).about,
-        }
-    }
 }
 
 fn known(name: &str) -> &'static Known {

@@ -77,17 +77,6 @@ pub enum End {
     In(Release),
 }
 
-impl End {
-    /// Returns the words for a message that says which Kafka releases fix a known bug. The result is "no release" if
-    /// all clusters have the bug, and "no release with ZooKeeper" otherwise.
-    pub fn nobody(self) -> &'static str {
-        match self {
-            End::Never => "no release",
-            End::KRaft | End::In(_) => "no release with ZooKeeper",
-        }
-    }
-}
-
 impl fmt::Display for End {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -15,44 +15,12 @@ use xxhash_rust::xxh3::xxh3_64;
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u16)]
 pub enum Purpose {
-    /// Random values for the brokers, the topics and the network.
-    Shape = 1,
-    /// Random values for broker settings.
-    BrokerSettings = 2,
-    /// Random values for topic settings.
-    TopicSettings = 3,
-    /// Random values for the replica assignment.
-    Assignment = 4,
-    /// Random values for the clients and their settings.
-    Clients = 5,
-    /// Random values for the records that producers send.
-    Workload = 6,
-    /// Random values that choose the fault kinds enabled for the run.
-    Kinds = 7,
-    /// Random values that choose a few points in time. Most faults of the scenario are scheduled close to these points.
-    Moments = 8,
     /// Random values for one fault.
     Fault = 9,
-    /// Random values that choose which brokers are restarted at the end of a run, when the faults are healed.
-    Core = 10,
     /// Random values that choose the partition on which a trial concentrates its faults.
     Focus = 11,
     /// Random values for the start of a burst of faults.
     Burst = 12,
-    /// Random values for one action in a burst of faults.
-    Act = 13,
-    /// Random values for a consumer group and its members.
-    Group = 14,
-    /// Random values that choose the number of KRaft controllers, and the number of faults to inject into them.
-    Controllers = 15,
-    /// Random values for one fault of a KRaft controller.
-    ControllerFault = 16,
-    /// Random values for the snapshot settings of the metadata log.
-    Metadata = 17,
-    /// Random values for transactional producers and their steps.
-    Transactions = 18,
-    /// Random values for a consume-transform-produce application.
-    Transforms = 19,
 }
 
 /// The source of all random values from which the scenario of one seed is generated.
@@ -128,17 +96,6 @@ impl Draw {
     /// Chooses one element of `all` with probability proportional to its weight.
     pub fn weighed<T: Copy>(&self, place: usize, all: &[(T, u32)]) -> T {
         Random(Cell::new(self.0[place])).weighed(all)
-    }
-
-    /// Returns the elements of `all` in random order. The shuffle uses `all.len()` consecutive random values, starting
-    /// at index `place`.
-    pub fn shuffled<T: Clone>(&self, place: usize, all: &[T]) -> Vec<T> {
-        let mut left = all.to_vec();
-        let mut order = Vec::with_capacity(all.len());
-        for step in 0..all.len() {
-            order.push(left.remove(self.up_to(place + step, left.len() as u64 - 1) as usize));
-        }
-        order
     }
 }
 

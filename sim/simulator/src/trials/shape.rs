@@ -46,11 +46,6 @@ impl Shape {
         self.with_consumer_protocol.iter().any(|name| name == member)
     }
 
-    /// The names of all brokers.
-    pub fn broker_names(&self) -> Vec<String> {
-        (0..self.brokers).map(broker).collect()
-    }
-
     pub(super) fn broker_roles(&self) -> Vec<Role> {
         self.broker_ids().into_iter().map(broker_role).collect()
     }

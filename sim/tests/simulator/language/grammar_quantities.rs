@@ -5,12 +5,12 @@ use simulator::language::grammar::words::quantities::{Bandwidth, ByteSize, CpuTi
 #[test]
 fn quantities_are_printed_as_they_are_parsed() {
     for (text, bytes) in [("0B", 0), ("64MB", 64_000_000), ("1.25GB", 1_250_000_000), ("8GiB", 8 << 30)] {
-        assert_eq!(ByteSize::parse(text), Ok(ByteSize::new(bytes)));
-        assert_eq!(ByteSize::new(bytes).to_string(), text);
+        assert_eq!(ByteSize::parse(text), Ok(ByteSize(bytes)));
+        assert_eq!(ByteSize(bytes).to_string(), text);
     }
     for value in [1, 999, 1_001, 1_024, 1_000_001, 123_456_000, u64::MAX] {
-        assert_eq!(ByteSize::parse(&ByteSize::new(value).to_string()), Ok(ByteSize::new(value)));
-        assert_eq!(Bandwidth::parse(&Bandwidth::new(value).to_string()), Ok(Bandwidth::new(value)));
+        assert_eq!(ByteSize::parse(&ByteSize(value).to_string()), Ok(ByteSize(value)));
+        assert_eq!(Bandwidth::parse(&Bandwidth(value).to_string()), Ok(Bandwidth(value)));
         let time = CpuTime::parse(&format!("{value}ns")).unwrap();
         assert_eq!(time.0, value);
         assert_eq!(CpuTime::parse(&time.to_string()), Ok(time));

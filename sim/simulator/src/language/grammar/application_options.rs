@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 /// The argument of `application`. A later step changes only the keys that it has.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct Application {
     /// The group members whose application changes.
     pub by: Many<String>,
@@ -57,7 +56,6 @@ pub struct Application {
 /// What an application does after an exception.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
-#[non_exhaustive]
 pub enum AfterExceptionWord {
     /// The exception ends the poll loop, and the consumer is closed. This is the default.
     Close,

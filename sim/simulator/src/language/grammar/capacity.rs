@@ -14,7 +14,6 @@ const PER_UNIT_OF_DATA: RangeInclusive<CpuTime> = CpuTime(0)..=CpuTime(10_000_00
 /// The hardware of brokers. A key that is omitted keeps its value from an earlier `machines` step, or has its default.
 #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct Machines {
     /// The brokers that get this hardware. Default: all brokers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -51,7 +50,6 @@ pub struct Machines {
 /// and record.
 #[derive(Copy, Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct RequestCost {
     /// The CPU time for each request.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -101,7 +99,6 @@ macro_rules! cpu_costs {
         /// The CPU time that a broker needs for each kind of work.
         #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
         #[serde(deny_unknown_fields, remote = "Self")]
-        #[non_exhaustive]
         pub struct CpuCosts {
             $($(#[$about])* #[serde(default, skip_serializing_if = "is_default")] pub $request: RequestCost,)*
             $($(#[$single_about])* #[serde(skip_serializing_if = "Option::is_none")] pub $single: Option<CpuTime>,)*

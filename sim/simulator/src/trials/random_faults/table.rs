@@ -13,8 +13,6 @@ pub enum Family {
     Late,
     /// Faults that may cause the election of a new partition leader or a new controller.
     Change,
-    /// Not a fault: a producer writes records.
-    Write,
     /// Faults that belong to no other group, such as a slow disk, a clock jump or a killed client.
     Other,
 }

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// The argument of the condition `lag`.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct LagIs {
     /// The group id.
     pub group: String,

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// `read_committed` consumer would read it.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct LatestIs {
     /// The partition to read.
     pub of: Partition,

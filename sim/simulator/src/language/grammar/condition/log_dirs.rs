@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// A log directory that a running broker has taken offline.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct OfflineDirIs {
     /// The broker that has the log directory.
     pub at: Role,
@@ -19,7 +18,6 @@ pub struct OfflineDirIs {
 /// The log directory that contains a replica.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct ReplicaDirIs {
     /// The partition that the replica belongs to.
     pub of: Partition,

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 /// The expected segments of a replica's log, including the active segment. Omitted keys are not checked.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct SegmentsAre {
     /// The partition that the log belongs to.
     pub of: Partition,

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 /// A change of client quotas.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct SetQuota {
     /// The `client.id` whose quotas change. A client without that setting uses its name, such as `producer-1`. Without
     /// it and `user`, the step changes the default quotas, which apply to each client id without a quota of its own.

@@ -64,7 +64,6 @@ pub struct SlowLink {
 /// The argument of the scenario step `drop_idle`, which makes the network drop idle connections.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct DropIdle {
     /// The nodes that open the connections.
     pub from: Many<Role>,

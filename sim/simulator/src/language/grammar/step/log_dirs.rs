@@ -23,7 +23,6 @@ pub struct LogDirStep {
 /// A disk fault to inject into one log directory, or the repair of that disk.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", remote = "Self")]
-#[non_exhaustive]
 pub enum LogDirFault {
     /// Every operation in the directory fails with EIO.
     Broken,
@@ -42,7 +41,6 @@ pub enum LogDirFault {
 /// The move of a replica to another log directory of its broker.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct MoveReplica {
     /// The partition that the replica belongs to.
     pub of: Partition,

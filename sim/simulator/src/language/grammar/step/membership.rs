@@ -12,7 +12,6 @@ pub const DRAIN_TIMEOUT: Micros = Micros(3_600_000_000);
 /// The argument of the scenario step `add_broker`, which starts a new broker.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct AddBroker {
     /// The name of the new broker, such as `broker-3`.
     pub name: String,

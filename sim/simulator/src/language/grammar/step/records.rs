@@ -16,7 +16,6 @@ const LARGEST_TIMESTAMP: i64 = 4_000_000_000_000_000_000;
 /// `workload` steps send. An omitted option is reset to its default, even if an earlier `records` step set it.
 #[derive(Clone, PartialEq, Default, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct Records {
     /// The names of one or more producers. Default: all producers.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -38,7 +37,6 @@ pub struct Records {
 /// The generated keys of records: `key-0`, `key-1` and so on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct Keys {
     /// The number of different keys.
     #[schemars(range(min = 1, max = 1_000_000))]
@@ -51,7 +49,6 @@ pub struct Keys {
 /// How the key of a record is chosen.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
-#[non_exhaustive]
 pub enum KeyDistribution {
     /// Every key is equally likely.
     #[default]
@@ -67,7 +64,6 @@ words!(KeyDistribution);
 
 /// The timestamp that an application gives its records.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum RecordTimestamp {
     /// The application gives no timestamp, so the producer uses its wall clock.
     Now,

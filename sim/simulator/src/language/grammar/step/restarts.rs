@@ -28,7 +28,6 @@ pub struct RestartWith {
 /// The argument of the scenario step `rolling_restart`, which restarts nodes one at a time.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct RollingRestart {
     /// `brokers`, `controllers`, `consumers` (all group members), a rack, or a list of nodes.
     pub of: Role,

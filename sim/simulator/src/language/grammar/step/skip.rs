@@ -10,7 +10,6 @@ use std::fmt;
 
 /// The argument of a `skip` step: a duration, or an object with the duration `for` and the clients to `expire`.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-#[non_exhaustive]
 pub struct Skip {
     /// The virtual time that passes.
     #[serde(rename = "for")]

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// A limit on the replication traffic of partition reassignments.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
-#[non_exhaustive]
 pub struct Throttle {
     /// The bytes per second that each broker of the reassignment may send as a leader, and may fetch as a follower.
     pub rate: Bandwidth,

@@ -38,14 +38,6 @@ pub struct When {
     pub steps: Vec<Step>,
 }
 
-impl When {
-    /// Creates a `when` step without a delay or a timeout. It runs `steps` as soon as `condition` is true after a
-    /// simulation event.
-    pub fn at_once(condition: Condition, steps: Vec<Step>) -> When {
-        When { condition, within: None, after: None, steps }
-    }
-}
-
 impl<'de> de::Deserialize<'de> for RunUntil {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct Awaited;

@@ -87,7 +87,6 @@ macro_rules! from_number_or_text {
 
 /// A size in bytes: `"64MB"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct ByteSize(pub u64);
 
 from_number_or_text!(
@@ -98,10 +97,6 @@ from_number_or_text!(
 );
 
 impl ByteSize {
-    pub fn new(bytes: u64) -> ByteSize {
-        ByteSize(bytes)
-    }
-
     /// Parses a size such as `64MB` or `8GiB`.
     pub fn parse(text: &str) -> Result<ByteSize, String> {
         parse(text, BYTES).map(ByteSize).ok_or_else(|| {
@@ -121,7 +116,6 @@ impl fmt::Display for ByteSize {
 
 /// A bandwidth in bytes per second: `"125MB/s"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct Bandwidth(pub u64);
 
 from_number_or_text!(
@@ -132,10 +126,6 @@ from_number_or_text!(
 );
 
 impl Bandwidth {
-    pub fn new(bytes_per_second: u64) -> Bandwidth {
-        Bandwidth(bytes_per_second)
-    }
-
     /// Parses a bandwidth such as `125MB/s` or `1Gbit/s`.
     pub fn parse(text: &str) -> Result<Bandwidth, String> {
         let size = text.trim_end_matches(' ').strip_suffix("/s");
@@ -156,7 +146,6 @@ impl fmt::Display for Bandwidth {
 
 /// An amount of CPU time in nanoseconds: `"1.3us"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub struct CpuTime(pub u64);
 
 from_text!(CpuTime, "a CPU time such as \"200ns\", \"1.3us\" or \"2ms\"", {
