@@ -221,11 +221,8 @@ impl<'de> de::Deserialize<'de> for Controllers {
                     _ => Err(E::invalid_value(de::Unexpected::Str(word), &self)),
                 }
             }
-            fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Controllers, A::Error> {
-                let mut names = Vec::new();
-                while let Some(name) = list.next_element::<String>()? {
-                    names.push(name);
-                }
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Controllers, A::Error> {
+                let names = Vec::deserialize(de::value::SeqAccessDeserializer::new(list))?;
                 Controllers::checked(names).map_err(A::Error::custom)
             }
         }
@@ -362,15 +359,19 @@ impl JsonSchema for Brokers {
 }
 
 /// A topic: its partitions, replicas and settings.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct TopicSpec {
     /// The broker ids of each partition's replicas, preferred leader first.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub assignment: Option<Vec<Vec<i32>>>,
     /// The number of partitions. Their replicas are placed by Kafka's assignment algorithm. Default: `num.partitions`.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub partitions: Option<i32>,
     /// The number of replicas of each partition. Default: `default.replication.factor`.
+    #[serde(rename = "replication-factor", skip_serializing_if = "Option::is_none")]
     pub replication_factor: Option<i16>,
     /// The topic's settings, by their Kafka names.
+    #[serde(flatten)]
     pub settings: Table<Setting>,
 }
 
@@ -471,27 +472,37 @@ impl JsonSchema for TopicSpec {
 }
 
 /// The entry of a producer or a consumer in a scenario file. Its name or its keys determine which it is.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct ClientSpec {
     /// The partitions that are assigned to the consumer at the start of the scenario.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub assign: Option<Many<Partition>>,
     /// The position at which the consumer starts to read its assigned partitions.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<StartWord>,
     /// The topics that the consumer subscribes to at the start of the scenario.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub subscribe: Option<Many<String>>,
     /// A custom partition assignor that replaces Kafka's built-in assignors.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub assignor: Option<OwnAssignor>,
     /// How long the application of a group member takes to process each record.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub processing: Option<Span>,
     /// When the application commits offsets explicitly.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub commits: Option<CommitsWord>,
     /// The number of worker threads that the application has in addition to the polling thread.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub threads: Option<u32>,
     /// Whether the application pauses the partitions whose records its worker threads are processing.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub pauses: Option<bool>,
     /// Whether the consumer application deduplicates records by key, so that each key counts as processed only once.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub once_per_key: Option<bool>,
     /// The client's settings, by their Kafka names.
+    #[serde(flatten)]
     pub settings: Table<Setting>,
 }
 

@@ -1,18 +1,17 @@
-//! Implements `Serialize` for the scenario types that cannot derive it. These types have several JSON forms, or mix
-//! Trial's own keys with Kafka settings in one object.
+//! Implements `Serialize` for the scenario types that cannot derive it. These types have several JSON forms.
 //!
 //! Each value is written in the shortest form that parses to the same value. Numeric and boolean settings are written
 //! without quotes, and a list of one element is written without brackets.
 
-use super::cluster::{Brokers, ClientSpec, TopicSpec};
-use super::condition::records::{Reading, ReadingInFull};
+use super::cluster::Brokers;
+use super::condition::records::Reading;
 use super::file::{Broken, Verdict};
 use super::step::{AcksWord, Sentence, StartWord};
 use super::words::{
     Bandwidth, ByteSize, CpuTime, Destination, Jump, Many, Partition, Setting, Span, Table, WrittenBack,
 };
 use kafka::command::StartAt;
-use serde::ser::{Serialize, SerializeMap, Serializer};
+use serde::ser::{Serialize, Serializer};
 
 /// Implements `Serialize` for the listed types, so that each value is serialized as the string that its `Display`
 /// implementation prints.
@@ -70,49 +69,6 @@ impl Serialize for Brokers {
     }
 }
 
-/// Serializes `key` and `value` into the JSON object `map`. Writes nothing if `value` is `None`.
-fn entry<M: SerializeMap>(map: &mut M, key: &str, value: Option<&impl Serialize>) -> Result<(), M::Error> {
-    value.map_or(Ok(()), |value| map.serialize_entry(key, value))
-}
-
-fn settings<M: SerializeMap>(map: &mut M, table: &Table<Setting>) -> Result<(), M::Error> {
-    table.0.iter().try_for_each(|(name, value)| map.serialize_entry(name, value))
-}
-
-impl TopicSpec {
-    pub(crate) fn entries<M: SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
-        entry(map, "assignment", self.assignment.as_ref())?;
-        entry(map, "partitions", self.partitions.as_ref())?;
-        entry(map, "replication-factor", self.replication_factor.as_ref())?;
-        settings(map, &self.settings)
-    }
-}
-
-impl Serialize for TopicSpec {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(None)?;
-        self.entries(&mut map)?;
-        map.end()
-    }
-}
-
-impl Serialize for ClientSpec {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(None)?;
-        entry(&mut map, "assign", self.assign.as_ref())?;
-        entry(&mut map, "from", self.from.as_ref())?;
-        entry(&mut map, "subscribe", self.subscribe.as_ref())?;
-        entry(&mut map, "assignor", self.assignor.as_ref())?;
-        entry(&mut map, "processing", self.processing.as_ref())?;
-        entry(&mut map, "commits", self.commits.as_ref())?;
-        entry(&mut map, "threads", self.threads.as_ref())?;
-        entry(&mut map, "pauses", self.pauses.as_ref())?;
-        entry(&mut map, "once_per_key", self.once_per_key.as_ref())?;
-        settings(&mut map, &self.settings)?;
-        map.end()
-    }
-}
-
 impl Serialize for Sentence {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
@@ -142,12 +98,9 @@ impl Serialize for StartWord {
 
 impl Serialize for Reading {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match &self.by {
+        match self.by {
             None => self.values.serialize(serializer),
-            by => {
-                let full = ReadingInFull { value: self.values.clone(), by: by.clone() };
-                Serialize::serialize(&full, serializer)
-            }
+            Some(_) => Reading::serialize(self, serializer),
         }
     }
 }

@@ -106,6 +106,32 @@ impl Form for ValueSize {
     }
 }
 
+/// An object `T` that can also be read from a `Short`, the value of its first key. `T` derives the JSON Schema of the
+/// object alone. Its description is empty, because the step or condition that takes it has one.
+#[derive(serde::Deserialize)]
+#[serde(transparent)]
+pub(crate) struct ShortOr<Short, T>(T, PhantomData<Short>);
+
+impl<Short, T> Form for ShortOr<Short, T> {
+    type Field = T;
+
+    fn into_field(self) -> T {
+        self.0
+    }
+}
+
+impl<Short: JsonSchema, T: JsonSchema> JsonSchema for ShortOr<Short, T> {
+    fn inline_schema() -> bool {
+        true
+    }
+    fn schema_name() -> Cow<'static, str> {
+        format!("ShortOrFull{}", T::schema_name()).into()
+    }
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({ "anyOf": [generator.subschema_for::<Short>(), generator.subschema_for::<T>()] })
+    }
+}
+
 /// A list whose only element may stand without brackets. Unlike [`Many`](super::words::Many), it may be empty.
 pub(crate) struct List<T>(pub Vec<T>);
 

@@ -24,7 +24,7 @@ pub use {
 };
 
 use super::groups::{CommittedIs, GroupIs, OwnsIs, ResultsAre};
-use super::short_forms::{As, List};
+use super::short_forms::{As, List, ShortOr};
 use super::words::{Many, Role, Span, Table};
 use crate::language::syntax::strict::written;
 use crate::language::syntax::tagged::{self, Tagged};
@@ -82,7 +82,7 @@ conditions! {
     /// The producer has reported these records as failed. Takes one or more record values.
     Failed(Many<String>) = "failed";
     /// A consumer has read these records. Takes one or more record values, or an object with `value` and `by`.
-    Read(Reading) = "read";
+    Read(Reading as "As::<ShortOr<Many<String>, Reading>>") = "read";
     /// The last call of the transactional producer `by` has succeeded or, if `error` is given, has thrown that
     /// exception. If `call` names a method, the last call of that method is checked.
     CallResult(CallResultIs) = "call_result";

@@ -1,7 +1,6 @@
 //! The argument of the condition `read`.
 
 use crate::language::grammar::words::Many;
-use crate::language::syntax::strict::objects;
 use schemars::JsonSchema;
 use serde::de::{self, Deserializer, Error, Visitor};
 use serde::{Deserialize, Serialize};
@@ -9,23 +8,16 @@ use std::fmt;
 
 /// The argument of a scenario's `read` condition: the records that must have been read, and optionally the consumer
 /// that must have read them.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(description = "")]
 pub struct Reading {
     /// The values of the records.
+    #[serde(rename = "value")]
     pub values: Many<String>,
-    /// The name of the consumer. `None` matches any consumer.
-    pub by: Option<String>,
-}
-
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
-#[schemars(rename = "Reading")]
-pub(crate) struct ReadingInFull {
-    /// The values of the records.
-    pub(crate) value: Many<String>,
     /// The name of the consumer. Default: any consumer.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) by: Option<String>,
+    pub by: Option<String>,
 }
 
 impl<'de> de::Deserialize<'de> for Reading {
@@ -46,29 +38,9 @@ impl<'de> de::Deserialize<'de> for Reading {
                 Ok(Reading { values, by: None })
             }
             fn visit_map<A: de::MapAccess<'de>>(self, map: A) -> Result<Reading, A::Error> {
-                let full = ReadingInFull::deserialize(de::value::MapAccessDeserializer::new(map))?;
-                Ok(Reading { values: full.value, by: full.by })
+                Reading::deserialize(de::value::MapAccessDeserializer::new(map))
             }
         }
         deserializer.deserialize_any(ShortOrFull)
     }
 }
-
-impl JsonSchema for Reading {
-    fn inline_schema() -> bool {
-        true
-    }
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "ShortOrFullReading".into()
-    }
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({
-            "anyOf": [
-                generator.subschema_for::<Many<String>>(),
-                generator.subschema_for::<ReadingInFull>(),
-            ]
-        })
-    }
-}
-
-objects!(ReadingInFull);

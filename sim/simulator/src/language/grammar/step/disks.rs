@@ -2,30 +2,21 @@
 
 use crate::language::grammar::words::Role;
 use crate::language::syntax::strict::{WordOrEntry, objects, words, written};
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::JsonSchema;
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
-use std::borrow::Cow;
 use std::fmt;
 
 /// A power loss on one machine.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(description = "")]
 pub struct PowerOff {
     /// The node whose machine loses power.
     pub node: Role,
     /// Which unflushed writes survive the power loss.
     pub survives: SurvivesWord,
-}
-
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
-#[schemars(rename = "PowerOff")]
-struct PowerOffInFull {
-    /// The node whose machine loses power.
-    node: Role,
-    /// Which unflushed writes survive the power loss.
-    survives: SurvivesWord,
 }
 
 /// Which unflushed writes survive a power loss.
@@ -59,8 +50,7 @@ impl<'de> de::Deserialize<'de> for PowerOff {
                 Ok(PowerOff { node: Role::read_list(list)?, survives: SurvivesWord::Nothing })
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<PowerOff, A::Error> {
-                let full = PowerOffInFull::deserialize(de::value::MapAccessDeserializer::new(map))?;
-                Ok(PowerOff { node: full.node, survives: full.survives })
+                PowerOff::deserialize(de::value::MapAccessDeserializer::new(map))
             }
         }
         deserializer.deserialize_any(ShortOrFull)
@@ -71,24 +61,8 @@ impl serde::Serialize for PowerOff {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.survives {
             SurvivesWord::Nothing => self.node.serialize(serializer),
-            survives => {
-                Serialize::serialize(&PowerOffInFull { node: self.node.clone(), survives }, serializer)
-            }
+            _ => PowerOff::serialize(self, serializer),
         }
-    }
-}
-
-impl JsonSchema for PowerOff {
-    fn inline_schema() -> bool {
-        true
-    }
-    fn schema_name() -> Cow<'static, str> {
-        "ShortOrFullPowerOff".into()
-    }
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        json_schema!({
-            "anyOf": [generator.subschema_for::<Role>(), generator.subschema_for::<PowerOffInFull>()]
-        })
     }
 }
 
@@ -142,7 +116,7 @@ pub struct Rot {
     pub position: i64,
 }
 
-objects!(PowerOffInFull, DiskStep, Rot);
+objects!(DiskStep, Rot);
 words!(SurvivesWord);
 written!(Fault);
 

@@ -52,7 +52,7 @@ pub use {
 
 use super::condition::Condition;
 use super::condition::transactions::TransactionStateWord;
-use super::short_forms::{As, List};
+use super::short_forms::{As, List, ShortOr};
 use super::words::{Jump, Many, Partition, Role, Span, Table};
 use crate::language::syntax::problem::near;
 use crate::language::syntax::tagged::{self, Tagged};
@@ -265,11 +265,11 @@ verbs! {
     SetFeature(SetFeature) = "set_feature", Operator;
     /// Adds a controller to the voters of the KRaft quorum. Takes the controller name, or an object with `controller`
     /// and `refused` (the error that the request must fail with).
-    AddVoter(ChangeVoter) = "add_voter", Operator;
+    AddVoter(ChangeVoter as "As::<ShortOr<Role, ChangeVoter>>") = "add_voter", Operator;
     /// Removes a controller from the voters of the KRaft quorum. The request uses the directory id that is in the
     /// quorum's voter set, even if the controller's disk has since been replaced. Takes the controller name, or an
     /// object with `controller` and `refused` (the error that the request must fail with).
-    RemoveVoter(ChangeVoter) = "remove_voter", Operator;
+    RemoveVoter(ChangeVoter as "As::<ShortOr<Role, ChangeVoter>>") = "remove_voter", Operator;
     /// Deletes a znode manually. Takes its path, such as `/controller`. ZooKeeper only.
     DeleteZnode(String) = "delete_znode", Operator;
     /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives. Takes a node, or a role such as
@@ -279,7 +279,7 @@ verbs! {
     Restart(Role) = "restart", Fault;
     /// Cuts the power of a machine. Its memory and, by default, its unflushed data are lost. Takes a node, a role such
     /// as `controller`, or an object with `node` and `survives` (which unflushed writes are kept).
-    PowerOff(PowerOff) = "power_off", Fault;
+    PowerOff(PowerOff as "As::<ShortOr<Role, PowerOff>>") = "power_off", Fault;
     /// Freezes a process, like SIGSTOP or a long garbage collection pause. Takes a node, or a role such as
     /// `controller`.
     Pause(Role) = "pause", Fault;
@@ -291,7 +291,7 @@ verbs! {
     /// Starts a controlled shutdown of a broker or controller (SIGTERM). Takes a node, a role such as `leader of
     /// orders-0`, or an object such as `{"node": "broker-1", "grace_period": "30s"}`. A broker that is killed before it
     /// has closed its logs must recover them at its next start.
-    Shutdown(Shutdown) = "shutdown", Fault;
+    Shutdown(Shutdown as "As::<ShortOr<Role, Shutdown>>") = "shutdown", Fault;
     /// Treats a broker as dead, as if its session had timed out: ZooKeeper expires its session, or the KRaft controller
     /// fences it. Takes a broker, or a role such as `leader of orders-0`.
     Fence(Role) = "fence", Fault;

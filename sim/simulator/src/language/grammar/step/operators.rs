@@ -7,19 +7,20 @@ use crate::language::syntax::strict::objects;
 use crate::language::syntax::tagged;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
-use serde::ser::{SerializeMap, Serializer};
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
 /// A topic to create: its name, and the same keys as an entry of `cluster.topics`.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct CreateTopic {
     /// The name of the topic.
     pub topic: String,
     /// The partitions, replicas and settings of the topic.
+    #[serde(flatten)]
     pub spec: TopicSpec,
     /// The name of the Kafka error that the request must fail with, or a map from release to error name.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Sentence>,
 }
 
@@ -43,18 +44,6 @@ impl<'de> de::Deserialize<'de> for CreateTopic {
             }
         }
         deserializer.deserialize_map(Named)
-    }
-}
-
-impl serde::Serialize for CreateTopic {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(None)?;
-        map.serialize_entry("topic", &self.topic)?;
-        self.spec.entries(&mut map)?;
-        if let Some(refused) = &self.refused {
-            map.serialize_entry("refused", refused)?;
-        }
-        map.end()
     }
 }
 

@@ -3,11 +3,10 @@
 use super::Sentence;
 use crate::language::grammar::words::{Role, Setting};
 use crate::language::syntax::strict::{is_default, objects, words};
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::JsonSchema;
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
-use std::borrow::Cow;
 use std::fmt;
 
 /// A change of a feature level.
@@ -41,23 +40,15 @@ pub enum WayWord {
 }
 
 /// The argument of `add_voter` and `remove_voter`: a controller name, or an object with `controller` and `refused`.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(description = "")]
 pub struct ChangeVoter {
     /// The controller to add or remove.
     pub controller: Role,
-    /// The name of the Kafka error that the request must fail with.
-    pub refused: Option<Sentence>,
-}
-
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
-#[schemars(rename = "ChangeVoter")]
-struct ChangeVoterInFull {
-    /// The controller to add or remove.
-    controller: Role,
     /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
-    refused: Option<Sentence>,
+    pub refused: Option<Sentence>,
 }
 
 impl<'de> de::Deserialize<'de> for ChangeVoter {
@@ -75,8 +66,7 @@ impl<'de> de::Deserialize<'de> for ChangeVoter {
                 Ok(ChangeVoter { controller, refused: None })
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ChangeVoter, A::Error> {
-                let full = ChangeVoterInFull::deserialize(de::value::MapAccessDeserializer::new(map))?;
-                Ok(ChangeVoter { controller: full.controller, refused: full.refused })
+                ChangeVoter::deserialize(de::value::MapAccessDeserializer::new(map))
             }
         }
         deserializer.deserialize_any(ShortOrFull)
@@ -85,27 +75,12 @@ impl<'de> de::Deserialize<'de> for ChangeVoter {
 
 impl serde::Serialize for ChangeVoter {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let ChangeVoter { controller, refused } = self.clone();
-        match &refused {
-            None => serde::Serialize::serialize(&controller, serializer),
-            Some(_) => serde::Serialize::serialize(&ChangeVoterInFull { controller, refused }, serializer),
+        match self.refused {
+            None => self.controller.serialize(serializer),
+            Some(_) => ChangeVoter::serialize(self, serializer),
         }
     }
 }
 
-impl JsonSchema for ChangeVoter {
-    fn inline_schema() -> bool {
-        true
-    }
-    fn schema_name() -> Cow<'static, str> {
-        "ShortOrFullChangeVoter".into()
-    }
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        json_schema!({
-            "anyOf": [generator.subschema_for::<Role>(), generator.subschema_for::<ChangeVoterInFull>()]
-        })
-    }
-}
-
-objects!(SetFeature, ChangeVoterInFull);
+objects!(SetFeature);
 words!(WayWord);

@@ -1,36 +1,24 @@
 //! The argument of the step `shutdown`.
 
 use crate::language::grammar::words::{Role, Span};
-use crate::language::syntax::strict::objects;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use schemars::JsonSchema;
 use serde::de::{self, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
-use std::borrow::Cow;
 use std::fmt;
 
 /// The argument of the scenario step `shutdown`.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(description = "")]
 pub struct Shutdown {
     /// The broker or controller that gets SIGTERM.
     pub node: Role,
-    /// The time after which the process is killed if it has not exited.
-    pub grace_period: Option<Span>,
-}
-
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
-#[schemars(rename = "Shutdown")]
-struct ShutdownInFull {
-    /// The broker or controller that gets SIGTERM.
-    node: Role,
     /// The time after which the process is killed if it has not exited, like `terminationGracePeriodSeconds` in
     /// Kubernetes. Default: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
-    grace_period: Option<Span>,
+    pub grace_period: Option<Span>,
 }
-
-objects!(ShutdownInFull);
 
 impl From<Role> for Shutdown {
     fn from(node: Role) -> Shutdown {
@@ -53,8 +41,7 @@ impl<'de> de::Deserialize<'de> for Shutdown {
                 Role::read_list(list).map(Shutdown::from)
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Shutdown, A::Error> {
-                let full = ShutdownInFull::deserialize(de::value::MapAccessDeserializer::new(map))?;
-                Ok(Shutdown { node: full.node, grace_period: full.grace_period })
+                Shutdown::deserialize(de::value::MapAccessDeserializer::new(map))
             }
         }
         deserializer.deserialize_any(ShortOrFull)
@@ -63,24 +50,9 @@ impl<'de> de::Deserialize<'de> for Shutdown {
 
 impl serde::Serialize for Shutdown {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if self.grace_period.is_none() {
-            return self.node.serialize(serializer);
+        match self.grace_period {
+            None => self.node.serialize(serializer),
+            Some(_) => Shutdown::serialize(self, serializer),
         }
-        let full = ShutdownInFull { node: self.node.clone(), grace_period: self.grace_period };
-        Serialize::serialize(&full, serializer)
-    }
-}
-
-impl JsonSchema for Shutdown {
-    fn inline_schema() -> bool {
-        true
-    }
-    fn schema_name() -> Cow<'static, str> {
-        "ShortOrFullShutdown".into()
-    }
-    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        json_schema!({
-            "anyOf": [generator.subschema_for::<Role>(), generator.subschema_for::<ShutdownInFull>()]
-        })
     }
 }

@@ -7,8 +7,8 @@ use crate::language::grammar::words::Span;
 use crate::language::syntax::tagged;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Serialize;
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
-use serde::ser::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -16,25 +16,31 @@ use std::fmt;
 pub const PATIENCE: Micros = Micros(60_000_000);
 
 /// The argument of `run_until`: a condition and a timeout.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct RunUntil {
     /// The condition to wait for.
+    #[serde(flatten)]
     pub condition: Condition,
     /// The maximum time to wait. Default: 60 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub within: Option<Span>,
 }
 
 /// The argument of a `when` step: steps that run once a condition becomes true. The scenario's later steps continue in
 /// the meantime.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct When {
     /// The condition to wait for.
+    #[serde(flatten)]
     pub condition: Condition,
     /// The maximum time to wait for the condition. After that, the `when` step is cancelled. Default: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub within: Option<Span>,
     /// How long to wait after the condition becomes true before running `steps`. Default: no delay.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<Span>,
     /// The steps to run once the condition is true.
+    #[serde(rename = "do")]
     pub steps: Vec<Step>,
 }
 
@@ -85,36 +91,6 @@ impl<'de> de::Deserialize<'de> for When {
             }
         }
         deserializer.deserialize_map(Trigger)
-    }
-}
-
-impl Serialize for RunUntil {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        #[derive(serde::Serialize)]
-        struct Beside<'a> {
-            #[serde(flatten)]
-            condition: &'a Condition,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            within: Option<Span>,
-        }
-        Beside { condition: &self.condition, within: self.within }.serialize(serializer)
-    }
-}
-
-impl Serialize for When {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        #[derive(serde::Serialize)]
-        struct Beside<'a> {
-            #[serde(flatten)]
-            condition: &'a Condition,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            within: Option<Span>,
-            #[serde(skip_serializing_if = "Option::is_none")]
-            after: Option<Span>,
-            r#do: &'a [Step],
-        }
-        let When { condition, within, after, steps } = self;
-        Beside { condition, within: *within, after: *after, r#do: steps }.serialize(serializer)
     }
 }
 

@@ -356,11 +356,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Many<T> {
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Many<T>, A::Error> {
                 Ok(Many(vec![T::deserialize(value::MapAccessDeserializer::new(map))?]))
             }
-            fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Many<T>, A::Error> {
-                let mut all = Vec::new();
-                while let Some(one) = list.next_element()? {
-                    all.push(one);
-                }
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Many<T>, A::Error> {
+                let all = Vec::deserialize(value::SeqAccessDeserializer::new(list))?;
                 if all.is_empty() {
                     return Err(A::Error::custom("the list is empty; expected at least one element"));
                 }
