@@ -48,7 +48,7 @@ pub fn arrivals_by_step(case: &Case, budget: Budget) -> Option<Vec<BTreeSet<Mess
     let ready = case.ready().ok()?;
     let going = Going { budget, forgiving: true, keep: Keep::Steps, ..Going::default() };
     let prepare = |world: &mut World| world.kernel.signals = Some(Box::new(Signals::of_arrivals()));
-    let gone = go_prepared(&ready, era_of(&ready), case.seed, going, None, &prepare);
+    let gone = go_prepared(&ready, era_of(&ready), case.seed, going, &prepare);
     if gone.forks.len() != case.plan.steps.len() + 1 {
         return None;
     }

@@ -23,7 +23,7 @@ use crate::language::grammar::words::Table;
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::{Path, Positions, Source};
 use crate::runner::validation::validate_with;
-use crate::runner::{Budget, Going, Gone, Keep, Onlooker, Passes, RunResult, go, go_until_recovered};
+use crate::runner::{Budget, Going, Gone, Onlooker, Passes, RunResult, go};
 use kafka::era::{Era, Release};
 use kafka::rules::original_name;
 use std::sync::Arc;
@@ -173,12 +173,8 @@ impl Case {
     pub fn run(&self, going: Going<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
         let Going { record, budget, forgiving, keep, .. } = going;
-        Some(go(
-            &ready,
-            era_of(&ready),
-            self.seed,
-            Going { record, budget, forgiving, keep, ..Going::default() },
-        ))
+        let going = Going { record, budget, forgiving, keep, ..Going::default() };
+        Some(go(&ready, era_of(&ready), self.seed, going))
     }
 
     /// Runs the test case from the start within `budget`, calling `onlooker` after every event; the callback can stop
@@ -207,8 +203,9 @@ impl Case {
             reseed,
             keep,
             onlooker: Some(onlooker),
+            passes,
         };
-        Some(go_until_recovered(&ready, era_of(&ready), self.seed, going, passes))
+        Some(go(&ready, era_of(&ready), self.seed, going))
     }
 
     /// Returns whether the test case fails with `failure`, or `None` if it is invalid or cannot run to its end.
@@ -229,7 +226,7 @@ impl Case {
     /// If the case is invalid.
     pub fn first(&self, record: bool) -> Result<Gone, Problem> {
         let ready = self.ready()?;
-        let going = Going { record, forgiving: true, keep: Keep::Nothing, ..Going::default() };
+        let going = Going { record, forgiving: true, ..Going::default() };
         Ok(go(&ready, era_of(&ready), self.seed, going))
     }
 }

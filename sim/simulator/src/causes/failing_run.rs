@@ -55,7 +55,7 @@ impl<'a> FailingRun<'a> {
     /// Repeats the run without its story, after `prepare` was called on the new cluster.
     pub(super) fn repeat(&self, prepare: &dyn Fn(&mut World), onlooker: Onlooker<'_>) -> World {
         let going = Going { forgiving: true, onlooker: Some(onlooker), ..Going::default() };
-        go_prepared(&self.ready, era_of(&self.ready), self.case.seed, going, None, prepare).result.world
+        go_prepared(&self.ready, era_of(&self.ready), self.case.seed, going, prepare).result.world
     }
 
     /// Returns the heading that the story has for a step, unless it has none.

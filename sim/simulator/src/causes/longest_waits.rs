@@ -86,7 +86,7 @@ pub fn parts(case: &Case, wait: &Wait) -> Vec<WaitPart> {
     let prepare = |world: &mut World| world.follow_wait(wait);
     let mut is_waiting = |world: &World| world.now() < wait.ended();
     let going = Going { forgiving: true, onlooker: Some(&mut is_waiting), ..Going::default() };
-    go_prepared(&ready, era_of(&ready), case.seed, going, None, &prepare).result.world.wait_parts()
+    go_prepared(&ready, era_of(&ready), case.seed, going, &prepare).result.world.wait_parts()
 }
 
 /// Returns the first of the longest parts.

@@ -44,7 +44,7 @@ fn records(count: u64) -> String {
 
 impl<'a> Runner<'a> {
     pub(crate) fn client_outcome(&self) -> ClientOutcome<'a> {
-        let mut ended = self.fork().runner(self.ready, self.era);
+        let mut ended = self.copy();
         let audit = ended.audit();
         let figures = Figures::of(&ended.world, &audit);
         let experience = Experience::of(&ended.world, &audit);

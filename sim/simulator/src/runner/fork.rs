@@ -37,9 +37,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 /// Selects when a simulation run saves snapshots of its state ([`Fork`]). The run can later be resumed from any of
 /// these snapshots.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Keep {
     /// Keep no snapshots of the run.
+    #[default]
     Nothing,
     /// Keep a snapshot of the run before each step, and one after the last step.
     Steps,
@@ -74,6 +75,7 @@ pub struct Fork {
 }
 
 /// The options of `go`, the function that runs a randomly generated scenario from the start or from a snapshot.
+#[derive(Default)]
 pub struct Going<'a> {
     /// Whether to record the events of the run, so that they can be printed.
     pub record: bool,
@@ -93,21 +95,8 @@ pub struct Going<'a> {
     pub keep: Keep,
     /// A callback that observes the simulated cluster after every event.
     pub onlooker: Option<Onlooker<'a>>,
-}
-
-impl Default for Going<'_> {
-    fn default() -> Self {
-        Going {
-            record: false,
-            count_notes: false,
-            budget: Budget::default(),
-            forgiving: false,
-            from: None,
-            reseed: None,
-            keep: Keep::Nothing,
-            onlooker: None,
-        }
-    }
+    /// If set, the scenario's last wait ends once the cluster is idle and this callback accepts the result.
+    pub passes: Option<Passes<'a>>,
 }
 
 /// The return value of [`go`], the function that runs a randomly generated scenario from the start or from a snapshot.
@@ -131,27 +120,15 @@ pub struct Gone {
 /// # Panics
 /// If the fork does not fit the scenario (see [`Fork::is_valid_for`]).
 pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
-    go_until_recovered(ready, era, seed, going, None)
+    go_prepared(ready, era, seed, going, &|_| ())
 }
 
-/// Like [`go`]. With `passes`, the scenario's last wait ends once the cluster is idle and `passes` accepts the result.
-pub(crate) fn go_until_recovered<'a>(
-    ready: &'a ValidScenario,
-    era: &'a Era,
-    seed: u64,
-    going: Going<'a>,
-    passes: Option<Passes<'a>>,
-) -> Gone {
-    go_prepared(ready, era, seed, going, passes, &|_| ())
-}
-
-/// Like [`go_until_recovered`]. Calls `prepare` on the simulated cluster before its first event.
+/// Like [`go`]. Calls `prepare` on the simulated cluster before its first event.
 pub(crate) fn go_prepared<'a>(
     ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
     going: Going<'a>,
-    passes: Option<Passes<'a>>,
     prepare: &dyn Fn(&mut World),
 ) -> Gone {
     let steps = if going.reseed.is_some() { Steps::AfterSnapshot } else { Steps::OfScenario };
@@ -164,7 +141,7 @@ pub(crate) fn go_prepared<'a>(
         prepare(&mut runner.world);
         runner.budget = going.budget;
         runner.onlooker = going.onlooker;
-        runner.early_end = passes.map(|passes| EarlyEnd { seed, passes });
+        runner.early_end = going.passes.map(|passes| EarlyEnd { seed, passes });
         runner.forgiving = going.forgiving;
         runner.tracker = None;
         runner.keep = going.keep;
@@ -232,56 +209,34 @@ impl Fork {
 
     /// Creates a `Runner`, which executes scenario steps, from this snapshot of an earlier run. The runner continues
     /// where the snapshot was taken.
-    pub(super) fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
+    fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
-        let Fork { waits_until, quiet, quiet_since, violations_recorded, .. } = *self;
         let fork = self.clone();
         Runner {
-            ready,
-            era,
-            world: fork.world,
-            operator,
+            at_step: fork.step,
+            waits_until: fork.waits_until,
             sends: fork.sends,
             traffic: fork.traffic,
             applications: fork.applications,
             own_clients: fork.own_clients,
             deployments: fork.deployments,
-            initial_spec: None,
             message_rules: fork.message_rules,
             operator_results: fork.operator_results,
-            stages: Vec::new(),
             listed: fork.listed,
             orders: fork.orders,
-            tracker: None,
-            allow_no_effect: false,
-            not_reached: Vec::new(),
             triggers: fork.triggers,
-            quiet,
-            quiet_since,
-            reads_wanted: any_condition(&ready.scenario().steps, &asks_for_reads),
-            violations_recorded,
-            budget: Budget::default(),
-            onlooker: None,
-            early_end: None,
+            quiet: fork.quiet,
+            quiet_since: fork.quiet_since,
+            violations_recorded: fork.violations_recorded,
             skipped: fork.skipped,
-            forgiving: false,
-            regardless: !ready.set.is_empty(),
             unmet: fork.unmet,
-            missed: Vec::new(),
-            at_step: fork.step,
-            waits_until,
-            keep: Keep::Nothing,
-            forks: Vec::new(),
-            live: None,
-            extended_names: None,
-            received: None,
-            callers: None,
-            played: None,
+            tracker: None,
+            ..Runner::of_world(ready, era, fork.world, operator)
         }
     }
 }
 
-impl Runner<'_> {
+impl<'a> Runner<'a> {
     /// Continues a run that was restored from a snapshot, by executing the scenario's steps from index `from` to the
     /// end. If the snapshot was taken while step `from` was waiting, that wait is finished first.
     fn rest(&mut self, from: usize) -> Result<(), Stop> {
@@ -321,7 +276,7 @@ impl Runner<'_> {
 
     pub(super) fn fork_between_steps(&mut self) {
         if self.keep == Keep::Steps {
-            self.take();
+            self.forks.push(self.fork());
         }
     }
 
@@ -330,15 +285,16 @@ impl Runner<'_> {
             && self.waits_until.is_some()
             && self.world.events().is_multiple_of(every)
         {
-            self.take();
+            self.forks.push(self.fork());
         }
     }
 
-    fn take(&mut self) {
-        self.forks.push(self.fork());
+    /// Returns a runner that continues from a snapshot of this one.
+    pub(super) fn copy(&self) -> Runner<'a> {
+        self.fork().runner(self.ready, self.era)
     }
 
-    pub(super) fn fork(&self) -> Fork {
+    fn fork(&self) -> Fork {
         Fork {
             step: self.at_step,
             world: self.world.clone(),

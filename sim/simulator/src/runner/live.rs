@@ -333,7 +333,7 @@ impl<'a> LiveRun<'a> {
 
     /// Returns the result that the run would have if it ended now. The run itself is not changed.
     pub fn result(&self) -> RunResult {
-        let mut copy = self.runner.fork().runner(self.runner.ready, self.runner.era);
+        let mut copy = self.runner.copy();
         copy.tracker = self.runner.tracker.clone();
         copy.regardless = false;
         copy.conclude_live(self.seed, &self.live().failures)

@@ -72,8 +72,8 @@ pub use entry::{
 };
 #[cfg(feature = "cli")]
 pub use entry::{realise_prepared, run_charted};
+pub(crate) use fork::go_prepared;
 pub use fork::{Fork, Going, Gone, Keep, go};
-pub(crate) use fork::{go_prepared, go_until_recovered};
 pub(crate) use recovery::Passes;
 pub use result::{Aborted, RunResult, Unmet, numbers};
 pub(crate) use without_effect::{EffectTracker, Needs};
@@ -224,11 +224,15 @@ impl<'a> Runner<'a> {
         if any_condition(&ready.scenario().steps, &asks_for_metrics) {
             world.measure();
         }
+        Runner::of_world(ready, era, world, plan.operator)
+    }
+
+    fn of_world(ready: &'a ValidScenario, era: &'a Era, world: World, operator: NodeId) -> Runner<'a> {
         Runner {
             ready,
             era,
             world,
-            operator: plan.operator,
+            operator,
             sends: Sends::default(),
             traffic: Traffic::default(),
             applications: Applications::default(),

@@ -37,7 +37,7 @@ impl Runner<'_> {
             if state != before {
                 (judge_at, backoff) = (now + UNCHANGED_FOR, INTERVAL);
             } else if now >= judge_at && !self.has_pending_work() {
-                if passes(&self.fork().runner(self.ready, self.era).finish(seed, None)) {
+                if passes(&self.copy().finish(seed, None)) {
                     return Ok(());
                 }
                 (judge_at, backoff) = (now + backoff, Micros(2 * backoff.0));

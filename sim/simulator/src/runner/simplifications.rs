@@ -10,8 +10,8 @@ use crate::base::nodes::{Process, Status};
 use crate::history::simplified::Occurrence;
 use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::condition::Condition;
-use crate::language::grammar::step::Step;
 use crate::language::grammar::step::groups::Subscribe;
+use crate::language::grammar::step::{Step, has_step};
 use kafka::collections::SharedSort;
 use kafka::command::{Delivery, MemberCommand};
 use kafka::consumer::membership::RebalanceEvent;
@@ -40,7 +40,9 @@ pub fn affecting(ready: &ValidScenario, result: &RunResult) -> Vec<Occurrence> {
         Simplification::AddingReplicasInMetric => reads("UnderReplicatedPartitions"),
         Simplification::ControllerShrinkInMetric => reads("IsrShrinksPerSec"),
         Simplification::DuplicatesInMetric => reads("BytesInPerSec") || reads("MessagesInPerSec"),
-        Simplification::MoveThrottleLost => throttles_a_move(steps),
+        Simplification::MoveThrottleLost => {
+            has_step(steps, |step| matches!(step, Step::MoveReplica(moved) if moved.throttle.is_some()))
+        }
         // Later releases delete nothing above the high watermark, which a replica without a role has not loaded.
         Simplification::RetentionWithoutRole => {
             const IGNORES_HIGH_WATERMARK: &[(Release, bool)] =
@@ -52,14 +54,6 @@ pub fn affecting(ready: &ValidScenario, result: &RunResult) -> Vec<Occurrence> {
     let mut all: Vec<Occurrence> = result.world.simplified.occurrences().filter(matters).collect();
     all.shared_sort_by_key(|occurrence| occurrence.at);
     all
-}
-
-fn throttles_a_move(steps: &[Step]) -> bool {
-    steps.iter().any(|step| match step.bare() {
-        Step::When(when) => throttles_a_move(&when.steps),
-        Step::MoveReplica(moved) => moved.throttle.is_some(),
-        _ => false,
-    })
 }
 
 impl Runner<'_> {

@@ -104,7 +104,7 @@ impl<'a> Stepper<'a> {
 
     /// Returns the result that the run would have if it ended now.
     pub fn result(&self) -> RunResult {
-        self.runner.fork().runner(self.runner.ready, self.runner.era).finish(self.seed, None)
+        self.runner.copy().finish(self.seed, None)
     }
 
     /// Returns the steps of a scenario that repeats the run up to now.
@@ -125,7 +125,7 @@ fn names_after(ready: &ValidScenario, executed: &[(Micros, Arc<Step>)]) -> Names
 
 impl Clone for Stepper<'_> {
     fn clone(&self) -> Self {
-        let mut runner = self.runner.fork().runner(self.runner.ready, self.runner.era);
+        let mut runner = self.runner.copy();
         runner.budget = self.runner.budget;
         runner.extended_names.clone_from(&self.runner.extended_names);
         Stepper { runner, executed: self.executed.clone(), ..*self }

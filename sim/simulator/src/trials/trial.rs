@@ -33,7 +33,7 @@ use crate::language::check::eras::{self, Override};
 use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::file::Scenario;
 use crate::language::syntax::problem::Problem;
-use crate::runner::{Budget, Going, Onlooker, RunResult, go_until_recovered, in_progress, realise};
+use crate::runner::{Budget, Going, Onlooker, RunResult, go, in_progress, realise};
 use crate::simulation::World;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -268,15 +268,14 @@ impl Question {
             };
             let passes =
                 |result: &RunResult| result.violations.is_empty() && self.fails_by(result).is_empty();
-            let going =
-                Going { count_notes: true, budget, onlooker: Some(&mut onlooker), ..Going::default() };
-            let gone = go_until_recovered(
-                validated,
-                &validated.eras[0],
-                seed,
-                going,
-                may_end_early.then_some(&passes),
-            );
+            let going = Going {
+                count_notes: true,
+                budget,
+                onlooker: Some(&mut onlooker),
+                passes: may_end_early.then_some(&passes),
+                ..Going::default()
+            };
+            let gone = go(validated, &validated.eras[0], seed, going);
             (gone.result, gone.realised)
         });
         let mut outcome = self.outcome(&result, &moves, &generated.kinds);

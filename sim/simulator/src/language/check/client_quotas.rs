@@ -2,7 +2,7 @@
 
 use super::names::ClientKind;
 use super::valid::ValidScenario;
-use crate::language::grammar::step::{Step, each_step};
+use crate::language::grammar::step::{Step, bare_steps};
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {
@@ -41,12 +41,8 @@ impl ValidScenario {
 
     /// Returns whether any step of the scenario sets one of the given client quotas.
     fn sets_quota(&self, quotas: &[ClientQuota]) -> bool {
-        let mut is_set = false;
-        each_step(&mut self.scenario().steps.clone(), &mut |step| {
-            if let Step::SetQuota(set) = step {
-                is_set |= quotas.iter().any(|quota| set.sets(*quota));
-            }
-        });
-        is_set
+        let sets_any =
+            |step: &Step| matches!(step, Step::SetQuota(set) if quotas.iter().any(|quota| set.sets(*quota)));
+        bare_steps(&self.scenario().steps).into_iter().any(sets_any)
     }
 }

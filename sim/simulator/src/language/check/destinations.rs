@@ -3,12 +3,10 @@
 //! It is the partition if the scenario has that partition, and otherwise the topic. `topic events-2024` is always the
 //! topic.
 
-use super::effects::collect;
 use super::names::Names;
 use super::valid::ValidScenario;
-use crate::language::grammar::step::Step;
+use crate::language::grammar::step::{Step, bare_steps};
 use crate::language::grammar::words::{Destination, Partition};
-use crate::language::syntax::source::Path;
 use kafka::collections::Collect;
 use kafka::ids::TopicPartition;
 use std::collections::BTreeSet;
@@ -50,9 +48,8 @@ pub(super) fn resolve(steps: &mut [Step], names: &Names) {
 impl ValidScenario {
     /// Returns a note for each destination that is both a partition and the name of a topic.
     pub(super) fn ambiguous_destinations(&self) -> BTreeSet<String> {
-        let mut steps = Vec::new();
-        collect(&self.scenario().steps, &Path::default(), &mut steps);
-        let all = steps.into_iter().flat_map(|(step, _)| destinations(&mut step.clone()).to_vec());
+        let steps = bare_steps(&self.scenario().steps);
+        let all = steps.into_iter().flat_map(|step| destinations(&mut step.clone()).to_vec());
         all.filter(|Destination(to)| to.is_known() && self.names.topics.contains_key(&to.to_string()))
             .map(|Destination(to)| {
                 format!(

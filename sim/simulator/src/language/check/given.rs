@@ -14,7 +14,7 @@ use super::members::check_client;
 use super::names::{Client, ClientKind, Names};
 use crate::language::grammar::cluster::OF_APPLICATIONS;
 use crate::language::grammar::file::Scenario;
-use crate::language::grammar::step::{Application, Machines, Produce, Step};
+use crate::language::grammar::step::{Application, Machines, Produce, Step, each_step};
 use crate::language::grammar::words::{Setting, Table};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::slips;
@@ -411,17 +411,13 @@ fn of_topics(scenario: &mut Scenario, of: &dyn Fn(&str) -> bool, setting: &str, 
             spec.settings.replace(setting, value);
         }
     }
-    of_new_topics(&mut scenario.steps, of, setting, value);
-}
-
-fn of_new_topics(steps: &mut [Step], of: &dyn Fn(&str) -> bool, setting: &str, value: &str) {
-    for step in steps {
-        match step.bare_mut() {
-            Step::CreateTopic(create) if of(&create.topic) => create.spec.settings.replace(setting, value),
-            Step::When(when) => of_new_topics(&mut when.steps, of, setting, value),
-            _ => {}
+    each_step(&mut scenario.steps, &mut |step| {
+        if let Step::CreateTopic(create) = step
+            && of(&create.topic)
+        {
+            create.spec.settings.replace(setting, value);
         }
-    }
+    });
 }
 
 fn of_clients(names: &mut Names, of: &dyn Fn(&str, ClientKind) -> bool, setting: &str, value: &str) {

@@ -4,12 +4,10 @@
 //! check considers every value that the scenario sets at any time, and ignores the order of the steps.
 
 use super::broker_settings::all_of_broker;
-use super::effects::collect;
 use super::eras::of_node;
 use super::valid::ValidScenario;
-use crate::language::grammar::step::Step;
+use crate::language::grammar::step::{Step, bare_steps};
 use crate::language::grammar::words::{Role, Setting};
-use crate::language::syntax::source::Path;
 use kafka::config::{ThrottleSide, ThrottledReplicas};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
@@ -19,9 +17,7 @@ const WINDOW_SETTINGS: [&str; 2] = ["replication.quota.window.num", "replication
 impl ValidScenario {
     /// Returns a message for each throttle setting that has no effect in the given Kafka releases (`eras`).
     pub(super) fn unused_throttles(&self, eras: &[Era]) -> Vec<String> {
-        let mut steps = Vec::new();
-        collect(&self.scenario().steps, &Path::default(), &mut steps);
-        let steps: Vec<&Step> = steps.into_iter().map(|(step, _)| step.bare()).collect();
+        let steps = bare_steps(&self.scenario().steps);
         let uses_tool = steps.iter().any(|step| matches!(step, Step::Throttle(_)));
         let (mut notes, mut has_rate) = (Vec::new(), uses_tool);
         for side in ThrottleSide::ALL {

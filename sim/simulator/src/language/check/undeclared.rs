@@ -6,13 +6,12 @@
 //!   has a note about it.
 
 use super::broker_settings::all_of_broker;
-use super::effects::collect;
 use super::eras::of_node;
 use super::names::{INTERNAL_TOPICS, Names};
 use super::valid::ValidScenario;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::missing_topics::AUTO_CREATE_TOPICS;
-use crate::language::grammar::step::Step;
+use crate::language::grammar::step::{Step, bare_steps};
 use crate::language::grammar::words::{Destination, Partition};
 use crate::language::syntax::problem::{Found, Problem, near};
 use crate::language::syntax::source::Path;
@@ -45,9 +44,7 @@ impl Names {
 /// Finds the undeclared topics of a scenario, and stores them in `names`. `is_valid` checks all that the scenario
 /// mentions against some names.
 pub(super) fn find(scenario: &Scenario, names: &mut Names, is_valid: &dyn Fn(&Names) -> bool) {
-    let mut steps = Vec::new();
-    collect(&scenario.steps, &Path::default(), &mut steps);
-    let steps: Vec<&Step> = steps.into_iter().map(|(step, _)| step.bare()).collect();
+    let steps = bare_steps(&scenario.steps);
     names.undeclared_topics.clear();
     if scenario.cluster.lets_clients_create_topics() {
         add_automatic_topics(scenario, &steps, names);

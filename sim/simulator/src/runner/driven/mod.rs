@@ -238,7 +238,7 @@ impl<'a> DrivenRun<'a> {
     pub fn fork(&self) -> DrivenRun<'a> {
         let original = &self.runner;
         assert!(original.callers.is_none(), "the code of a test cannot be copied");
-        let mut runner = original.fork().runner(original.ready, original.era);
+        let mut runner = original.copy();
         runner.tracker.clone_from(&original.tracker);
         runner.extended_names.clone_from(&original.extended_names);
         runner.received.clone_from(&original.received);
@@ -248,7 +248,7 @@ impl<'a> DrivenRun<'a> {
 
     /// Returns the result that the run has if it ends now.
     pub fn ended(&self) -> Ended {
-        let mut runner = self.runner.fork().runner(self.runner.ready, self.runner.era);
+        let mut runner = self.runner.copy();
         runner.tracker.clone_from(&self.runner.tracker);
         if let Some(tracker) = runner.tracker.as_mut().filter(|_| self.expects_illegal_state) {
             tracker.accept_illegal_calls();

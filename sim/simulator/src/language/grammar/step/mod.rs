@@ -521,6 +521,18 @@ pub fn has_step(steps: &[Step], is_wanted: fn(&Step) -> bool) -> bool {
     })
 }
 
+/// Returns the steps, each without its `AllowNoEffect` wrapper. A `when` is followed by the steps inside it.
+pub(crate) fn bare_steps(steps: &[Step]) -> Vec<&Step> {
+    let mut all = Vec::new();
+    for step in steps.iter().map(Step::bare) {
+        all.push(step);
+        if let Step::When(when) = step {
+            all.extend(bare_steps(&when.steps));
+        }
+    }
+    all
+}
+
 impl Tagged for Step {
     const WHAT: &'static str = "a step is one name and its argument, as in {\"kill\": \"broker-1\"}";
 
