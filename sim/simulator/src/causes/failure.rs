@@ -16,6 +16,7 @@ use crate::checkers::findings::PropertyKind;
 use crate::checkers::{PROPERTIES, Violation};
 use crate::history::accounts::audit::AuditedRecord;
 use crate::history::unmet_steps::{StepProblem, UnmetStep};
+use crate::language::check::challenge::is_liveness;
 use crate::language::grammar::file::DeclaredLoss;
 use crate::language::syntax::problem::Problem;
 use crate::runner::{Budget, RunResult};
@@ -205,9 +206,7 @@ impl Failure {
     /// Returns whether the failure consists of something that has not happened when the run ends.
     pub fn is_of_liveness(&self) -> bool {
         match self {
-            Failure::Violates(name) => PROPERTIES
-                .iter()
-                .any(|property| property.name == *name && property.kind == PropertyKind::Liveness),
+            Failure::Violates(name) => is_liveness(name),
             Failure::Damage(damage) => damage.is_final_state(),
             Failure::Loses(_) | Failure::Expects(_) | Failure::NotReached(_) => false,
         }

@@ -271,11 +271,8 @@ impl Runner<'_> {
     }
 
     fn check_pending(&self, tracker: &mut EffectTracker, ends: impl Fn(&Open) -> bool) {
-        let (ending, open): (Vec<Open>, Vec<Open>) =
-            std::mem::take(&mut tracker.open).into_iter().partition(&ends);
-        tracker.open = open;
-        let missed =
-            ending.iter().filter_map(|open| Some(Miss::new(&open.path, open.verb, &self.why(open)?)));
+        let ending = tracker.open.extract_if(.., |open| ends(open));
+        let missed = ending.filter_map(|open| Some(Miss::new(&open.path, open.verb, &self.why(&open)?)));
         tracker.missed.extend(missed);
     }
 

@@ -397,12 +397,10 @@ impl BaseCluster {
         }
         let mut longest = 0;
         for (name, spec) in &built.clients.0 {
+            let own_kind =
+                ClientKind::of_client(name, spec).map_or(ConfigKind::Consumer, ClientKind::config_kind);
             for (kind, waits) in WAITS {
-                let is_it = match ClientKind::of_client(name, spec) {
-                    Some(ClientKind::Producer) => kind == ConfigKind::Producer,
-                    _ => kind == ConfigKind::Consumer,
-                };
-                let waits = waits.iter().filter(|_| is_it);
+                let waits = waits.iter().filter(|_| kind == own_kind);
                 let waits = waits.filter_map(|name| number(&spec.settings, kind, era, name));
                 longest = waits.chain([longest]).max().unwrap_or(0);
             }

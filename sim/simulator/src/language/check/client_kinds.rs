@@ -87,6 +87,14 @@ pub enum ClientKind {
 }
 
 impl ClientKind {
+    /// Returns the kind of this client's settings.
+    pub fn config_kind(self) -> ConfigKind {
+        match self {
+            ClientKind::Producer => ConfigKind::Producer,
+            ClientKind::Consumer => ConfigKind::Consumer,
+        }
+    }
+
     /// Returns the kind of client for a name such as `producer-1` or `consumer-2`. `None` if the name is invalid.
     pub fn of(name: &str) -> Option<ClientKind> {
         let number = |prefix: &str| {

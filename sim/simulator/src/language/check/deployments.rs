@@ -131,11 +131,7 @@ pub fn client_node(
 impl Start<'_> {
     /// Returns the kind of the settings of a node.
     pub fn config_kind(self, node: &str) -> ConfigKind {
-        match self.names.client(node).map(|client| client.kind) {
-            Some(ClientKind::Producer) => ConfigKind::Producer,
-            Some(ClientKind::Consumer) => ConfigKind::Consumer,
-            None => ConfigKind::Broker,
-        }
+        self.names.client(node).map_or(ConfigKind::Broker, |client| client.kind.config_kind())
     }
 
     fn build(self, node: &str, Deployment { era, settings }: &Deployment) -> Result<NodeKind, ConfigError> {

@@ -18,7 +18,7 @@ use crate::language::check::names::Names;
 use crate::language::grammar::condition::Condition;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::{Kind, Step};
-use crate::language::grammar::words::{Partition, Setting};
+use crate::language::grammar::words::Partition;
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use kafka::collections::Collect;
@@ -125,12 +125,9 @@ fn check_subscribe_or_assign(whole: &EffectContext<'_>) -> Result<(), Found> {
     let help =
         "a Kafka consumer cannot use both subscribe() and assign(): set this step's `by` to another consumer";
     let group = |name: &str| {
-        let client = names.clients.iter().find(|client| client.name == name);
-        let group = client.and_then(|client| client.spec.settings.get("group.id"));
-        group.map_or("a consumer group".to_owned(), |Setting(group)| format!("group {group}"))
+        names.group_of(name).map_or("a consumer group".to_owned(), |group| format!("group {group}"))
     };
-    let assigned =
-        |name: &str| names.clients.iter().any(|client| client.name == name && client.spec.assign.is_some());
+    let assigned = |name: &str| names.client(name).is_some_and(|client| client.spec.assign.is_some());
     for (step, path) in &whole.steps {
         match step.bare() {
             Step::Consume(consume) => {

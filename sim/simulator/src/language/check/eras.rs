@@ -50,14 +50,13 @@ pub fn read(text: &str) -> Result<Era, Problem> {
                  last patch release of that line",
         ));
     }
-    let era = Era::parse(text).map_err(|unknown| {
+    Era::parse(text).map_err(|unknown| {
         let problem = Problem::new(unknown.to_string());
         match unknown.why {
             WhyUnknown::NoVersion => problem.help(release_list()),
             WhyUnknown::BeforeTheFirst | WhyUnknown::NotOfItsLine(..) => problem,
         }
-    })?;
-    Ok(era)
+    })
 }
 
 /// Returns whether a run of the scenario in this release uses KRaft instead of ZooKeeper.
@@ -80,18 +79,11 @@ pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
 
 /// Formats all Kafka releases that Trial can run, with one row for each release line, such as 2.8.
 pub fn release_list() -> String {
-    let mut lines: Vec<(String, Vec<String>)> = Vec::new();
-    for release in can_run() {
-        let line = release.line();
-        match lines.last_mut() {
-            Some((last, releases)) if *last == line => releases.push(release.to_string()),
-            _ => lines.push((line, vec![release.to_string()])),
-        }
-    }
     let mut text =
         String::from("the supported Kafka releases (a version such as 2.8 means its last patch release):");
-    for (release_line, releases) in lines {
-        let patch_releases = releases.join(" ");
+    for releases in RELEASES.chunk_by(|one, next| one.line() == next.line()) {
+        let release_line = releases[0].line();
+        let patch_releases = releases.iter().map(Release::to_string).collect::<Vec<_>>().join(" ");
         text += &format!("\n  {release_line:<7} {patch_releases}");
     }
     text

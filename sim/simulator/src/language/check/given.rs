@@ -129,11 +129,7 @@ pub fn apply(
                 if has(ConfigKind::Topic) {
                     of_topics(scenario, &|_| true, setting, value);
                 }
-                let of_kind = |kind: ClientKind| match kind {
-                    ClientKind::Producer => has(ConfigKind::Producer),
-                    ClientKind::Consumer => has(ConfigKind::Consumer),
-                };
-                of_clients(names, &|_, kind| of_kind(kind), setting, value);
+                of_clients(names, &|_, kind| has(kind.config_kind()), setting, value);
             }
         }
         if setting == "group.protocol" && value.eq_ignore_ascii_case("consumer") {
@@ -182,8 +178,7 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
     let has = |kind: &ConfigKind| match kind {
         ConfigKind::Broker => !names.brokers.is_empty(),
         ConfigKind::Topic => !names.topics.is_empty(),
-        ConfigKind::Producer => names.clients.iter().any(|client| client.kind == ClientKind::Producer),
-        ConfigKind::Consumer => names.clients.iter().any(|client| client.kind == ClientKind::Consumer),
+        client_kind => names.clients.iter().any(|client| client.kind.config_kind() == *client_kind),
     };
     let affected_kinds = affected_kinds(kinds(&target), setting);
     let affected_kinds: Vec<&ConfigKind> = affected_kinds.iter().filter(known).collect();
@@ -227,9 +222,8 @@ pub fn current_value(scenario: &Scenario, names: &Names, name: &str, era: &Era) 
                 }
             }
             ConfigKind::Producer | ConfigKind::Consumer => {
-                let wanted =
-                    if kind == ConfigKind::Producer { ClientKind::Producer } else { ClientKind::Consumer };
-                let clients = names.clients.iter().filter(|it| it.kind == wanted && is_meant(&it.name));
+                let clients =
+                    names.clients.iter().filter(|it| it.kind.config_kind() == kind && is_meant(&it.name));
                 given.extend(clients.map(|client| client.spec.settings.get(setting).cloned()));
             }
         }
@@ -245,7 +239,7 @@ pub fn current_value(scenario: &Scenario, names: &Names, name: &str, era: &Era) 
 
 /// Returns those of the `given` settings that apply to every client of a kind.
 pub fn of_all_clients(kind: ClientKind, era: &Era, given: &[Given]) -> Vec<Given> {
-    let kind = if kind == ClientKind::Producer { ConfigKind::Producer } else { ConfigKind::Consumer };
+    let kind = kind.config_kind();
     let applies = |(name, _): &&Given| {
         config::default_of(kind, era, name).is_some()
             && affected_kinds(&ConfigKind::ALL, name).contains(&kind)
@@ -471,8 +465,7 @@ fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
         match step.bare_mut() {
             Step::Produce(produce @ Produce { acks: Some(_), .. }) => {
                 let doer = names.doers.of(&path.key("produce"));
-                let client = names.clients.iter().find(|client| client.name == doer);
-                let is = client.and_then(|client| client.spec.settings.get("acks"));
+                let is = names.client(doer).and_then(|client| client.spec.settings.get("acks"));
                 if is.map(|Setting(acks)| acks.trim()) != produce.acks.map(|acks| acks.text()) {
                     produce.acks = None;
                 }

@@ -169,7 +169,7 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         NodeKinds::Processes => "a broker or a client",
         NodeKinds::Nodes => "a node",
     };
-    let is_client = names.clients.iter().any(|client| client.name == name);
+    let is_client = names.client(name).is_some();
     let is_controller = names.controllers.iter().any(|controller| controller == name);
     let fits = match whom {
         NodeKinds::Brokers => false,
@@ -285,8 +285,7 @@ pub fn any_group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
 
 /// Returns whether the client with this name has a `transactional.id`.
 pub(super) fn is_transactional(names: &Names, name: &str) -> bool {
-    let mut clients = names.clients.iter();
-    clients.any(|client| client.name == name && client.spec.settings.get("transactional.id").is_some())
+    names.client(name).is_some_and(|client| client.spec.settings.get("transactional.id").is_some())
 }
 
 /// Checks that the producer exists and has a `transactional.id`.

@@ -383,8 +383,7 @@ impl Names {
     /// step.
     pub(crate) fn check_acks(&self, name: &str, acks: Option<AcksWord>, path: &Path) -> Result<(), Found> {
         let Some(acks) = acks else { return Ok(()) };
-        let client =
-            self.clients.iter().find(|client| client.name == name).expect("the producer is registered");
+        let client = self.client(name).expect("the producer is registered");
         if acks_of(client) == Some(acks.text()) {
             return Ok(());
         }

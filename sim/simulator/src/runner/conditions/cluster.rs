@@ -1,11 +1,11 @@
 //! Evaluates the conditions on the controller, the KRaft quorum, and which nodes are alive.
 
 use super::Evaluate;
+use super::partitions::same_brokers;
 use crate::language::grammar::condition::claim;
 use crate::language::grammar::condition::cluster::{ControllerIs, Presence, QuorumIs, SessionIs};
-use crate::language::grammar::words::{Many, Role};
+use crate::language::grammar::words::Role;
 use crate::runner::watch::Watch;
-use kafka::collections::SharedSort;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId};
 use kafka::raft::client::RaftClient;
 
@@ -56,22 +56,12 @@ fn voters(raft: &RaftClient) -> Vec<BrokerId> {
     raft.voters().iter().map(|voter| voter.id).collect()
 }
 
-fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
-    ids.shared_sort();
-    ids
-}
-
 impl Evaluate<QuorumIs> for claim::Quorum {
     fn holds(is: &QuorumIs, watch: &Watch<'_>) -> bool {
         let Some((node, raft)) = leader(watch) else { return false };
-        let wanted = |voters: &Many<Role>| -> Option<Vec<BrokerId>> {
-            voters.0.iter().map(|role| watch.broker(role)).collect()
-        };
         is.leader.as_ref().is_none_or(|role| watch.observed().find(role).ok() == Some(node))
             && is.epoch.is_none_or(|epoch| raft.election().epoch == LeaderEpoch(epoch))
-            && is.voters.as_ref().is_none_or(|voters| {
-                wanted(voters).is_some_and(|wanted| sorted(wanted) == sorted(self::voters(raft)))
-            })
+            && is.voters.as_ref().is_none_or(|wanted| same_brokers(&voters(raft), &wanted.0, watch))
     }
 
     fn what_is(_: &QuorumIs, watch: &Watch<'_>) -> Vec<String> {

@@ -18,7 +18,7 @@ fn partition_in_words(of: TopicPartition, watch: &Watch<'_>) -> Vec<String> {
 
 /// Returns whether the expected brokers (`wanted`) are exactly the actual brokers (`has`), in any order. An expected
 /// broker is given by its name or by a role such as `leader of orders-0`.
-fn same_brokers(has: &[BrokerId], wanted: &[Role], watch: &Watch<'_>) -> bool {
+pub(super) fn same_brokers(has: &[BrokerId], wanted: &[Role], watch: &Watch<'_>) -> bool {
     let mut has = has.to_vec();
     has.shared_sort();
     let wanted: Option<Vec<BrokerId>> = wanted.iter().map(|role| watch.broker(role)).collect();

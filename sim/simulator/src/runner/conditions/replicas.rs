@@ -96,12 +96,9 @@ impl Evaluate<ReplicaIs> for claim::Replica {
 /// value with an optional leader epoch: `m1` or `m1@0`. Epochs are compared only if both records have one. An expected
 /// `m1` thus matches any epoch, and an expected `m1@0` matches `m1` in a message format without epochs.
 pub fn same_log(wanted: &[String], has: &[String]) -> bool {
-    let split = |cell: &str| -> (String, Option<String>) {
-        match cell.rsplit_once('@') {
-            Some((name, epoch)) => (name.to_owned(), Some(epoch.to_owned())),
-            None => (cell.to_owned(), None),
-        }
-    };
+    fn split(cell: &str) -> (&str, Option<&str>) {
+        cell.rsplit_once('@').map_or((cell, None), |(name, epoch)| (name, Some(epoch)))
+    }
     wanted.len() == has.len()
         && wanted.iter().zip(has).all(|(wanted, has)| {
             let ((name, epoch), (has_name, has_epoch)) = (split(wanted), split(has));

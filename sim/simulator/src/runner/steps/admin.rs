@@ -5,7 +5,7 @@ use crate::base::control_plane::Settings;
 use crate::language::check::threads::UNLIMITED;
 use crate::language::grammar::step::admin::SetBroker;
 use crate::language::grammar::step::verb;
-use crate::language::grammar::words::{Many, Partition, Setting};
+use crate::language::grammar::words::{Many, Partition, Setting, Table};
 use crate::runner::{At, Runner, Stop};
 use kafka::collections::Collect;
 use kafka::command::NodeCommand;
@@ -20,6 +20,19 @@ pub(super) fn all_of(many: &Many<Partition>) -> (Vec<TopicPartition>, String) {
     let all: Vec<TopicPartition> = many.0.iter().map(|partition| partition.0).collect();
     let names: Vec<String> = all.iter().map(TopicPartition::to_string).collect();
     (all, names.join(", "))
+}
+
+/// Returns the settings that a step changes, as a command has them and in words.
+pub(super) fn setting_changes(
+    settings: &Table<Option<Setting>>,
+) -> (BTreeMap<String, Option<String>>, String) {
+    let words = settings.0.iter().map(|(name, value)| match value {
+        Some(Setting(value)) => format!("{name}={value}"),
+        None => format!("{name} back to its default value"),
+    });
+    let changes =
+        settings.0.iter().map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));
+    (changes.collect_btree_map(), words.collect::<Vec<_>>().join(", "))
 }
 
 impl Act<Many<Partition>> for verb::ElectUnclean {
@@ -116,17 +129,9 @@ impl Act<SetBroker> for verb::SetBroker {
                 run.observed().broker_id(node).map(|id| ((id, node), called))
             }
         };
-        let words = set.settings.0.iter().map(|(setting_name, value)| match value {
-            Some(Setting(value)) => format!("{setting_name}={value}"),
-            None => format!("{setting_name} back to its default value"),
-        });
+        let (settings, changes) = setting_changes(&set.settings);
         let brokers = broker.as_ref().map_or("all brokers", |(_, called)| called.as_str());
-        let changes = words.collect::<Vec<_>>().join(", ");
         let text = format!("set {changes} on {brokers}");
-        let settings = set.settings.0.iter();
-        let settings =
-            settings.map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));
-        let settings: BTreeMap<_, _> = settings.collect_btree_map();
         let broker = broker.map(|(of, _)| of);
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
         // With ZooKeeper, the simulated tool writes the settings directly. Kafka's tool sends them to a broker, which

@@ -1,6 +1,7 @@
 //! Executes the steps with which applications send records and read assigned partitions.
 
 use super::Act;
+use super::admin::all_of;
 use crate::base::nodes::Status;
 use crate::language::check::names::ClientKind;
 use crate::language::grammar::step::applications::{Consume, Produce, SIZE, Workload};
@@ -93,10 +94,8 @@ impl Act<Consume> for verb::Consume {
     fn act(consume: &Consume, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let node = run.client(at)?;
         let start = consume.start.map_or(StartAt::Reset, |word| word.0);
-        let from: Vec<TopicPartition> = consume.from.0.iter().map(|partition| partition.0).collect();
-        let names: Vec<String> = from.iter().map(TopicPartition::to_string).collect();
-        let consumer = run.world.nodes.name(node);
-        let (partitions, start_position) = (names.join(", "), describe_start(start));
+        let (from, partitions) = all_of(&consume.from);
+        let (consumer, start_position) = (run.world.nodes.name(node), describe_start(start));
         run.heading(&format!("{consumer} reads {partitions} from {start_position}"));
         let assigned = from.into_iter().map(|partition| (partition, start)).collect();
         run.assign(node, assigned);

@@ -1,6 +1,7 @@
 //! Executes the steps for consumers and group members: subscribing, processing, pausing, seeking and leaving.
 
 use super::Act;
+use super::admin::all_of;
 use super::applications::describe_start;
 use crate::language::grammar::groups::{in_words, processing};
 use crate::language::grammar::step::groups::{PartitionsOf, Process, Seek, Subscribe};
@@ -13,7 +14,7 @@ use crate::story::group_lines::thread;
 use kafka::collections::{Collect, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand};
 use kafka::consumer::application::Processing;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::NodeId;
 
 /// Returns the simulator's node ids for the client names in the list `by`.
 fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
@@ -171,13 +172,12 @@ impl PartitionsOf {
     /// Pauses these partitions in the consumers, or resumes them.
     fn pause(&self, pauses: bool, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(&self.by.0, &at.argument)?;
-        let names: Vec<String> = self.of.0.iter().map(Partition::to_string).collect();
-        let (consumers, partitions) = (self.by.0.join(", "), names.join(", "));
+        let consumers = self.by.0.join(", ");
+        let (of, partitions) = all_of(&self.of);
         run.heading(&match pauses {
             true => format!("{consumers} pauses {partitions}"),
             false => format!("{consumers} resumes {partitions}"),
         });
-        let of: Vec<TopicPartition> = self.of.0.iter().map(|partition| partition.0).collect();
         for node in nodes {
             let own: SortedSet<_> = of.iter().map(|partition| (node, *partition)).collect_set();
             match pauses {

@@ -1,6 +1,7 @@
 //! Executes the steps that manage topics, partitions, replicas and znodes with Kafka's admin tools.
 
 use super::Act;
+use super::admin::{all_of, setting_changes};
 use crate::language::check::broker_settings::of_broker;
 use crate::language::check::eras::of_node;
 use crate::language::grammar::step::operators::{
@@ -76,16 +77,8 @@ impl Act<SetTopic> for verb::Set {
     }
 
     fn act(set: &SetTopic, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let own = set.settings.0.iter();
-        let settings = own.map(|(name, value)| (name.clone(), value.clone().map(|Setting(value)| value)));
-        let settings: Vec<(String, Option<String>)> = settings.collect();
-        let words = settings.iter().map(|(setting, value)| match value {
-            Some(value) => format!("{setting}={value}"),
-            None => format!("{setting} back to its default value"),
-        });
-        let (changes, topic) = (words.collect::<Vec<_>>().join(", "), &set.topic);
-        let text = format!("set {changes} on topic {topic}");
-        let settings = settings.into_iter().collect_btree_map();
+        let (settings, changes) = setting_changes(&set.settings);
+        let text = format!("set {changes} on topic {topic}", topic = set.topic);
         run.order(&text, NodeCommand::AlterTopicConfig { topic: Topic::new(&set.topic), settings }, None, at)
     }
 }
@@ -135,9 +128,8 @@ impl Act<Many<Partition>> for verb::ElectPreferred {
     }
 
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let of: Vec<TopicPartition> = of.0.iter().map(|partition| partition.0).collect();
-        let names: Vec<String> = of.iter().map(TopicPartition::to_string).collect();
-        let text = format!("elect the preferred leader of {partitions}", partitions = names.join(", "));
+        let (of, partitions) = all_of(of);
+        let text = format!("elect the preferred leader of {partitions}");
         run.order(&text, NodeCommand::ElectPreferredLeaders(of), None, at)
     }
 }

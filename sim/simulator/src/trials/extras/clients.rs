@@ -40,10 +40,7 @@ const SETTINGS: [(&str, &[&str]); 18] = [
 pub(super) fn vary_settings(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
     require(plan.profile != Profile::Share)?;
     for (index, (client, spec)) in plan.cluster.clients.0.iter_mut().enumerate() {
-        let kind = match ClientKind::of(client) {
-            Some(ClientKind::Producer) => ConfigKind::Producer,
-            _ => ConfigKind::Consumer,
-        };
+        let kind = ClientKind::of(client).map_or(ConfigKind::Consumer, ClientKind::config_kind);
         for (name, values) in SETTINGS {
             let is_free = has_an_effect(kind, name)
                 && default_of(kind, plan.era, name).is_some()

@@ -1,7 +1,7 @@
 //! Checks the steps that elect unclean leaders, cancel or list reassignments, and change dynamic broker settings.
 
 use super::Verb;
-use super::operators::known_refusal;
+use super::operators::{known_refusal, some_settings};
 use crate::language::check::mentions::{NodeKinds, partition_at, partitions, role};
 use crate::language::check::names::Names;
 use crate::language::check::settings::SettingsCheck;
@@ -70,15 +70,8 @@ impl Verb<Vec<Partition>> for verb::ListReassignments {
 
 impl Verb<SetBroker> for verb::SetBroker {
     fn check(set: &SetBroker, names: &Names, path: &Path) -> Result<(), Found> {
-        if set.settings.0.is_empty() {
-            return Err((
-                path.key("settings"),
-                Problem::new("`settings` is empty; expected at least one setting"),
-            ));
-        }
-        if let Some(refused) = &set.refused {
-            known_refusal(refused, &path.key("refused"))?;
-        }
+        some_settings(&set.settings, path)?;
+        known_refusal(set.refused.as_ref(), path)?;
         for name in set.settings.names() {
             if reconfiguration(name) == Reconfiguration::NotHere {
                 let what = format!("Kafka can change `{name}` dynamically, but Trial does not simulate that");

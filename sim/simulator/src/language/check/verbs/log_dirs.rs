@@ -29,9 +29,7 @@ impl Verb<MoveReplica> for verb::MoveReplica {
             let problem = Problem::new("`throttle` is 0; expected at least 1 byte per second");
             return Err((path.key("throttle"), problem));
         }
-        if let Some(refused) = &step.refused {
-            known_refusal(refused, &path.key("refused"))?;
-        }
+        known_refusal(step.refused.as_ref(), path)?;
         directory_at(names, &step.at, ("to", Some(&step.to)), path)
     }
 

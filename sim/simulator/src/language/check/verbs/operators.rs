@@ -30,10 +30,21 @@ fn known_error(name: &str, path: &Path) -> Result<(), Found> {
 }
 
 /// Checks that every name in a step's `refused` key is a Kafka error. That key gives the error with which the step's
-/// admin request must fail.
-pub(super) fn known_refusal(refused: &Sentence, path: &Path) -> Result<(), Found> {
-    sentence(refused, path)?;
-    refused.texts().try_for_each(|error| known_error(error, path))
+/// admin request must fail. `path` is that of the object with the key.
+pub(super) fn known_refusal(refused: Option<&Sentence>, path: &Path) -> Result<(), Found> {
+    let Some(refused) = refused else { return Ok(()) };
+    let path = path.key("refused");
+    sentence(refused, &path)?;
+    refused.texts().try_for_each(|error| known_error(error, &path))
+}
+
+/// Checks that the key `settings` of a step is not empty.
+pub(super) fn some_settings<T>(settings: &Table<T>, path: &Path) -> Result<(), Found> {
+    if settings.0.is_empty() {
+        let problem = Problem::new("`settings` is empty; expected at least one setting");
+        return Err((path.key("settings"), problem));
+    }
+    Ok(())
 }
 
 impl Verb<CreateTopic> for verb::CreateTopic {
@@ -61,7 +72,7 @@ impl Verb<CreateTopic> for verb::CreateTopic {
 
     fn check(create: &CreateTopic, names: &Names, path: &Path) -> Result<(), Found> {
         if let Some(refused) = &create.refused {
-            return known_refusal(refused, &path.key("refused"));
+            return known_refusal(Some(refused), path);
         }
         topic_name(&create.topic).map_err(|problem| (path.key("topic"), problem))?;
         check_topic(names, &create.spec, path)
@@ -111,12 +122,7 @@ impl Verb<AddPartitions> for verb::AddPartitions {
 
 impl Verb<SetTopic> for verb::Set {
     fn check(set: &SetTopic, names: &Names, path: &Path) -> Result<(), Found> {
-        if set.settings.0.is_empty() {
-            return Err((
-                path.key("settings"),
-                Problem::new("`settings` is empty; expected at least one setting"),
-            ));
-        }
+        some_settings(&set.settings, path)?;
         topic(names, &set.topic, &path.key("topic"))
     }
 
@@ -144,7 +150,7 @@ impl Verb<DeleteTopic> for verb::DeleteTopic {
 
     fn check(delete: &DeleteTopic, names: &Names, path: &Path) -> Result<(), Found> {
         match &delete.refused {
-            Some(refused) => known_refusal(refused, &path.key("refused")),
+            Some(refused) => known_refusal(Some(refused), path),
             None => topic(names, &delete.topic, &path.key("topic")),
         }
     }
@@ -157,9 +163,7 @@ impl Verb<DeleteRecords> for verb::DeleteRecords {
                 Problem::new("`before` must be an offset of 0 or more, or -1 for the high watermark");
             return Err((path.key("before"), problem));
         }
-        if let Some(refused) = &delete.refused {
-            known_refusal(refused, &path.key("refused"))?;
-        }
+        known_refusal(delete.refused.as_ref(), path)?;
         partition_at(names, delete.of.0, &path.key("of"))
     }
 }

@@ -15,9 +15,7 @@ const NO_VOTERS: &str = "set `\"controller\": \"kraft\"` in `cluster` to use KRa
 
 impl Verb<SetFeature> for verb::SetFeature {
     fn check(set: &SetFeature, _: &Names, path: &Path) -> Result<(), Found> {
-        if let Some(refused) = &set.refused {
-            known_refusal(refused, &path.key("refused"))?;
-        }
+        known_refusal(set.refused.as_ref(), path)?;
         let level = worlds::level(&set.feature, &set.level.0);
         level.map(|_| ()).map_err(|problem| (path.key("level"), problem))
     }
@@ -32,9 +30,7 @@ impl Verb<SetFeature> for verb::SetFeature {
 
 impl ChangeVoter {
     fn check(&self, names: &Names, path: &Path) -> Result<(), Found> {
-        if let Some(refused) = &self.refused {
-            known_refusal(refused, &path.key("refused"))?;
-        }
+        known_refusal(self.refused.as_ref(), path)?;
         role(names, &self.controller, NodeKinds::Controllers, &path.key("controller"))
     }
 }

@@ -24,7 +24,7 @@ fn check_partition_names(targets: &Table<Vec<i32>>, path: &Path) -> Result<(), F
 impl Verb<Box<Refused>> for Refused {
     fn check(refused: &Box<Refused>, names: &Names, path: &Path) -> Result<(), Found> {
         let step_path = path.parent();
-        known_refusal(&refused.error, &step_path.key("refused"))?;
+        known_refusal(Some(&refused.error), &step_path)?;
         match &refused.step {
             Step::Reassign(targets) if !targets.is_empty() => check_partition_names(targets, path),
             Step::AddPartitions(_) => Ok(()),

@@ -94,10 +94,8 @@ impl Filter<'_> {
             }
             _ => {}
         }
-        let is_client = |name: &str| {
-            names.has_real_clients && is_external_name(name)
-                || names.clients.iter().any(|one| one.name == name)
-        };
+        let is_client =
+            |name: &str| names.has_real_clients && is_external_name(name) || names.client(name).is_some();
         match self.from {
             None => Ok(()),
             Some(Role::Node(name)) if is_client(name) => Ok(()),

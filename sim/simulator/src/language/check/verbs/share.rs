@@ -1,6 +1,7 @@
 //! Checks the steps `share_subscribe` and `set_group`.
 
 use super::Verb;
+use super::operators::some_settings;
 use crate::language::check::members::in_group;
 use crate::language::check::mentions::{any_group, topic, value};
 use crate::language::check::names::Names;
@@ -40,8 +41,7 @@ pub(super) fn needs_share_groups(release: Release) -> Result<(), Problem> {
 impl ShareSubscribe {
     fn check_consumer(&self, name: &str, names: &Names, path: &Path) -> Result<(), Found> {
         in_group(names, name, path)?;
-        let spec =
-            &names.clients.iter().find(|client| client.name == name).expect("the consumer exists").spec;
+        let spec = &names.client(name).expect("the consumer exists").spec;
         let is_explicit = spec
             .settings
             .get("share.acknowledgement.mode")
@@ -116,12 +116,7 @@ impl Verb<ShareSubscribe> for verb::ShareSubscribe {
 
 impl Verb<SetGroup> for verb::SetGroup {
     fn check(step: &SetGroup, names: &Names, path: &Path) -> Result<(), Found> {
-        if step.settings.0.is_empty() {
-            return Err((
-                path.key("settings"),
-                Problem::new("`settings` is empty; expected at least one setting"),
-            ));
-        }
+        some_settings(&step.settings, path)?;
         any_group(names, &step.group, &path.key("group"))
     }
 

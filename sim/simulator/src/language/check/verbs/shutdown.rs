@@ -25,7 +25,7 @@ impl Verb<Shutdown> for verb::Shutdown {
         check_grace_period(shutdown.grace_period, path)?;
         let node = &shutdown.node;
         role(names, node, NodeKinds::Controllers, &path.key("node")).map_err(|(path, problem)| match node {
-            Role::Node(name) if names.clients.iter().any(|client| client.name == *name) => {
+            Role::Node(name) if names.client(name).is_some() => {
                 (path, problem.help("`close` stops a client cleanly, and `kill` stops it at once"))
             }
             _ => (path, problem),
