@@ -40,18 +40,6 @@ impl Watch<'_> {
         self.observed().broker_id(self.observed().find(role).ok()?)
     }
 
-    /// Returns whether a condition from the scenario file is true in the current state of the simulation.
-    #[inline]
-    pub fn holds(&self, condition: &Condition) -> bool {
-        condition.holds(self)
-    }
-
-    /// Returns lines of text that show the current values which a scenario condition tests. They tell the user, for
-    /// example, why the condition is not met.
-    pub fn what_is(&self, condition: &Condition) -> Vec<String> {
-        condition.what_is(self)
-    }
-
     /// Returns whether the record with this value was acknowledged, has failed, or is still pending. Returns `None` if
     /// no producer has sent the record.
     pub fn result_of(&self, value: &str) -> Option<SendResult> {

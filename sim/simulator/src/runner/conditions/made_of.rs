@@ -8,12 +8,12 @@ use crate::runner::watch::Watch;
 
 /// For each scenario condition in `all` that is false, describes the actual state of the cluster to the user.
 fn instead(all: &[Condition], watch: &Watch<'_>) -> Vec<String> {
-    all.iter().filter(|one| !one.holds(watch)).flat_map(|one| one.what_is(watch)).collect()
+    all.iter().filter(|one| !watch.holds(one)).flat_map(|one| watch.what_is(one)).collect()
 }
 
 impl Evaluate<Vec<Condition>> for claim::All {
     fn holds(all: &Vec<Condition>, watch: &Watch<'_>) -> bool {
-        all.iter().all(|one| one.holds(watch))
+        all.iter().all(|one| watch.holds(one))
     }
 
     fn what_is(all: &Vec<Condition>, watch: &Watch<'_>) -> Vec<String> {
@@ -23,21 +23,21 @@ impl Evaluate<Vec<Condition>> for claim::All {
 
 impl Evaluate<Vec<Condition>> for claim::Any {
     fn holds(any: &Vec<Condition>, watch: &Watch<'_>) -> bool {
-        any.iter().any(|one| one.holds(watch))
+        any.iter().any(|one| watch.holds(one))
     }
 
     fn what_is(any: &Vec<Condition>, watch: &Watch<'_>) -> Vec<String> {
-        any.iter().flat_map(|one| one.what_is(watch)).collect()
+        any.iter().flat_map(|one| watch.what_is(one)).collect()
     }
 }
 
 impl Evaluate<Box<Condition>> for claim::Not {
     fn holds(one: &Box<Condition>, watch: &Watch<'_>) -> bool {
-        !one.holds(watch)
+        !watch.holds(one)
     }
 
     fn what_is(one: &Box<Condition>, watch: &Watch<'_>) -> Vec<String> {
-        one.what_is(watch)
+        watch.what_is(one)
     }
 }
 
@@ -49,7 +49,7 @@ fn of_era<'a>(table: &'a Table<Many<Condition>>, watch: &Watch<'_>) -> &'a [Cond
 
 impl Evaluate<Table<Many<Condition>>> for claim::InEra {
     fn holds(table: &Table<Many<Condition>>, watch: &Watch<'_>) -> bool {
-        of_era(table, watch).iter().all(|one| one.holds(watch))
+        of_era(table, watch).iter().all(|one| watch.holds(one))
     }
 
     fn what_is(table: &Table<Many<Condition>>, watch: &Watch<'_>) -> Vec<String> {

@@ -32,18 +32,20 @@ trait Evaluate<Argument> {
     fn what_is(argument: &Argument, watch: &Watch<'_>) -> Vec<String>;
 }
 
+impl Watch<'_> {
+    /// Returns whether a scenario condition is true in the current state of the simulated cluster.
+    pub fn holds(&self, condition: &Condition) -> bool {
+        with_claim!(condition, |C, is| C::holds(is, self))
+    }
+
+    /// Describes the actual state of the nodes, partitions or other objects that a scenario condition refers to. The
+    /// text tells the user why the condition is not met.
+    pub fn what_is(&self, condition: &Condition) -> Vec<String> {
+        with_claim!(condition, |C, is| C::what_is(is, self))
+    }
+}
+
 impl Condition {
-    /// Returns whether this scenario condition is true in the current state of the simulated cluster.
-    pub(crate) fn holds(&self, watch: &Watch<'_>) -> bool {
-        with_claim!(self, |C, is| C::holds(is, watch))
-    }
-
-    /// Describes the actual state of the nodes, partitions or other objects that this scenario condition refers
-    /// to. The text tells the user why the condition is not met.
-    pub(crate) fn what_is(&self, watch: &Watch<'_>) -> Vec<String> {
-        with_claim!(self, |C, is| C::what_is(is, watch))
-    }
-
     /// Returns the parts of the simulated cluster's state that this scenario condition depends on. The simulator needs
     /// to re-evaluate the condition only when one of those parts changes.
     ///

@@ -5,9 +5,8 @@ use super::corpus::Start;
 use super::root::Root;
 use super::run::{GuidedPlan, Run};
 use super::states::{Moment, combine};
-use crate::checkers::PROPERTIES;
-use crate::checkers::findings::PropertyKind;
 use crate::engine::kernel::host::host;
+use crate::language::check::challenge::is_liveness;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
 use crate::language::grammar::words::Span;
@@ -160,8 +159,6 @@ fn failing_scenario(run: &Run<'_>) -> GeneratedPlan {
     if run.has_failed() {
         scenario.steps.push(Step::RunFor(Span(AFTER_VIOLATION)));
         // The faults have not ended, so liveness cannot be judged.
-        let is_liveness =
-            |name: &str| PROPERTIES.iter().any(|it| it.name == name && it.kind == PropertyKind::Liveness);
         scenario.also_check.retain(|name| !is_liveness(name));
     }
     GeneratedPlan { heals_at: scenario.steps.len(), scenario, kinds: run.faults.clone() }
