@@ -37,7 +37,7 @@ use simulator::causes::failure::Failure;
 use simulator::causes::fixing_changes::Reason;
 use simulator::causes::replay;
 use simulator::language::check::validate::ValidScenario;
-use simulator::language::grammar::file::{Scenario, Verdict};
+use simulator::language::grammar::file::{Scenario, Verdict, executed_steps};
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::Span;
 use simulator::language::syntax::problem::Problem;
@@ -224,10 +224,10 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.case_of(self.held.plan.clone())
     }
 
-    /// Returns snapshots of the simulation from the run of the smallest failing scenario found so far. There is one
-    /// snapshot before each scenario step, and one after the last step.
-    pub fn forks(&self) -> &[Fork] {
-        &self.held.unfixed.forks
+    /// Returns the snapshot of the simulation before the step at `index`, from the run of the smallest failing scenario
+    /// found so far. The index after the last step has one too.
+    pub fn fork_before(&self, index: usize) -> Option<&Fork> {
+        self.held.unfixed.forks.iter().find(|fork| fork.step == index)
     }
 
     /// Returns the violated properties and the lost records of the smallest failing scenario that the shrinker has
@@ -314,11 +314,9 @@ impl<'a, C: Executor> Bench<'a, C> {
         {
             return None;
         }
+        let is_other = |it: &Sameness| !it.accepts(&case, &gone.result, &self.failure, self.budget);
         if self.ends_undisturbed && !gone.result.world.is_undisturbed()
-            || self
-                .sameness
-                .as_ref()
-                .is_some_and(|it| !it.accepts(&case, &gone.result, &self.failure, self.budget))
+            || self.sameness.as_ref().is_some_and(is_other)
         {
             return None;
         }
@@ -373,7 +371,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     pub(super) fn duration_of(&self, plan: &Scenario, index: usize) -> Option<Micros> {
         let prefix = Scenario { steps: plan.steps[..=index].to_vec(), ..plan.clone() };
         let gone = self.go(&self.case_of(prefix), Some(&self.held.unfixed), Keep::Steps)?;
-        let start = self.forks().iter().find(|fork| fork.step == index)?;
+        let start = self.fork_before(index)?;
         let end = gone.forks.iter().find(|fork| fork.step == index + 1)?;
         gone.unmet.is_empty().then(|| end.world.now().since(start.world.now()))
     }
@@ -423,22 +421,19 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// stop.
     pub fn count(&mut self, pass: &'static str, tries: u64) {
         self.tries = self.most_tries.min(self.tries + tries);
-        let progress = Progress {
-            pass,
-            tries: self.tries,
-            steps: simulator::language::grammar::file::executed_steps(&self.held.plan),
-        };
+        let progress = self.progress(pass);
         self.stopped |= self.tries >= self.most_tries || !(self.go_on)(&progress);
     }
 
     /// Reports to the shrinker's progress callback that the work named `pass` is running. That work cannot be
     /// interrupted, so the callback's return value, which can ask to stop, is ignored.
     pub fn say(&mut self, pass: &'static str) {
-        (self.go_on)(&Progress {
-            pass,
-            tries: self.tries,
-            steps: simulator::language::grammar::file::executed_steps(&self.held.plan),
-        });
+        let progress = self.progress(pass);
+        (self.go_on)(&progress);
+    }
+
+    fn progress(&self, pass: &'static str) -> Progress {
+        Progress { pass, tries: self.tries, steps: executed_steps(&self.held.plan) }
     }
 
     /// Runs the simplified scenario `plan`. If it still fails, it becomes the scenario that the shrinker simplifies

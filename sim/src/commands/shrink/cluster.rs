@@ -7,7 +7,7 @@ use kafka::ids::TopicPartition;
 use simulator::language::grammar::cluster::{Cluster, Disks, Network, broker_id};
 use simulator::language::grammar::file::{EventOrder, Phases, Scenario};
 use simulator::language::grammar::step::Step;
-use simulator::language::grammar::words::{Destination, Partition, Table};
+use simulator::language::grammar::words::{Destination, Partition, Setting, Table};
 
 /// Returns copies of a scenario that each have one client fewer. A copy either removes a client and the steps that
 /// mention it, or merges two identical clients.
@@ -179,14 +179,11 @@ pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
 /// configuration's settings.
 pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
-    let places = places(&plan.cluster);
     let mut all = plan.clone();
-    for place in 0..places.len() {
-        places_mut(&mut all.cluster)[place].0.clear();
-    }
+    let counts = Vec::from_iter(places_mut(&mut all.cluster).iter().map(|settings| settings.0.len()));
+    places_mut(&mut all.cluster).into_iter().for_each(|settings| settings.0.clear());
     candidates.push(all);
-    for (place, settings) in places.iter().enumerate() {
-        let count = settings.0.len();
+    for (place, count) in counts.into_iter().enumerate() {
         if count > 1 {
             for half in [0..count / 2, count / 2..count, 0..count] {
                 let mut fewer = plan.clone();
@@ -203,14 +200,8 @@ pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-type Settings = Table<simulator::language::grammar::words::Setting>;
-
-fn places(cluster: &Cluster) -> Vec<Settings> {
-    places_mut(&mut cluster.clone()).into_iter().map(|settings| settings.clone()).collect()
-}
-
 /// Returns every settings table of a cluster: the cluster-wide one, and those of each broker, topic and client.
-fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
+fn places_mut(cluster: &mut Cluster) -> Vec<&mut Table<Setting>> {
     let Cluster { settings, brokers, topics, clients, .. } = cluster;
     let mut places = vec![settings];
     places.extend(brokers.0.0.iter_mut().map(|(_, own)| own));

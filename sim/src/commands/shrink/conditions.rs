@@ -6,6 +6,7 @@
 //! the scenario fails for the most seeds is chosen. In a tie, the most readable condition is chosen.
 
 use super::bench::Bench;
+use super::edits::{wait_for, with_step};
 use super::waits::best;
 use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::coordinator::is_internal;
@@ -45,11 +46,7 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
-        let mut with = |step: Step| {
-            let mut plan = plan.clone();
-            plan.steps[index] = step;
-            candidates.push(plan);
-        };
+        let mut with = |step: Step| candidates.push(with_step(plan, index, step));
         match step {
             Step::RunUntil(until) => {
                 for condition in less(&until.condition) {
@@ -140,8 +137,9 @@ fn newly_true<C: Executor>(
     index: usize,
     candidates: &dyn Fn(&Fork) -> Vec<Condition>,
 ) -> Vec<Condition> {
-    let fork = |step| bench.forks().iter().find(|fork| fork.step == step);
-    let (Some(before), Some(after)) = (fork(index), fork(index + 1)) else { return Vec::new() };
+    let Some((before, after)) = bench.fork_before(index).zip(bench.fork_before(index + 1)) else {
+        return Vec::new();
+    };
     let era = era_of(bench.ready());
     let mut all = candidates(after);
     all.retain(|condition| after.meets(era, condition) && !before.meets(era, condition));
@@ -220,25 +218,16 @@ fn counts(condition: &Condition) -> bool {
 /// Tries to make the scenario step at `index` wait until one particular record is acknowledged. This replaces a wait
 /// condition that depends on the number of records, such as a condition on the log end offset.
 fn acknowledged<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
-    let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
-    let (Some(before), Some(after)) = (before, after) else { return };
-    let era = era_of(bench.ready());
-    let values = bench.ready().names.values.iter().rev();
-    let acked = values.map(|value| Condition::Acked(Many(vec![value.clone()])));
-    let news = acked.filter(|acked| after.meets(era, acked) && !before.meets(era, acked));
-    let candidates = plans(bench.plan(), index, news);
+    let acked = |value: &String| Condition::Acked(Many(vec![value.clone()]));
+    let news = newly_true(bench, index, &|_| bench.ready().names.values.iter().rev().map(acked).collect());
+    let candidates = plans(bench.plan(), index, news.into_iter());
     best(bench, "conditions", &candidates, false);
 }
 
 /// Returns one copy of the scenario for each of `conditions`. In each copy, the step at `index` is replaced with a
 /// `run_until` step that waits for that condition.
 fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Condition>) -> Vec<Scenario> {
-    let with = |condition| {
-        let mut plan = plan.clone();
-        plan.steps[index] = Step::RunUntil(RunUntil { condition, within: None });
-        plan
-    };
-    conditions.map(with).collect()
+    conditions.map(|condition| with_step(plan, index, wait_for(condition))).collect()
 }
 
 /// Returns conditions that a scenario step could wait for instead of a fixed duration, such as "a record is

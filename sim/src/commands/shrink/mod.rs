@@ -22,6 +22,7 @@ pub mod bench;
 pub mod cluster;
 pub mod conditions;
 pub mod defaults;
+mod edits;
 mod limits;
 pub mod order;
 mod orderings;

@@ -91,10 +91,7 @@ impl Shrunk {
             match (failure, reason, scenario_cause) {
                 (_, _, Some(cause)) => of_scenario_cause(cause, case.release),
                 (Failure::Loses(loss), Reason::Unattributed(_), None) => {
-                    format!(
-                        "losing records is expected with {setting_or_fault}",
-                        setting_or_fault = loss.name()
-                    )
+                    format!("losing records is expected with {}", loss.name())
                 }
                 (
                     Failure::Expects(_) | Failure::NotReached(_) | Failure::Damage(_),

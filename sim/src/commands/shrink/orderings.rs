@@ -7,14 +7,14 @@
 //! - The steps of a `when` move into the sequence of the other steps.
 
 use super::bench::Bench;
+use super::edits::{in_sequence, wait_for, with_step};
 use super::waits::in_whole_millis;
 use super::{cluster, conditions};
 use kafka::time::Micros;
 use simulator::causes::arrivals::MessageKind;
 use simulator::causes::executor::Executor;
-use simulator::language::grammar::condition::Condition;
 use simulator::language::grammar::file::Scenario;
-use simulator::language::grammar::step::{RunUntil, Step};
+use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::Span;
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -83,9 +83,7 @@ pub(super) fn waits_with_holds<C: Executor>(
 }
 
 pub(super) fn with_wait(plan: &Scenario, index: usize, wait: Micros) -> Scenario {
-    let mut changed = plan.clone();
-    changed.steps[index] = Step::RunFor(Span(wait));
-    changed
+    with_step(plan, index, Step::RunFor(Span(wait)))
 }
 
 /// Returns the index and the duration of each `run_for` step.
@@ -94,10 +92,6 @@ fn waits_of(plan: &Scenario) -> impl Iterator<Item = (usize, Micros)> {
         Step::RunFor(Span(wait)) => Some((index, *wait)),
         _ => None,
     })
-}
-
-pub(super) fn wait_for(condition: Condition) -> Step {
-    Step::RunUntil(RunUntil { condition, within: None })
 }
 
 fn longer_waits(plan: &Scenario) -> Vec<NewWait> {
@@ -140,8 +134,7 @@ pub(super) fn anchored_waits<C: Executor>(bench: &Bench<'_, C>) -> Vec<NewWait> 
         // Conditions that become true together are equally good, and the first is the most readable.
         let mut delays = BTreeSet::new();
         for condition in conditions::becoming_true(bench, index) {
-            let mut plan = bench.plan().clone();
-            plan.steps[index] = wait_for(condition);
+            let mut plan = with_step(bench.plan(), index, wait_for(condition));
             let Some(delay) = bench.duration_of(&plan, index) else { continue };
             if !delays.insert(delay) {
                 continue;
@@ -163,13 +156,10 @@ fn with_steps_in_sequence(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
         let Step::When(when) = step else { continue };
-        let mut sequence = vec![wait_for(when.condition.clone())];
-        sequence.extend(when.after.map(Step::RunFor));
-        sequence.extend_from_slice(&when.steps);
         for place in index..plan.steps.len() {
             let mut moved = plan.clone();
             moved.steps.remove(index);
-            moved.steps.splice(place..place, sequence.iter().cloned());
+            moved.steps.splice(place..place, in_sequence(when));
             candidates.push(moved);
         }
     }

@@ -1,10 +1,10 @@
 //! Shrinker pass that makes a scenario send fewer records. It also gives the records explicit values, so that the
 //! printed events of the run can identify a lost record.
 
+use super::edits::{record_names, with_step};
 use simulator::language::grammar::file::Scenario;
 use simulator::language::grammar::step::{Produce, RecordValue, Step, Workload};
 use simulator::language::grammar::words::Many;
-use std::collections::BTreeSet;
 
 /// Returns copies of a scenario in which one `produce` or `workload` step sends fewer records.
 pub fn fewer(plan: &Scenario) -> Vec<Scenario> {
@@ -15,11 +15,7 @@ pub fn fewer(plan: &Scenario) -> Vec<Scenario> {
             Step::Workload(workload) => smaller_workload(plan, workload),
             _ => continue,
         };
-        for step in smaller {
-            let mut plan = plan.clone();
-            plan.steps[index] = step;
-            candidates.push(plan);
-        }
+        candidates.extend(smaller.into_iter().map(|step| with_step(plan, index, step)));
     }
     candidates
 }
@@ -111,17 +107,7 @@ fn smaller_workload(plan: &Scenario, workload: &Workload) -> Vec<Step> {
 
 /// Returns the first of the record values `m1`, `m2`, ... that the scenario does not use yet.
 fn free_name(plan: &Scenario) -> String {
-    let mut taken = BTreeSet::new();
-    fn collect(steps: &[Step], taken: &mut BTreeSet<String>) {
-        for step in steps {
-            match step {
-                Step::Produce(produce) => taken.extend(produce.named().cloned()),
-                Step::When(when) => collect(&when.steps, taken),
-                _ => {}
-            }
-        }
-    }
-    collect(&plan.steps, &mut taken);
+    let taken = record_names(&plan.steps);
     let free = (1..).map(|number| format!("m{number}")).find(|name| !taken.contains(name));
     free.expect("an unused record name always exists")
 }

@@ -2,6 +2,7 @@
 
 use crate::input::parse::parse;
 use kafka::era::{Era, Release};
+use simulator::causes::case::era_of;
 use simulator::causes::executor::Executor;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{Scenario, Verdict};
@@ -25,8 +26,7 @@ pub(super) fn outcomes<C: Executor>(
 /// an `expect` step fails.
 pub(super) fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> {
     let ready = ready(scenario, release)?;
-    let era = ready.asked.as_ref().expect("the scenario was validated for a release");
-    let result = run(&ready, era, seed, false).ok()?;
+    let result = run(&ready, era_of(&ready), seed, false).ok()?;
     result.unmet.is_none().then_some(result.verdict)
 }
 

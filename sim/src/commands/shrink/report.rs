@@ -13,6 +13,7 @@
 
 use super::bench::Bench;
 use super::defaults::written_down;
+use super::edits::record_names;
 use super::order::{FEW_SEEDS, SEEDS, Shrunk};
 use super::regression;
 use super::releases::{name_of, outcomes, ready, verdict};
@@ -20,7 +21,7 @@ use crate::input::edit::renamed;
 use kafka::collections::{Collect, SharedSort};
 use kafka::era::{Era, Release};
 use kafka::time::Micros;
-use simulator::causes::case::Case;
+use simulator::causes::case::{Case, era_of};
 use simulator::causes::executor::Executor;
 use simulator::causes::explain::sentences;
 use simulator::causes::failing_run::FailingRun;
@@ -112,17 +113,7 @@ fn add_rest(scenario: &mut Scenario, release: Release, seed: u64) {
 
 /// Returns the scenario with the values of its records changed to `m1`, `m2`, ... in order.
 fn with_short_record_names(plan: &Scenario) -> Scenario {
-    fn collect(steps: &[Step], names: &mut Vec<String>) {
-        for step in steps {
-            match step {
-                Step::Produce(produce) => names.extend(produce.named().cloned()),
-                Step::When(when) => collect(&when.steps, names),
-                _ => {}
-            }
-        }
-    }
-    let mut names = Vec::new();
-    collect(&plan.steps, &mut names);
+    let names = record_names(&plan.steps);
     // Rename one reference to a record. A scenario refers to a record by its value, such as `m1`. A condition on a
     // log's contents may add the record's leader epoch, as in `m1@0`; keep that suffix.
     let new = |text: &str| {
@@ -177,12 +168,8 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
         let after = slice.entries.iter().position(|entries| *entries > selected.entry);
         let place = after.unwrap_or(slice.entries.len() - 1).min(scenario.steps.len());
         let text = without_times(&format!("{} {}.", selected.who, selected.text.trim_end_matches('.')));
-        let rule = selected.decided.map_or(String::new(), |rule| {
-            format!(
-                " In this Kafka release, the simulator's rule `{rule_name}` has the value {value}.",
-                rule_name = rule.rule,
-                value = rule.value
-            )
+        let rule = selected.decided.map_or(String::new(), |it| {
+            format!(" In this Kafka release, the simulator's rule `{}` has the value {}.", it.rule, it.value)
         });
         scenario.steps.insert(place, Step::Say(only_here(format!("{text}{rule}"))));
     }
@@ -195,12 +182,8 @@ fn words(scenario: &mut Scenario, finding: &Finding, reason: &Reason, release: R
     scenario.title = match &finding.failure {
         Failure::Violates(name) => {
             let info = PROPERTIES.iter().find(|property| property.name == *name);
-            format!(
-                "In {kafka_version} {description_of_violation}",
-                kafka_version = release_name,
-                description_of_violation =
-                    info.expect("every violated property is in the list of properties").broken
-            )
+            let broken = info.expect("every violated property is in the list of properties").broken;
+            format!("In {release_name} {broken}")
         }
         Failure::Loses(loss) => format!(
             "Kafka {release_name} loses records, which is expected with {setting_or_fault}",
@@ -292,8 +275,7 @@ fn count_reproducing_seeds<C: Executor>(
         let ready = ready(held, release);
         let as_demanded = executor.all(of_seeds as usize, &|seed| {
             let Some(ready) = &ready else { return false };
-            let era = ready.asked.as_ref().expect("the scenario was validated for a release");
-            run(ready, era, seed as u64, false)
+            run(ready, era_of(ready), seed as u64, false)
                 .is_ok_and(|result| result.unmet.is_none() && differences(Some(verdict), &result).is_empty())
         });
         as_demanded.into_iter().filter(|is| *is).count() as u64

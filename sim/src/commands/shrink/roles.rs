@@ -16,7 +16,7 @@ pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
         let mut step = bench.plan().steps[index].clone();
         let Some(role) = role_of(&mut step) else { continue };
         let Role::Node(name) = role.clone() else { continue };
-        let Some(fork) = bench.forks().iter().find(|fork| fork.step == index) else { continue };
+        let Some(fork) = bench.fork_before(index) else { continue };
         let roles = roles(&name, fork);
         let plan = bench.plan();
         let with = |role: Role| {

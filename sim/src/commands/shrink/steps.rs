@@ -2,9 +2,10 @@
 //! debugging), then single steps, including those nested in `when` steps. They also simplify the remaining steps.
 
 use super::bench::Bench;
+use super::edits::in_sequence;
 use simulator::causes::executor::Executor;
 use simulator::language::grammar::file::Scenario;
-use simulator::language::grammar::step::{Machines, Messages, RunUntil, Step, SurvivesWord, When};
+use simulator::language::grammar::step::{Machines, Messages, Step, SurvivesWord, When};
 
 /// Removes the steps at the end of a scenario that are not needed for its failure. A binary search finds how many steps
 /// must be kept. Each attempt resumes from a snapshot of the simulation, so the steps before the snapshot are not run
@@ -188,13 +189,8 @@ fn awaited(plan: &Scenario) -> Vec<Scenario> {
         let Step::When(when) = step else { continue };
         for (later, wait) in plan.steps.iter().enumerate().skip(index + 1) {
             let Step::RunFor(_) = wait else { continue };
-            let mut steps =
-                vec![Step::RunUntil(RunUntil { condition: when.condition.clone(), within: None })];
-            steps.extend(when.after.map(Step::RunFor));
-            steps.extend(when.steps.iter().cloned());
-            steps.push(wait.clone());
             let mut plan = plan.clone();
-            plan.steps.splice(later..=later, steps);
+            plan.steps.splice(later..later, in_sequence(when));
             plan.steps.remove(index);
             candidates.push(plan);
         }

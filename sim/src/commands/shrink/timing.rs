@@ -4,6 +4,7 @@
 //! can fix such an order. Each round takes the change with which the most seeds fail, until all do.
 
 use super::bench::{Bench, ROBUST, SLOW_SEEDS, failing_among};
+use super::edits::wait_for;
 use super::order::SEEDS;
 use super::orderings::{self, MARGIN, with_wait};
 use super::waits::in_whole_millis;
@@ -78,7 +79,7 @@ pub(super) fn wait_for_exits<C: Executor>(bench: &mut Bench<'_, C>) {
     for index in (0..bench.plan().steps.len()).rev() {
         let mut plan = bench.plan().clone();
         let Some(Step::Restart(node)) = plan.steps.get(index) else { continue };
-        let exit = orderings::wait_for(Condition::Not(Box::new(Condition::Alive(node.clone()))));
+        let exit = wait_for(Condition::Not(Box::new(Condition::Alive(node.clone()))));
         let earlier = &plan.steps[..index];
         if earlier.iter().any(|step| matches!(step, Step::Shutdown(_))) && earlier.last() != Some(&exit) {
             plan.steps.insert(index, exit);

@@ -2,6 +2,7 @@
 //! also lengthen a wait if the scenario then fails for more seeds.
 
 use super::bench::{Bench, ROBUST, failing};
+use super::edits::with_step;
 use kafka::time::Micros;
 use simulator::causes::executor::Executor;
 use simulator::language::grammar::file::Scenario;
@@ -34,17 +35,11 @@ pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
         if bench.unmet_when_fixed().contains(&path.index(index).to_string()) {
-            let moment =
-                |step| bench.forks().iter().find(|fork| fork.step == step).map(|fork| fork.world.now());
+            let moment = |step| bench.fork_before(step).map(|fork| fork.world.now());
             let took = moment(index).zip(moment(index + 1)).map(|(from, until)| Span(until.since(from)));
-            let spans: Vec<Span> =
-                took.into_iter().flat_map(|took| round().filter(move |span| *span >= took).take(3)).collect();
-            let with = |span: &Span| {
-                let mut plan = bench.plan().clone();
-                plan.steps[index] = Step::RunFor(*span);
-                plan
-            };
-            let candidates: Vec<Scenario> = spans.iter().map(with).collect();
+            let spans = took.into_iter().flat_map(|took| round().filter(move |span| *span >= took).take(3));
+            let candidates =
+                Vec::from_iter(spans.map(|span| with_step(bench.plan(), index, Step::RunFor(span))));
             bench.first("waits", &candidates);
         }
         index += 1;
@@ -70,12 +65,11 @@ pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = merged(plan);
     for (index, step) in plan.steps.iter().enumerate() {
         let mut with = |span: Span| {
-            let mut plan = plan.clone();
-            plan.steps[index] = match step {
+            let changed = match step {
                 Step::When(when) => Step::When(When { after: Some(span), ..when.clone() }),
                 _ => Step::RunFor(span),
             };
-            candidates.push(plan);
+            candidates.push(with_step(plan, index, changed));
         };
         let (Step::RunFor(own) | Step::When(When { after: Some(own), .. })) = step else { continue };
         round().filter(|span| span < own).for_each(&mut with);
@@ -94,16 +88,9 @@ pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped && (bench.seeds.len() as u64) < ROBUST {
         if let Step::RunFor(own) = bench.plan().steps[index] {
-            let plan = bench.plan();
-            let with = |span: Span| {
-                let mut plan = plan.clone();
-                plan.steps[index] = Step::RunFor(span);
-                plan
-            };
-            let candidates: Vec<Scenario> = round()
-                .filter(|span| *span > own && span.0.0 <= own.0.0.saturating_mul(20))
-                .map(with)
-                .collect();
+            let spans = round().filter(|span| *span > own && span.0.0 <= own.0.0.saturating_mul(20));
+            let candidates =
+                Vec::from_iter(spans.map(|span| with_step(bench.plan(), index, Step::RunFor(span))));
             best(bench, "waits", &candidates, true);
         }
         index += 1;
