@@ -114,7 +114,7 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
     let config = ConsumerConfig::new(clients, &[]).expect(CHECKED);
     nodes.push(node("reader".to_owned(), clients, NodeKind::Consumer(config), OTHERS_START));
     let mut producers = BTreeMap::new();
-    for done in recording.steps.iter().flat_map(|step| &step.operations) {
+    for done in recording.operations() {
         let (name, settings) = match &done.operation {
             Operation::Produce { settings, .. } => (producer_name(settings), settings),
             Operation::Transaction(TransactionOperation::Producer { name, settings }) => {
@@ -155,9 +155,8 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
 /// Returns the initial voters of the recorded real cluster's KRaft quorum. Every controller is an initial voter, unless
 /// it only becomes a voter later, through a successful `add_voter` operation.
 fn first_voters(recording: &Recording) -> Vec<BrokerId> {
-    let operations = || recording.steps.iter().flat_map(|step| &step.operations);
     let is_added = |id: &i32| {
-        let change = operations().find_map(|done| match &done.operation {
+        let change = recording.operations().find_map(|done| match &done.operation {
             Operation::AddVoter(voter) if voter == id => {
                 Some(done.told.as_deref().unwrap_or(NOTHING) == NOTHING)
             }

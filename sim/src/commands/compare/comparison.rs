@@ -18,13 +18,11 @@ use super::play_transactions::first_controllers;
 use super::race::Race;
 use super::seen::{Kind, Seen, Whole};
 use super::{answers, missing, observe, race_candidates};
-use kafka::ids::TopicPartition;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
 use simulator::runner::observe::ClusterView;
 use simulator::simulation::World;
 use simulator::story::recorder::Recorder;
-use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 /// The maximum number of steps to replay, including repeats, for one recording of a real ZooKeeper cluster. Steps are
@@ -60,8 +58,6 @@ pub struct Difference {
     pub step: usize,
     /// The description, from the recording file, of the step in which the simulated and the real cluster differ.
     pub words: String,
-    /// The location (`file:line`) of the recorded step in which the simulated and the real cluster differ.
-    pub place: String,
     /// The state values that differ. Each entry has four strings:
     ///
     /// 1. The value's name, such as `active controller`.
@@ -290,9 +286,8 @@ impl<'a> TimingSearch<'a> {
     ///
     /// The best attempt matches the most steps. In a tie, the one with the fewest differing values wins.
     fn note(&mut self, index: usize, equal: usize, trail: &[(usize, String)], differs: Vec<Differs>) {
-        let is_worse = |deepest: &Difference| match deepest.step.cmp(&(index + 1)) {
-            Ordering::Equal => deepest.facts.len() <= differs.len(),
-            other => other == Ordering::Greater,
+        let is_worse = |deepest: &Difference| {
+            deepest.step > index + 1 || deepest.step == index + 1 && deepest.facts.len() <= differs.len()
         };
         if self.deepest.as_ref().is_some_and(|(_, deepest)| is_worse(deepest)) {
             return;
@@ -301,15 +296,12 @@ impl<'a> TimingSearch<'a> {
             Some(step) => (step.words.clone(), step.path.clone()),
             None => ("all brokers are stopped".to_owned(), Path::default().key("final")),
         };
-        let place = self.recording.place(&path);
-        let facts = differs
-            .into_iter()
-            .map(|one| {
-                let at = one.place.map_or(place.clone(), |path| self.recording.place(&path));
-                (one.about.to_string(), one.recorded, one.ours, at)
-            })
-            .collect();
-        let difference = Difference { step: index + 1, words, place, facts };
+        let with_place = |one: Differs| {
+            let place = self.recording.place(one.place.as_ref().unwrap_or(&path));
+            (one.about.to_string(), one.recorded, one.ours, place)
+        };
+        let facts = differs.into_iter().map(with_place).collect();
+        let difference = Difference { step: index + 1, words, facts };
         self.deepest = Some(((equal, trail.to_vec()), difference));
     }
 }
@@ -375,16 +367,15 @@ fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
 ///
 /// This is the case if the recording has a complete list of such values, for example all replica logs of a topic.
 fn must_be_seen(about: &About, whole: &[Whole]) -> bool {
-    let topic = |of: &TopicPartition| of.topic;
     let all = |kind| whole.contains(&Whole::All(kind));
     match about {
         About::Agreed(_) => all(Kind::Agreed),
         About::Appended(_) => all(Kind::Appended),
         About::Metadata(_) if all(Kind::Metadata) => true,
         About::Log(..) if all(Kind::Logs) => true,
-        About::State(of) => whole.contains(&Whole::States(topic(of))),
-        About::Metadata(of) => whole.contains(&Whole::Metadata(topic(of))),
-        About::Log(of, _) => whole.contains(&Whole::Logs(topic(of))),
+        About::State(of) => whole.contains(&Whole::States(of.topic)),
+        About::Metadata(of) => whole.contains(&Whole::Metadata(of.topic)),
+        About::Log(of, _) => whole.contains(&Whole::Logs(of.topic)),
         _ => false,
     }
 }

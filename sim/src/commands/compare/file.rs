@@ -122,6 +122,11 @@ impl Recording {
         read.map_err(|(path, problem)| problem.at(&source, positions.find(&path)))
     }
 
+    /// Returns the operations of all steps.
+    pub(super) fn operations(&self) -> impl Iterator<Item = &Done> {
+        self.steps.iter().flat_map(|step| &step.operations)
+    }
+
     /// Returns the location of a JSON value as `file:line`.
     pub fn place(&self, path: &Path) -> String {
         let (line, _) = self.source.line_and_column(self.positions.find(path).start);
@@ -250,15 +255,10 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
     let (ids, controllers) = match (at.get("controllers"), text.split_once('[')) {
         (None, Some((_, list))) => {
             let ids = list.trim_end_matches(']').split(',').map(|id| id.trim().parse().ok());
-            let ids: Option<Vec<i32>> = ids.collect();
-            (
-                mode.clone(),
-                ids.ok_or_else(|| {
-                    mode.bad(
-                        "expected `mode` to list the ids of controllers, as in `KRaft, controllers [100]`",
-                    )
-                })?,
-            )
+            let invalid = || {
+                mode.bad("expected `mode` to list the ids of controllers, as in `KRaft, controllers [100]`")
+            };
+            (mode.clone(), ids.collect::<Option<Vec<i32>>>().ok_or_else(invalid)?)
         }
         _ => {
             let ids = at.need("controllers")?;

@@ -18,7 +18,7 @@ pub(super) fn node_name(member: &str) -> String {
 /// Returns every member that joins a group in the recording of the real cluster, with its consumer settings.
 pub(super) fn members(recording: &Recording) -> Vec<(String, Vec<(String, String)>)> {
     let mut all = Vec::new();
-    for done in recording.steps.iter().flat_map(|step| &step.operations) {
+    for done in recording.operations() {
         let Operation::Join { member, group, .. } = &done.operation else { continue };
         let settings = [
             ("group.id", group.as_str()),

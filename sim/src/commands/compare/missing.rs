@@ -14,8 +14,8 @@ pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     // replayed, unless a controller is removed from the voters or has its disk wiped.
     let loses_vote =
         |operation: &Operation| matches!(operation, Operation::RemoveVoter(_) | Operation::WipeAndFormat(_));
-    let mut operations = recording.steps.iter().flat_map(|step| &step.operations);
-    let needs_to = recording.settings.iter().any(joins) && operations.any(|done| loses_vote(&done.operation));
+    let needs_to = recording.settings.iter().any(joins)
+        && recording.operations().any(|done| loses_vote(&done.operation));
     needs_to.then_some("support for controllers that join the KRaft quorum automatically")
 }
 

@@ -43,7 +43,6 @@ pub(super) struct Player<'a> {
     pub(super) operator: NodeId,
     pub(super) reader: NodeId,
     pub(super) sends: u64,
-    pub(super) refused: Option<OperatorError>,
     /// The offset in the KRaft metadata log at which the current step's records begin. Only records from this offset on
     /// are compared with those of the real cluster.
     pub(super) since: Offset,
@@ -81,7 +80,7 @@ impl<'a> Player<'a> {
     pub(super) fn of(recording: &'a Recording, world: World, operator: NodeId, reader: NodeId) -> Player<'a> {
         let (since, watched) = (Offset::ZERO, TransactionReplayState::default());
         let checkpoints = LateCheckpoints::default();
-        Player { recording, world, operator, reader, sends: 0, refused: None, since, watched, checkpoints }
+        Player { recording, world, operator, reader, sends: 0, since, watched, checkpoints }
     }
 
     pub(super) fn broker(&self, id: i32) -> NodeId {
@@ -164,7 +163,7 @@ impl<'a> Player<'a> {
     /// Returns the current state of the simulated cluster, formatted for comparison with the real one.
     pub fn facts(&self) -> Facts {
         if self.recording.coordinators.is_some() {
-            return self.facts_of_transactions();
+            return self.watched.shown.clone();
         }
         observe::facts(&self.world, self.since)
     }
@@ -275,7 +274,8 @@ impl<'a> Player<'a> {
             Operation::Produce { to, settings, values, fresh } => {
                 let same_client = fresh.map_or(race.same_client, |fresh| !fresh);
                 let producer = self.producer(settings, same_client, race.refresh_is_due);
-                return Some(self.produce(producer, *to, values).join(", "));
+                let results = Vec::from_iter(values.iter().map(|value| self.send(producer, *to, value)));
+                return Some(results.join(", "));
             }
             Operation::EpochEnds(of, epochs) => {
                 let answer = |epoch: &i32| {
@@ -304,10 +304,7 @@ impl<'a> Player<'a> {
             Operation::ListReassignments => return Some(observe_quorum::reassignments(&self.world)),
             tool => {
                 let command = self.voter_change(tool).unwrap_or_else(|| command(tool));
-                self.refused = None;
-                self.operate(command);
-                let refused = self.refused.take();
-                return Some(refused.map_or(NOTHING.to_owned(), |refusal| {
+                return Some(self.operate(command).map_or(NOTHING.to_owned(), |refusal| {
                     exceptions::class(ClientError::Kafka(refusal.error), &self.recording.era)
                 }));
             }
@@ -340,7 +337,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    pub(super) fn operate(&mut self, command: NodeCommand) {
+    /// Runs an admin command, and returns its error, if it gets one.
+    pub(super) fn operate(&mut self, command: NodeCommand) -> Option<OperatorError> {
         if !self.recording.controllers.is_empty() {
             self.choose_operator();
         }
@@ -350,11 +348,11 @@ impl<'a> Player<'a> {
             self.collect_results();
             for (_, delivery) in self.world.deliveries() {
                 if let Delivery::Done(done) = delivery {
-                    self.refused = done.clone().err();
-                    return;
+                    return done.clone().err();
                 }
             }
         }
+        None
     }
 }
 
@@ -366,16 +364,13 @@ fn waits(operation: &Operation) -> bool {
 
 /// Converts a recorded admin operation into a command for the simulated admin client.
 fn command(operation: &Operation) -> NodeCommand {
+    let ids = |list: &Vec<i32>| Vec::from_iter(list.iter().copied().map(BrokerId));
     match operation {
         Operation::CreateTopic { topic, assignment, settings } => {
-            let assigned = |lists: &Vec<Vec<i32>>| {
-                let replicas = |list: &Vec<i32>| list.iter().map(|id| BrokerId(*id)).collect();
-                let held =
-                    |list| ReplicaAssignment { replicas: replicas(list), ..ReplicaAssignment::default() };
-                Placement::Assigned((0..).zip(lists.iter().map(held)).collect())
-            };
+            let assigned =
+                |list: &Vec<i32>| ReplicaAssignment { replicas: ids(list), ..ReplicaAssignment::default() };
             let placement = match assignment {
-                Ok(lists) => assigned(lists),
+                Ok(lists) => Placement::Assigned((0..).zip(lists.iter().map(assigned)).collect()),
                 Err((partitions, factor)) => {
                     Placement::Counted { partitions: *partitions, replication_factor: *factor }
                 }
@@ -397,7 +392,6 @@ fn command(operation: &Operation) -> NodeCommand {
             NodeCommand::CancelReassignments(targets.keys().copied().collect())
         }
         Operation::Reassign(targets) => {
-            let ids = |list: &Vec<i32>| list.iter().map(|id| BrokerId(*id)).collect();
             let targets = targets.iter().filter_map(|(of, list)| Some((*of, ids(list.as_ref()?))));
             NodeCommand::ReassignPartitions(targets.collect())
         }

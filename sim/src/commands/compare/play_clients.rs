@@ -38,12 +38,8 @@ impl Player<'_> {
         node
     }
 
-    /// Sends records one at a time, each after the previous send has completed. Returns the result of each.
-    pub(super) fn produce(&mut self, node: NodeId, to: TopicPartition, values: &[String]) -> Vec<String> {
-        values.iter().map(|value| self.send(node, to, value)).collect()
-    }
-
-    fn send(&mut self, node: NodeId, partition: TopicPartition, value: &str) -> String {
+    /// Sends one record, and returns its result.
+    pub(super) fn send(&mut self, node: NodeId, partition: TopicPartition, value: &str) -> String {
         self.sends += 1;
         let mine = SendId(self.sends);
         let value = Bytes::copy_from_slice(value.as_bytes());

@@ -12,6 +12,7 @@ use super::answers::or_nothing;
 use super::cluster::{ISOLATION_LEVELS, QUIET, latency, named_producer, reader_name};
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
+use super::operation::Operation;
 use super::operation_transactions::TransactionOperation;
 use super::play::{PATIENCE, Player};
 use super::race::{BUSIER, Race, ReadTime, SLOWER, has_delayed_effects};
@@ -61,16 +62,13 @@ pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     if recording.coordinators.is_none() || !recording.controllers.is_empty() || shown.is_some() {
         return vec![shown.unwrap_or(recording.brokers[0])];
     }
-    let operations = || recording.steps.iter().flat_map(|step| &step.operations);
-    let is_touched = |id: &i32| {
-        operations().any(|done| match &done.operation {
-            super::operation::Operation::Kill(ids) | super::operation::Operation::Shutdown(ids) => {
-                ids.contains(id)
-            }
-            _ => false,
-        })
-    };
-    let (last, mut first): (Vec<i32>, Vec<i32>) = recording.brokers.iter().partition(|id| is_touched(id));
+    let stopped = recording.operations().flat_map(|done| match &done.operation {
+        Operation::Kill(ids) | Operation::Shutdown(ids) => ids.as_slice(),
+        _ => &[],
+    });
+    let stopped = BTreeSet::from_iter(stopped.copied());
+    let (last, mut first): (Vec<i32>, Vec<i32>) =
+        recording.brokers.iter().partition(|id| stopped.contains(*id));
     first.truncate(1);
     first.into_iter().chain(last).collect()
 }
@@ -104,12 +102,6 @@ impl Player<'_> {
         self.watched.ends = observe_transactions::ends(&self.world);
     }
 
-    /// Returns the simulated cluster's state as it was read after replaying the latest step of a real cluster's
-    /// recording.
-    pub(super) fn facts_of_transactions(&self) -> Facts {
-        self.watched.shown.clone()
-    }
-
     pub(super) fn step_of_transactions(&mut self, step: &Step, race: &Race) -> Facts {
         self.run_for(race.later + race.phase);
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
@@ -122,11 +114,8 @@ impl Player<'_> {
             self.run_for(Micros(done.took.0.saturating_sub(self.world.now().since(asked).0)));
         }
         let is_fault = step.operations.iter().any(|done| has_delayed_effects(&done.operation));
-        self.wait_until_stable(if is_fault && race.read_time == ReadTime::Stable {
-            QUIET + QUIET
-        } else {
-            QUIET
-        });
+        let is_patient = is_fault && race.read_time == ReadTime::Stable;
+        self.wait_until_stable(if is_patient { QUIET + QUIET } else { QUIET });
         if race.read_time == ReadTime::Later {
             self.run_for(LATER);
         }
@@ -223,11 +212,8 @@ impl Player<'_> {
                 None
             }
             TransactionOperation::ReleaseMarkers(brokers) => {
-                let (released, kept) = std::mem::take(&mut self.watched.held)
-                    .into_iter()
-                    .partition(|(id, _)| brokers.contains(id));
-                self.watched.held = kept;
-                let released: Vec<(i32, MessageRuleId)> = released;
+                let released =
+                    Vec::from_iter(self.watched.held.extract_if(.., |(id, _)| brokers.contains(id)));
                 self.drop_markers_of_dead_coordinators(&released);
                 released.into_iter().for_each(|(_, rule)| self.world.remove_message_rule(rule));
                 None
@@ -304,13 +290,9 @@ impl Player<'_> {
     fn answer(&mut self, asked: Asked) -> String {
         let until = self.world.now() + PATIENCE;
         loop {
-            if let Some(Some(_)) = self.watched.open.get(&asked) {
-                return self
-                    .watched
-                    .open
-                    .remove(&asked)
-                    .flatten()
-                    .expect("the producer call's result was just found");
+            if let Some(result) = self.watched.open.get_mut(&asked).and_then(Option::take) {
+                self.watched.open.remove(&asked);
+                return result;
             }
             if self.world.step(until).is_none() {
                 let timeout_seconds = PATIENCE.0 / 1_000_000;

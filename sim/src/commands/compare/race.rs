@@ -119,16 +119,10 @@ pub(super) const BUSIER: u32 = 2000;
 pub(super) const PHASE: Micros = Micros::from_millis(270);
 
 impl Race {
-    fn is_free(&self) -> bool {
-        *self == Race::default()
-    }
-}
-
-impl Race {
     /// Describes the timing changes, such as a slow network link, with which a recorded step is replayed. Returns
     /// `None` if the step is replayed with the default timing.
     pub fn in_words(&self) -> Option<String> {
-        (!self.is_free()).then(|| self.to_string())
+        (*self != Race::default()).then(|| self.to_string())
     }
 }
 

@@ -22,25 +22,18 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
             let end = beside.get("endOffset").map(|end| end.integer()).transpose()?;
             values.map(|values| read(&values, end.filter(|_| *reports_end).map(Offset)))
         }
-        Operation::Directories => {
-            let broker = |(id, list): (&str, At<'_>)| Ok((id.to_owned(), list.texts()?));
-            let brokers =
-                of.entries_that_are_set()?.into_iter().map(broker).collect::<Result<Vec<_>, Found>>()?;
-            Some(directories(brokers))
-        }
+        Operation::Directories => Some(directories(of.each_node(At::texts)?)),
         Operation::MetadataLogEnds => {
-            let node = |(id, end): (&str, At<'_>)| {
+            let end_offset = |end: &At<'_>| {
                 let [_, offset] = end.list()?.try_into().map_err(|_| {
                     end.bad(
                         "expected the end of a node's metadata log as a list of two numbers: a leader \
                          epoch and an end offset",
                     )
                 })?;
-                Ok((id.to_owned(), offset.integer()?))
+                offset.integer()
             };
-            Some(log_ends(
-                of.entries_that_are_set()?.into_iter().map(node).collect::<Result<Vec<_>, Found>>()?,
-            ))
+            Some(log_ends(of.each_node(end_offset)?))
         }
         Operation::ListReassignments => {
             let one = |(partition, moving): (&str, At<'_>)| {
@@ -51,17 +44,7 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
             let all = of.entries()?.into_iter().map(one).collect::<Result<Vec<_>, Found>>()?;
             Some(or_nothing(all))
         }
-        Operation::SettingsOf(_) => {
-            let by_broker = beside.need("by_broker")?;
-            let broker = |(id, own): (&str, At<'_>)| Ok((id.to_owned(), own.settings()?));
-            Some(settings(
-                by_broker
-                    .entries_that_are_set()?
-                    .into_iter()
-                    .map(broker)
-                    .collect::<Result<Vec<_>, Found>>()?,
-            ))
-        }
+        Operation::SettingsOf(_) => Some(settings(beside.need("by_broker")?.each_node(At::settings)?)),
         Operation::DescribeGroup(_) => Some(recorded_group(of, beside)?),
         tool if tool.is_tool() => result().map(|result| outcome(&result)).transpose()?,
         _ => None,
@@ -99,7 +82,7 @@ fn sends(at: &At<'_>) -> Result<String, Found> {
             _ => Err(result.bad("a send result must have exactly one of `offset` and `error`")),
         }
     };
-    Ok(at.list()?.iter().map(one).collect::<Result<Vec<String>, Found>>()?.join(", "))
+    Ok(at.each(one)?.join(", "))
 }
 
 fn epoch_ends(at: &At<'_>) -> Result<String, Found> {
@@ -110,7 +93,7 @@ fn epoch_ends(at: &At<'_>) -> Result<String, Found> {
         let end = one.get("endOffset").map_or(Ok(-1), |end| end.integer())?;
         Ok(format!("{}: {}", one.need("askedEpoch")?.id()?, epoch_end(error, epoch, end)))
     };
-    Ok(at.list()?.iter().map(one).collect::<Result<Vec<String>, Found>>()?.join("; "))
+    Ok(at.each(one)?.join("; "))
 }
 
 /// Formats a consumer group as it was described on the real cluster: state, coordinator, assignments and committed

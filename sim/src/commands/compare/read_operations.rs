@@ -119,11 +119,8 @@ impl Reader<'_> {
             "wipe_and_format" => Operation::WipeAndFormat(self.known(of)?),
             "wait_ms" => {
                 let millis = Some(of.integer()?).filter(|millis| (0..=3_600_000).contains(millis));
-                Operation::Wait(Micros::from_millis(
-                    millis.ok_or_else(|| {
-                        of.bad("expected a wait time of 0 to 3600000 milliseconds (one hour)")
-                    })?,
-                ))
+                let invalid = || of.bad("expected a wait time of 0 to 3600000 milliseconds (one hour)");
+                Operation::Wait(Micros::from_millis(millis.ok_or_else(invalid)?))
             }
             "restart" => self.restart(of, at)?,
             "set" => self.set(of)?,
@@ -133,8 +130,7 @@ impl Reader<'_> {
             "remove_voter" => Operation::RemoveVoter(self.controller(of)?),
             "delete_znode" => Operation::DeleteZnode(of.text()?.to_owned()),
             "offsets_for_leader_epoch" => {
-                let asked = |one: &At<'_>| one.need("askedEpoch")?.id();
-                let asked = at.need("answers")?.list()?.iter().map(asked).collect::<Result<_, Found>>()?;
+                let asked = at.need("answers")?.each(|one| one.need("askedEpoch")?.id())?;
                 Operation::EpochEnds(of.partition()?, asked)
             }
             "reassign" => self.reassign(of, at)?,

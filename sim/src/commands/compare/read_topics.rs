@@ -16,17 +16,11 @@ impl Reader<'_> {
         at.only(&["name", "assignment", "partitions", "replication_factor", "settings"])?;
         let topic = Topic::new(at.need("name")?.text()?);
         let assignment = match at.get("assignment") {
-            Some(assignment) => {
-                let mut lists = Vec::new();
-                for one in assignment.list()? {
-                    lists.push(one.ids()?);
-                    self.all_known(
-                        lists.last().expect("a replica list was just added to the assignment"),
-                        &one,
-                    )?;
-                }
-                Ok(lists)
-            }
+            Some(assignment) => Ok(assignment.each(|one| {
+                let replicas = one.ids()?;
+                self.all_known(&replicas, one)?;
+                Ok(replicas)
+            })?),
             None => {
                 let number = |key| at.get(key).map_or(Ok(1), |number| number.id());
                 let factor = i16::try_from(number("replication_factor")?);

@@ -39,7 +39,7 @@ impl Reader<'_> {
                         "each record must be a list of two elements: the partition and the record value",
                     )),
                 };
-                let records = of.need("records")?.list()?.iter().map(record).collect::<Result<_, Found>>()?;
+                let records = of.need("records")?.each(record)?;
                 TransactionOperation::Send(self.producer(&of.need("by")?)?, records)
             }
             "send_offsets" => {

@@ -85,6 +85,19 @@ impl<'a> At<'a> {
         Ok(list.iter().enumerate().map(|(index, value)| At { value, path: self.path.index(index) }).collect())
     }
 
+    /// Reads each element of a JSON array.
+    pub fn each<T>(&self, read: impl FnMut(&At<'a>) -> Result<T, Found>) -> Result<Vec<T>, Found> {
+        self.list()?.iter().map(read).collect()
+    }
+
+    /// Reads the answer of each node that was available. The keys of this JSON object are the nodes.
+    pub fn each_node<T>(
+        &self,
+        read: impl Fn(&At<'a>) -> Result<T, Found>,
+    ) -> Result<Vec<(String, T)>, Found> {
+        self.entries_that_are_set()?.iter().map(|(id, at)| Ok(((*id).to_owned(), read(at)?))).collect()
+    }
+
     /// Returns the elements if this JSON value is an array. Otherwise, returns a list that contains only this value.
     pub fn one_or_many(&self) -> Result<Vec<At<'a>>, Found> {
         if self.value.is_array() { self.list() } else { Ok(vec![self.clone()]) }
@@ -104,11 +117,11 @@ impl<'a> At<'a> {
     }
 
     pub fn texts(&self) -> Result<Vec<String>, Found> {
-        self.list()?.iter().map(|value| Ok(value.text()?.to_owned())).collect()
+        self.each(|value| Ok(value.text()?.to_owned()))
     }
 
     pub fn ids(&self) -> Result<Vec<i32>, Found> {
-        self.list()?.iter().map(At::id).collect()
+        self.each(At::id)
     }
 
     pub fn yes_or_no(&self) -> Result<bool, Found> {

@@ -50,6 +50,17 @@ pub enum Kind {
 }
 
 impl Seen {
+    /// Reads which brokers are running and which are paused, as every kind of recording has it.
+    pub(super) fn of_processes(at: &At<'_>) -> Result<Seen, Found> {
+        let mut seen = Seen::default();
+        for (key, about) in [("alive", About::Alive), ("paused", About::Paused)] {
+            if let Some(list) = at.get(key) {
+                seen.add(about, sorted(&list)?, &list);
+            }
+        }
+        Ok(seen)
+    }
+
     pub(super) fn add(&mut self, about: About, is: String, at: &At<'_>) {
         self.places.insert(about.clone(), at.path.clone());
         self.facts.insert(about, is);

@@ -23,12 +23,7 @@ pub(super) fn then(at: &At<'_>, topic: Option<Topic>) -> Result<Seen, Found> {
         "metadataLog",
         "note",
     ])?;
-    let mut seen = Seen::default();
-    for (key, about) in [("alive", About::Alive), ("paused", About::Paused)] {
-        if let Some(list) = at.get(key) {
-            seen.add(about, sorted(&list)?, &list);
-        }
-    }
+    let mut seen = Seen::of_processes(at)?;
     if let Some(zookeeper) = at.get("zookeeper") {
         self::zookeeper(&zookeeper, topic, &mut seen)?;
     }
@@ -113,8 +108,7 @@ fn logs(at: &At<'_>, of: TopicPartition, seen: &mut Seen) -> Result<(), Found> {
         }
         one.only(&["batches", "logEndOffset", "leaderEpochCheckpoint", "highWatermarkCheckpoint"])?;
         if let Some(batches) = one.get("batches") {
-            let cells = batches.list()?.iter().map(batch).collect::<Result<Vec<String>, Found>>()?;
-            seen.add(About::Log(of, id), cells.join(" "), &batches);
+            seen.add(About::Log(of, id), batches.each(batch)?.join(" "), &batches);
         }
         if let Some(end) = one.get("logEndOffset") {
             seen.add(About::LogEndOffset(of, id), end.integer()?.to_string(), &end);
@@ -122,9 +116,7 @@ fn logs(at: &At<'_>, of: TopicPartition, seen: &mut Seen) -> Result<(), Found> {
         if one.value.get("leaderEpochCheckpoint").is_some() {
             let lines = one.get("leaderEpochCheckpoint");
             let place = lines.clone().unwrap_or_else(|| one.clone());
-            let lines = lines.map(|lines| {
-                lines.list()?.iter().map(|line| Ok(line.text()?.to_owned())).collect::<Result<_, Found>>()
-            });
+            let lines = lines.map(|lines| lines.texts());
             seen.add(About::Epochs(of, id), facts::epochs(lines.transpose()?), &place);
         }
         if let Some(offset) = one.get("highWatermarkCheckpoint") {
@@ -137,7 +129,7 @@ fn logs(at: &At<'_>, of: TopicPartition, seen: &mut Seen) -> Result<(), Found> {
 fn batch(at: &At<'_>) -> Result<String, Found> {
     at.only(&["offsets", "epoch", "values", "pid", "pepoch", "seq"])?;
     let offsets = at.need("offsets")?;
-    let ends = offsets.list()?.iter().map(At::integer).collect::<Result<Vec<i64>, Found>>()?;
+    let ends = offsets.each(At::integer)?;
     let [first, last] = ends[..] else {
         return Err(offsets.bad("expected the first and the last offset of a batch"));
     };
@@ -146,7 +138,7 @@ fn batch(at: &At<'_>) -> Result<String, Found> {
         true => Ok("null".to_owned()),
         false => value.text().map(str::to_owned),
     };
-    let values = at.need("values")?.list()?.iter().map(text).collect::<Result<Vec<String>, Found>>()?;
+    let values = at.need("values")?.each(text)?;
     // Producer ids are not compared, because they depend on which broker allocated which id block.
     let sequence = at.get("seq").map(|sequence| sequence.integer()).transpose()?;
     let producer_epoch = at.get("pepoch").map_or(Ok(0), |epoch| epoch.integer())?;

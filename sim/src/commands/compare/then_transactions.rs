@@ -3,7 +3,7 @@
 
 use super::facts::{About, NOTHING};
 use super::reader::At;
-use super::seen::{Seen, sorted};
+use super::seen::Seen;
 use super::transaction_facts::{
     AbortedShown, Baselines, BatchShown, Holds, PartitionShown, ReaderShown, Shown, StateShown,
 };
@@ -23,12 +23,7 @@ pub(super) fn then(at: &At<'_>, baselines: &mut Baselines) -> Result<Seen, Found
         "committedOffsets",
         "note",
     ])?;
-    let mut seen = Seen::default();
-    for (key, about) in [("alive", About::Alive), ("paused", About::Paused)] {
-        if let Some(list) = at.get(key) {
-            seen.add(about, sorted(&list)?, &list);
-        }
-    }
+    let mut seen = Seen::of_processes(at)?;
     let mut shown = Shown::default();
     let partitions = at.need("partitions")?;
     for (name, one) in partitions.entries()? {
@@ -36,8 +31,8 @@ pub(super) fn then(at: &At<'_>, baselines: &mut Baselines) -> Result<Seen, Found
     }
     let (states, offsets, readers) =
         (at.need("transactionState")?, at.need("consumerOffsets")?, at.need("readers")?);
-    shown.states = states.list()?.iter().map(state).collect::<Result<_, Found>>()?;
-    shown.offsets = batches(&offsets)?;
+    shown.states = states.each(state)?;
+    shown.offsets = offsets.each(batch)?;
     for (isolation, all) in readers.entries()? {
         for (name, one) in all.entries()? {
             shown.readers.insert((isolation.to_owned(), one.partition_called(name)?), reader(&one)?);
@@ -60,12 +55,12 @@ pub(super) fn then(at: &At<'_>, baselines: &mut Baselines) -> Result<Seen, Found
 
 fn partition(at: &At<'_>) -> Result<PartitionShown, Found> {
     at.only(&["leader", "batches", "txnindex", "otherReplicas", "otherIndexes"])?;
-    let index = |list: At<'_>| list.list()?.iter().map(aborted).collect::<Result<Vec<_>, Found>>();
+    let index = |list: At<'_>| list.each(aborted);
     Ok(PartitionShown {
         leader: at.get("leader").map_or(Ok(-1), |leader| leader.id())?,
-        batches: batches(&at.need("batches")?)?,
+        batches: at.need("batches")?.each(batch)?,
         index: at.get("txnindex").map_or(Ok(Vec::new()), index)?,
-        other_replicas: by_broker(at.get("otherReplicas"), |log| batches(&log))?,
+        other_replicas: by_broker(at.get("otherReplicas"), |log| log.each(batch))?,
         other_indexes: by_broker(at.get("otherIndexes"), index)?,
     })
 }
@@ -80,10 +75,6 @@ fn by_broker<'a, T>(
         Ok((id.map_err(|_| one.bad("each key of this JSON object must be a broker id"))?, read(one)?))
     };
     at.entries()?.into_iter().map(one).collect()
-}
-
-fn batches(at: &At<'_>) -> Result<Vec<BatchShown>, Found> {
-    at.list()?.iter().map(batch).collect()
 }
 
 fn batch(at: &At<'_>) -> Result<BatchShown, Found> {
@@ -117,7 +108,7 @@ fn batch(at: &At<'_>) -> Result<BatchShown, Found> {
                 let (group, of) = (one.need("group")?.text()?, one.need("partition")?.text()?);
                 Ok(committed_offset(group, of, one.need("offset")?.integer()?))
             };
-            Holds::Offsets(records.list()?.iter().map(record).collect::<Result<_, Found>>()?)
+            Holds::Offsets(records.each(record)?)
         }
         (None, None) => Holds::Values(at.need("values")?.texts()?),
     };

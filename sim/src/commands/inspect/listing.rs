@@ -1,6 +1,6 @@
 //! Describes every directory and file of a broker's disk.
 
-use super::segment_file::{SegmentName, batches, offsets, partition_of, records};
+use super::segment_file::{SegmentName, batches, partition_of, records};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::checkpoint::read_offsets;
 use kafka::log::index::{OFFSET_ENTRY, TIME_ENTRY};
@@ -8,7 +8,7 @@ use kafka::log::log_manager::{CLEANER_OFFSETS, LOG_START_OFFSETS};
 use kafka::log::records::DELETE_HORIZON;
 use kafka::time::{Time, Timestamp};
 use serde::Serialize;
-use simulator::base::layout::counted;
+use simulator::base::layout::{counted, offset_range};
 use simulator::engine::disk::SimDisk;
 use simulator::engine::disk::listing::FileState;
 use simulator::simulation::World;
@@ -336,7 +336,7 @@ impl File {
             counts.extend(segment.largest_timestamp.map(|largest| format!("largest timestamp {largest}")));
             counts.extend(segment.delete_horizon.map(|timestamp| format!("delete horizon {timestamp}")));
             parts.push(match segment.first_offset.zip(segment.last_offset) {
-                Some((first, last)) => format!("{}: {}", offsets(first, last), counts.join(", ")),
+                Some((first, last)) => format!("{}: {}", offset_range(first, last), counts.join(", ")),
                 None if self.sizes.size == 0 => "empty".to_owned(),
                 None => counts.join(", "),
             });

@@ -2,14 +2,13 @@
 //! those of Kafka's `LogSegment.read` and `LogSegment.findOffsetByTimestamp`.
 
 use super::listing::{Directory, File};
-use super::segment_file::{batches, describe, offsets, records};
+use super::segment_file::{batches, describe, records};
 use kafka::ids::Offset;
-use kafka::log::batch::RecordBatch;
 use kafka::log::index::{OFFSET_ENTRY, TIME_ENTRY};
 use kafka::log::records::Record;
 use kafka::log::{inspect, segment};
 use serde::Serialize;
-use simulator::base::layout::counted;
+use simulator::base::layout::{counted, offset_range};
 use simulator::engine::disk::SimDisk;
 
 /// One step of looking up an offset or a timestamp in a partition's files.
@@ -261,18 +260,15 @@ impl LookupState<'_> {
         wanted_record: &str,
         is_wanted: impl Fn(&Record) -> bool,
     ) -> Option<(Found, String)> {
-        let range = |batch: &RecordBatch| offsets(batch.header.base_offset.0, batch.header.last_offset().0);
         let (mut skipped, mut found) = (0, None);
         for (position, batch) in batches(self.disk, &segment.path, byte_position) {
             self.lookup.batches_scanned += 1;
-            let record = records(&batch).find(&is_wanted);
-            match record {
-                Some(record) => found = Some((position, batch, record)),
-                None => skipped += 1,
-            }
-            if found.is_some() {
+            let wanted = records(&batch).find(&is_wanted);
+            if let Some(record) = wanted {
+                found = Some((position, batch, record));
                 break;
             }
+            skipped += 1;
         }
         let batch_count = counted(skipped, "batch", "batches");
         let scan_description = format!("read from position {byte_position} and skip {batch_count}");
@@ -280,17 +276,10 @@ impl LookupState<'_> {
             self.step("scan", format!("{scan_description}; the segment ends without {wanted_record}"));
             return None;
         };
-        let offset_range = range(&batch);
-        let text = match batch.is_valid() {
-            true => format!(
-                "{scan_description}; the batch at position {position} ({offset_range}) has {wanted_record}"
-            ),
-            false => format!(
-                "{scan_description}; the batch at position {position} ({offset_range}) has {wanted_record}, \
-                 but it FAILS its CRC check"
-            ),
-        };
-        self.step("scan", text);
+        let offsets = offset_range(batch.header.base_offset.0, batch.header.last_offset().0);
+        let damage = if batch.is_valid() { "" } else { ", but it FAILS its CRC check" };
+        let place = format!("the batch at position {position} ({offsets})");
+        self.step("scan", format!("{scan_description}; {place} has {wanted_record}{damage}"));
         let (offset, timestamp) = (record.offset.0, record.timestamp.0);
         Some((Found { offset, timestamp, file: segment.path.clone(), position }, describe(&batch, &record)))
     }

@@ -87,8 +87,3 @@ pub(crate) fn describe(batch: &RecordBatch, record: &Record) -> String {
         None => format!("{record_key}, tombstone"),
     }
 }
-
-/// Formats an inclusive range of offsets.
-pub(crate) fn offsets(first: i64, last: i64) -> String {
-    if first == last { format!("offset {first}") } else { format!("offsets {first} to {last}") }
-}

@@ -135,14 +135,8 @@ impl BugCategory {
 
     /// Groups consecutive Kafka releases that have no difference in behaviour that matters for this category of bugs.
     fn alike(self) -> Vec<Vec<Release>> {
-        let mut alike: Vec<Vec<Release>> = Vec::new();
-        for release in self.releases() {
-            match alike.last_mut() {
-                Some(last) if self.asked(last[0]) == self.asked(release) => last.push(release),
-                _ => alike.push(vec![release]),
-            }
-        }
-        alike
+        let releases = self.releases();
+        releases.chunk_by(|one, next| self.asked(*one) == self.asked(*next)).map(<[_]>::to_vec).collect()
     }
 
     /// Returns the Kafka releases in which trials are run for this category of bugs. If consecutive releases behave

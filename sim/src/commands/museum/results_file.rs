@@ -305,7 +305,7 @@ impl ResultsFile {
         for (index, results) in self.rungs.iter().enumerate() {
             let ReleaseResults {
                 era,
-                wing: category,
+                wing,
                 fingerprint,
                 trials,
                 failing,
@@ -315,18 +315,16 @@ impl ResultsFile {
                 found,
             } = results;
             let bug_category_field =
-                if is_default(category) { String::new() } else { format!(" \"wing\": {},", json(category)) };
+                if is_default(wing) { String::new() } else { format!(" \"wing\": {},", json(wing)) };
             if index > 0 {
                 text.push(',');
             }
             text += &format!(
-                "\n    {{\n      \"era\": {kafka_release:?},{bug_category_field} \
-                 \"fingerprint\": {fingerprint:?},\n      \"trials\": {run_count}, \
+                "\n    {{\n      \"era\": {era:?},{bug_category_field} \
+                 \"fingerprint\": {fingerprint:?},\n      \"trials\": {trials}, \
                  \"failing\": {failing}, \"unattributed\": {unattributed}, \
                  \"micros\": {processor_microseconds},\n      \
                  \"named\": {unexplained_runs},\n      \"found\": {bugs_found}\n    }}",
-                kafka_release = era,
-                run_count = trials,
                 processor_microseconds = json(micros),
                 unexplained_runs = lines(named, 8),
                 bugs_found = lines(found, 8),

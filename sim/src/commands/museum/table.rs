@@ -132,28 +132,24 @@ impl Museum<'_> {
             let runs_per_search = row.results.map_or(0, |results| results.trials / round(results.wing));
             // The bug is searched for several times, each time with a different range of seeds. If a search has not
             // found the bug after N trials, the table shows `> N`.
-            let total_searches = BASES;
             let successful_searches = search.trials.iter().flatten().count();
             let trials =
                 |first: Option<u64>| first.map_or(format!("> {runs_per_search}"), |first| first.to_string());
             let half = match search.median() {
                 Some(median) => median.to_string(),
-                None => format!("> {runs_per_search} ({successful_searches} of {total_searches})"),
+                None => format!("> {runs_per_search} ({successful_searches} of {BASES})"),
             };
             let micros = search.median().map(|trials| trials * search.micros);
             let seconds = micros
                 .map_or(String::new(), |micros| format!("{}.{}", micros / 1_000_000, micros / 100_000 % 10));
             let steps = row.found.and_then(|found| found.shrunk.as_ref());
-            let steps = steps.map_or(String::new(), |shrunk| {
-                let (steps_after_shrinking, original_steps) = (shrunk.steps, shrunk.before);
-                format!("{steps_after_shrinking} of {original_steps}")
-            });
-            let quiet = row.quiet.map_or("-".to_owned(), |(run_count, unattributed)| match unattributed {
-                0 => run_count.to_string(),
-                failures_without_known_cause => {
-                    format!("{run_count}, {failures_without_known_cause} unattributed")
-                }
-            });
+            let steps =
+                steps.map_or(String::new(), |shrunk| format!("{} of {}", shrunk.steps, shrunk.before));
+            let quiet = match row.quiet {
+                None => "-".to_owned(),
+                Some((run_count, 0)) => run_count.to_string(),
+                Some((run_count, unattributed)) => format!("{run_count}, {unattributed} unattributed"),
+            };
             let mark = if self.stale.contains(&(row.flaw.category(), row.with)) { "*" } else { "" };
             rows.push(vec![
                 name(row.flaw),

@@ -146,15 +146,8 @@ impl Player {
     fn let_happen(&mut self, event: &Action) -> Result<(), String> {
         match event {
             Action::TxnEnd { commit } => self.bench.end_transaction(*commit),
-            Action::SessionEnds { member } | Action::RebalanceTimeout { member } => {
-                let timeout = if matches!(event, Action::SessionEnds { .. }) {
-                    Timeout::Session
-                } else {
-                    Timeout::Rebalance
-                };
-                let (group, id) = (&self.group, self.names.member_id(member));
-                self.bench.run(|coordinator, env| coordinator.time_out(group, &id, timeout, env));
-            }
+            Action::SessionEnds { member } => self.time_out(member, Timeout::Session),
+            Action::RebalanceTimeout { member } => self.time_out(member, Timeout::Rebalance),
             Action::RegexResolved {} => self.bench.finish_matching(),
             Action::IntervalPasses {} => self.bench.wall.0 += INTERVAL,
             Action::AddPartitions { topic, count } => {
@@ -175,6 +168,11 @@ impl Player {
             _ => unreachable!("the step is a request"),
         }
         Ok(())
+    }
+
+    fn time_out(&mut self, member: &str, timeout: Timeout) {
+        let (group, id) = (&self.group, self.names.member_id(member));
+        self.bench.run(|coordinator, env| coordinator.time_out(group, &id, timeout, env));
     }
 
     fn existing(&self, topic: &str) -> Result<&TopicInfo, String> {

@@ -75,6 +75,7 @@ enum Action {
     Sends(usize, TopicPartition, Burst),
 }
 
+#[derive(Default)]
 pub(super) struct Clients {
     /// The names of the clients of the session's own scenario.
     taken: BTreeSet<String>,
@@ -94,16 +95,7 @@ pub(super) struct Clients {
 
 impl Clients {
     pub fn new(taken: BTreeSet<String>) -> Clients {
-        Clients {
-            taken,
-            all: Vec::new(),
-            running: BTreeMap::new(),
-            reads_committed: BTreeSet::new(),
-            members: BTreeSet::new(),
-            sent: BTreeSet::new(),
-            bursts: BTreeMap::new(),
-            actions: Vec::new(),
-        }
+        Clients { taken, ..Clients::default() }
     }
 
     /// Returns the name and the settings of each built-in client.
