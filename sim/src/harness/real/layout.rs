@@ -2,7 +2,7 @@
 
 use crate::host::Container;
 use kafka::era::{Era, Release};
-use kafka::ids::BrokerId;
+use kafka::ids::{BrokerId, NodeId};
 use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
 use simulator::language::check::eras::{self, has_quorum};
 use simulator::language::check::names::ClientKind;
@@ -23,34 +23,16 @@ const FIRST_CONTROLLER_PORT: u16 = 9192;
 const ZOOKEEPER: &str = "zookeeper";
 pub(super) const OPERATOR: &str = "operator";
 
-/// The position of a node in its [`Layout`].
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct NodeId(pub usize);
-
-impl From<NodeId> for kafka::ids::NodeId {
-    fn from(node: NodeId) -> kafka::ids::NodeId {
-        kafka::ids::NodeId(node.0 as u16)
-    }
+pub(super) fn container(node: NodeId) -> Container {
+    Container { number: node.0.into(), is_relayed: true, address: None }
 }
 
-impl From<kafka::ids::NodeId> for NodeId {
-    fn from(node: kafka::ids::NodeId) -> NodeId {
-        NodeId(node.0.into())
-    }
+pub(super) fn broker_port(node: NodeId) -> u16 {
+    FIRST_BROKER_PORT + node.0
 }
 
-impl NodeId {
-    pub fn container(self) -> Container {
-        Container { number: self.0 as u32, is_relayed: true, address: None }
-    }
-
-    pub fn broker_port(self) -> u16 {
-        FIRST_BROKER_PORT + self.0 as u16
-    }
-
-    pub fn controller_port(self) -> u16 {
-        FIRST_CONTROLLER_PORT + self.0 as u16
-    }
+pub(super) fn controller_port(node: NodeId) -> u16 {
+    FIRST_CONTROLLER_PORT + node.0
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -89,6 +71,7 @@ impl NodeKind {
     }
 }
 
+/// The [`NodeId`] of a node is its position in the layout.
 pub(crate) struct Layout {
     nodes: Vec<(String, NodeKind)>,
     pub has_quorum: bool,
@@ -144,7 +127,7 @@ impl Layout {
     }
 
     pub fn all(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (0..self.nodes.len()).map(NodeId)
+        (0..self.nodes.len() as u16).map(NodeId)
     }
 
     /// Returns the nodes that have a process.
@@ -171,11 +154,11 @@ impl Layout {
     }
 
     pub fn name(&self, node: NodeId) -> &str {
-        &self.nodes[node.0].0
+        &self.nodes[usize::from(node.0)].0
     }
 
     pub fn kind(&self, node: NodeId) -> NodeKind {
-        self.nodes[node.0].1
+        self.nodes[usize::from(node.0)].1
     }
 
     pub fn find(&self, name: &str) -> Option<NodeId> {
@@ -197,9 +180,9 @@ impl Layout {
     pub fn ports(&self, node: NodeId) -> Vec<u16> {
         match self.kind(node) {
             NodeKind::ZooKeeper => vec![ZOOKEEPER_PORT],
-            NodeKind::Broker(_) => vec![node.broker_port()],
-            NodeKind::Controller(_) => vec![node.controller_port()],
-            NodeKind::Combined(_) => vec![node.broker_port(), node.controller_port()],
+            NodeKind::Broker(_) => vec![broker_port(node)],
+            NodeKind::Controller(_) => vec![controller_port(node)],
+            NodeKind::Combined(_) => vec![broker_port(node), controller_port(node)],
             _ => Vec::new(),
         }
     }
@@ -210,7 +193,7 @@ pub(super) fn address(port: u16) -> String {
 }
 
 pub(super) fn bootstrap_servers(brokers: &[NodeId]) -> String {
-    Vec::from_iter(brokers.iter().map(|broker| address(broker.broker_port()))).join(",")
+    Vec::from_iter(brokers.iter().map(|broker| address(broker_port(*broker)))).join(",")
 }
 
 /// Returns the steps of a scenario with their places, including those inside `when`.

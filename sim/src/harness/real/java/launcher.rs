@@ -5,11 +5,11 @@
 use super::installation::{Installation, Installations};
 use super::tools::{entries, failure, of_file};
 use crate::harness::real::layout::{
-    DRIVER_PORT, Layout, NodeId, NodeKind, ZOOKEEPER_PORT, address, bootstrap_servers,
+    DRIVER_PORT, Layout, NodeKind, ZOOKEEPER_PORT, address, bootstrap_servers, broker_port, controller_port,
 };
 use crate::harness::real::settings::{DIRECTORIES, checked_value, properties};
 use kafka::era::{Era, Release};
-use kafka::ids::DirectoryId;
+use kafka::ids::{DirectoryId, NodeId};
 use kafka::metadata::{features, version::MetadataVersion};
 use serde_json::{Value, json};
 use simulator::language::check::broker_settings::of_broker;
@@ -196,7 +196,7 @@ impl<'a> Launcher<'a> {
                 copy_tree(storage, &directory)?;
             }
             let directory_id =
-                DirectoryId((1 + node.0 as u128) << 96 | (index as u128) << 64 | u128::from(generation));
+                DirectoryId((1 + u128::from(node.0)) << 96 | (index as u128) << 64 | u128::from(generation));
             let mut text = String::new();
             for line in fs::read_to_string(storage.join("meta.properties"))?.lines() {
                 match line.split_once('=') {
@@ -275,18 +275,18 @@ impl<'a> Launcher<'a> {
         let mut listeners = Vec::new();
         if kind.is_broker() {
             roles.push("broker");
-            listeners.push(format!("PLAINTEXT://{}", address(node.broker_port())));
+            listeners.push(format!("PLAINTEXT://{}", address(broker_port(node))));
         }
         if kind.is_voter() {
             roles.push("controller");
-            listeners.push(format!("CONTROLLER://{}", address(node.controller_port())));
+            listeners.push(format!("CONTROLLER://{}", address(controller_port(node))));
         }
         set("listeners", &listeners.join(","));
         if self.layout.has_quorum {
             let mut voters = Vec::new();
             for voter in self.layout.select(NodeKind::is_voter) {
                 let id = self.layout.kind(voter).id().expect("a voter has an id");
-                voters.push(format!("{id}@{}", address(voter.controller_port())));
+                voters.push(format!("{id}@{}", address(controller_port(voter))));
             }
             set("node.id", &id.to_string());
             set("process.roles", &roles.join(","));

@@ -2,9 +2,9 @@
 
 use super::player::{Application, Player, Stop};
 use super::traffic::Source;
-use crate::harness::real::layout::{NodeId, NodeKind, all_steps};
+use crate::harness::real::layout::{NodeKind, all_steps};
 use kafka::command::StartAt;
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
 use serde_json::{Map, Value, json};
 use simulator::language::grammar::condition::CallWord;

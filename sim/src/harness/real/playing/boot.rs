@@ -1,10 +1,10 @@
 //! Starts the real cluster at the times of the simulated one, so that the timers of both have about the same phases.
 
 use super::player::{Owner, Player, Stop, not_reached};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::real::running::cluster::RealCluster;
 use crate::harness::real::running::network::{Fate, Rule};
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::language::check::internal_topics::initial_topics;

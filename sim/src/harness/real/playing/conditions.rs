@@ -1,10 +1,10 @@
 //! Evaluates the conditions on clients, groups and the cluster metadata.
 
 use super::player::{Holds, Player};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::real::running::clients::SendResult;
 use crate::harness::real::running::metadata::PartitionState;
-use kafka::ids::{BrokerId, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::json;
 use simulator::language::grammar::condition::{CallResultIs, Condition, MetricIs, Presence, ShareIs};
 use simulator::language::grammar::groups::{GroupIs, StateWord};

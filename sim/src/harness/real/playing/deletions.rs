@@ -41,8 +41,7 @@ pub(super) fn still_lost(all: &[Sent], mut lost: BTreeSet<usize>, delete: &Delet
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::harness::real::layout::NodeId;
-    use kafka::ids::TopicPartition;
+    use kafka::ids::{NodeId, TopicPartition};
     use kafka::time::Time;
 
     #[test]

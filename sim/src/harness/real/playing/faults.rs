@@ -1,10 +1,11 @@
 //! The steps that disturb processes, links, messages and disks.
 
 use super::player::{AnyRule, MessageStep, Origin, Player, Stop, not_reached};
-use crate::harness::real::layout::{NodeId, NodeKind, is_zookeeper};
+use crate::harness::real::layout::{NodeKind, container, is_zookeeper};
 use crate::harness::real::running::clocks::WallClock;
 use crate::harness::real::running::network::{Fate, Rule};
 use crate::host::{Signal, Survivors};
+use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use simulator::language::grammar::step::{Fault, Messages, Step, SurvivesWord};
 use simulator::language::grammar::words::{Many, Role};
@@ -43,11 +44,8 @@ impl Player<'_> {
             }
             Step::Restart(role) => self.restart(self.node(role)?)?,
             Step::PowerOff(off) => {
-                let survivors = if off.survives == SurvivesWord::TornTail {
-                    Survivors::AllButTail
-                } else {
-                    Survivors::None
-                };
+                let is_torn = off.survives == SurvivesWord::TornTail;
+                let survivors = if is_torn { Survivors::AllButTail } else { Survivors::None };
                 self.cluster.power_off(self.node(&off.node)?, survivors)?;
             }
             Step::Cut(cut) => {
@@ -174,13 +172,13 @@ impl Player<'_> {
 
     fn change_disk(&mut self, node: NodeId, fault: &Fault) -> Result<(), Stop> {
         match fault {
-            Fault::WrittenBack => self.cluster.host.sync_disk(node.container()),
+            Fault::WrittenBack => self.cluster.host.sync_disk(container(node)),
             Fault::Wipe => {
                 if self.cluster.is_running(node) {
                     self.deviations.insert(KEEPS_OPEN_FILES);
                 }
                 // The new files can get the inodes of the old ones, whose writes a power failure must not undo.
-                self.cluster.host.sync_disk(node.container());
+                self.cluster.host.sync_disk(container(node));
                 self.cluster.launcher.replace_disk(node, self.cluster.now().0)?;
             }
             Fault::Slow(1) => {}

@@ -3,14 +3,14 @@
 use super::service_state::ServiceState;
 use super::traffic::{Generator, Source};
 use crate::harness::observe::fault_spans::{Faults, FaultyNodes};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::real::running::clients::Returned;
 use crate::harness::real::running::cluster::RealCluster;
 use crate::harness::real::running::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use serde_json::Value;
@@ -342,15 +342,15 @@ impl<'a> Player<'a> {
 }
 
 impl FaultyNodes for Player<'_> {
-    fn with_role(&self, role: &Role) -> Option<kafka::ids::NodeId> {
-        self.find(role).ok().map(Into::into)
+    fn with_role(&self, role: &Role) -> Option<NodeId> {
+        self.find(role).ok()
     }
 
-    fn serves(&self, node: kafka::ids::NodeId) -> bool {
-        !self.cluster.layout.kind(node.into()).is_broker() || self.cluster.is_serving(node.into())
+    fn serves(&self, node: NodeId) -> bool {
+        !self.cluster.layout.kind(node).is_broker() || self.cluster.is_serving(node)
     }
 
-    fn real_clients(&self) -> Vec<kafka::ids::NodeId> {
-        self.cluster.layout.select(|kind| kind == NodeKind::Outside).into_iter().map(Into::into).collect()
+    fn real_clients(&self) -> Vec<NodeId> {
+        self.cluster.layout.select(|kind| kind == NodeKind::Outside)
     }
 }

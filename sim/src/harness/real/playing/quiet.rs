@@ -2,9 +2,10 @@
 
 use super::conditions::require;
 use super::player::{Holds, Player};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::run_history::facts::RecordKind;
 use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::NodeId;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 use std::hash::Hash;

@@ -2,11 +2,10 @@
 
 use super::conditions::{equal, require, within};
 use super::player::{Holds, Player};
-use crate::harness::real::layout::NodeId;
 use crate::harness::real::running::log_files::LogFiles;
 use crate::harness::real::running::probes::Offsets;
 use crate::harness::run_history::facts::{LogRecord, RecordKind};
-use kafka::ids::{LeaderEpoch, TopicPartition};
+use kafka::ids::{LeaderEpoch, NodeId, TopicPartition};
 use simulator::language::grammar::condition::{
     LatestIs, LeaderIs, OpenTransactionsAre, ReplicaIs, SegmentsAre, TransactionIs,
 };

@@ -2,9 +2,10 @@
 //! Also the grace period of a shutdown.
 
 use super::player::{Player, Stop, not_reached};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::real::running::network::{Fate, Rule};
 use crate::host::Signal;
+use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use simulator::language::check::eras;

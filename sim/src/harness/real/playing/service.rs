@@ -47,7 +47,7 @@ impl<'a> Player<'a> {
             return;
         }
         self.then(|player| {
-            let find = |name: &str| player.cluster.layout.find(name).map(Into::into);
+            let find = |name: &str| player.cluster.layout.find(name);
             let feed =
                 Feed::new(player.service_step(), &player.service.programs, &find, player.cluster.now());
             player.announce(feed.round());
@@ -105,12 +105,12 @@ impl<'a> Player<'a> {
         let Some(mut feed) = self.service.feed.take() else { return Time::NEVER };
         let clients = &self.cluster.clients;
         for id in self.service.open_records.extract_if(.., |id| clients.sent[*id].waited_until.is_some()) {
-            feed.on_result_of_record(clients.sent[id].producer.into());
+            feed.on_result_of_record(clients.sent[id].producer);
         }
         if let Some((producer, call, id)) =
             self.service.open_call.take_if(|(.., id)| clients.returned.contains_key(id))
         {
-            feed.on_result_of_call(producer.into(), call, clients.returned[&id].error.is_none());
+            feed.on_result_of_call(producer, call, clients.returned[&id].error.is_none());
         }
         let now = self.cluster.now();
         feed.proceed(now, self);
@@ -158,7 +158,7 @@ impl<'a> Player<'a> {
                 let from = waiting.filter.from.map(|role| self.node(role)).transpose()?;
                 let rule = self.new_rule(waiting.filter.name.cloned(), origin);
                 let faults = &mut self.service.programs.request_faults;
-                faults.add(rule, waiting.fault(from.map(Into::into)));
+                faults.add(rule, waiting.fault(from));
                 if waiting.is_selective {
                     faults.make_selective(rule);
                 }
@@ -193,7 +193,7 @@ impl Producers for Player<'_> {
 
     fn send_record(&mut self, producer: NodeId, topic: Topic, record: ProducerRecord) {
         let id = self.cluster.clients.add(Sent {
-            producer: producer.into(),
+            producer,
             partition: TopicPartition::any_of(topic.name()),
             name: None,
             prefix: None,
@@ -212,8 +212,7 @@ impl Producers for Player<'_> {
             "size": record.value.as_ref().map_or(0, Bytes::len),
             "headers": Vec::from_iter(record.headers.iter().map(|(name, value)| (name, encoded(value)))),
         });
-        self.cluster
-            .command(producer.into(), &json!({ "do": "send", "topic": topic.name(), "records": [record] }));
+        self.cluster.command(producer, &json!({ "do": "send", "topic": topic.name(), "records": [record] }));
     }
 
     fn call(&mut self, producer: NodeId, command: TransactionCommand) {
@@ -223,13 +222,13 @@ impl Producers for Player<'_> {
             TransactionCommand::Abort => (TransactionCall::Abort, "abortTransaction"),
             other => unreachable!("a feed does not call {other:?}"),
         };
-        let id = self.begin_command(producer.into(), json!({ "do": "call", "method": method }));
-        self.service.open_call = Some((producer.into(), call, id));
+        let id = self.begin_command(producer, json!({ "do": "call", "method": method }));
+        self.service.open_call = Some((producer, call, id));
     }
 
     fn replace(&mut self, producer: NodeId) {
-        self.cluster.signal(producer.into(), Signal::Kill);
-        if let Err(error) = self.cluster.start(producer.into()) {
+        self.cluster.signal(producer, Signal::Kill);
+        if let Err(error) = self.cluster.start(producer) {
             self.cluster.fail(format!("the producer of the feed cannot start again: {error}"));
         }
     }

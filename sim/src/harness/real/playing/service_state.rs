@@ -1,7 +1,7 @@
 //! What the steps on a real cluster know of the user's programs. A scenario without them never changes this.
 
-use crate::harness::real::layout::NodeId;
 use kafka::command::TransactionCall;
+use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use simulator::base::facts::Side;
 use simulator::base::real_programs::incident::Moment;

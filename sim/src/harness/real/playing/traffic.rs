@@ -1,13 +1,12 @@
 //! The records that a step sends, at once or at intervals. They have the sizes of the simulated ones.
 
-use crate::harness::real::layout::NodeId;
 use crate::harness::real::running::clients::{SendResult, Sent};
 use crate::harness::real::running::cluster::RealCluster;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use kafka::command::ProducerRecord;
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time, Timestamp};
 use serde_json::json;
 use simulator::engine::schedule::entropy::Entropy;

@@ -4,9 +4,9 @@
 
 use super::player::{Awaits, Player, Stop, Transformer};
 use super::traffic::Source;
-use crate::harness::real::layout::NodeId;
 use crate::harness::real::running::clients::{SendResult, Usage};
 use crate::host::Signal;
+use kafka::ids::NodeId;
 use serde_json::json;
 use simulator::language::grammar::condition::CallWord;
 use simulator::language::grammar::step::Transform;

@@ -1,8 +1,7 @@
 //! What the drivers of the clients have reported.
 
-use crate::harness::real::layout::NodeId;
 use crate::harness::run_history::facts::{Consumed, Read};
-use kafka::ids::TopicPartition;
+use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use serde_json::Value;

@@ -1,6 +1,7 @@
 //! The wall clocks of the nodes, which steps let jump and drift.
 
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
+use kafka::ids::NodeId;
 use kafka::time::Time;
 use std::collections::BTreeMap;
 

@@ -10,10 +10,10 @@ use super::shares::SharePartition;
 use super::zookeeper_log::ZooKeeperLog;
 use crate::harness::real::java::installation::OUT_OF_MEMORY;
 use crate::harness::real::java::launcher::Launcher;
-use crate::harness::real::layout::{DRIVER_PORT, Layout, NodeId, NodeKind, ZOOKEEPER_PORT};
+use crate::harness::real::layout::{DRIVER_PORT, Layout, NodeKind, ZOOKEEPER_PORT, broker_port, container};
 use crate::host::{ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use bytes::{Bytes, BytesMut};
-use kafka::ids::{TopicId, TopicPartition};
+use kafka::ids::{NodeId, TopicId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::wire::peer::Struct;
@@ -110,7 +110,7 @@ impl<'a> RealCluster<'a> {
         host.relay_own_connections();
         let write_back = disks.written_back.map_or(Duration::MAX, |span| Duration::from_micros(span.0));
         for node in layout.processes() {
-            host.set_disk(node.container(), &launcher.disk(node), write_back)?;
+            host.set_disk(container(node), &launcher.disk(node), write_back)?;
             for port in layout.ports(node) {
                 host.declare((Ipv4Addr::LOCALHOST, port).into())?;
             }
@@ -217,7 +217,7 @@ impl<'a> RealCluster<'a> {
         self.update_reachability();
         let (command, output) = self.launcher.command(node, &self.seen_root)?;
         let process = Process {
-            id: self.host.spawn(command, Some(output), node.container())?,
+            id: self.host.spawn(command, Some(output), container(node))?,
             is_paused: false,
             controller_epoch_at_pause: None,
             has_listened: false,
@@ -265,7 +265,7 @@ impl<'a> RealCluster<'a> {
         self.network.power_off(node);
         self.update_reachability();
         self.signal(node, Signal::Kill);
-        self.host.lose_unsynced(node.container(), survivors)
+        self.host.lose_unsynced(container(node), survivors)
     }
 
     pub fn set_cut(&mut self, from: NodeId, to: NodeId, is_cut: bool) {
@@ -277,7 +277,7 @@ impl<'a> RealCluster<'a> {
         for from in self.layout.processes() {
             for to in self.layout.all() {
                 for port in self.layout.ports(to) {
-                    self.host.set_reachable(from.container(), port, self.network.is_reachable(from, to));
+                    self.host.set_reachable(container(from), port, self.network.is_reachable(from, to));
                 }
             }
         }
@@ -285,7 +285,7 @@ impl<'a> RealCluster<'a> {
 
     /// Connects to a broker without the network. Returns `None` if it does not listen.
     pub fn connect_directly(&mut self, broker: NodeId) -> Option<ConnectionId> {
-        let connection = self.host.connect(self.processes.get(&broker)?.id, broker.broker_port())?;
+        let connection = self.host.connect(self.processes.get(&broker)?.id, broker_port(broker))?;
         self.direct.insert(connection, (broker, BytesMut::new()));
         Some(connection)
     }
@@ -314,7 +314,7 @@ impl<'a> RealCluster<'a> {
         if self.clocks.are_changed() {
             for node in self.layout.processes() {
                 let offset = self.clocks.offset_of_process(node, self.layout.kind(node), self.now());
-                self.host.set_clock_offset(node.container(), offset);
+                self.host.set_clock_offset(container(node), offset);
             }
         }
         while let Some((connection, node, packet)) = self.network.take_arrived(self.now()) {

@@ -3,8 +3,7 @@
 use super::cluster::RealCluster;
 use super::network::{Message, Request};
 use super::shares::SharePartition;
-use crate::harness::real::layout::NodeId;
-use kafka::ids::TopicId;
+use kafka::ids::{NodeId, TopicId};
 use kafka::messages::ApiKey;
 use kafka::wire::Refusal;
 use kafka::wire::peer::{Struct, read_request, read_response};

@@ -2,9 +2,9 @@
 //! when each message arrives. Faults mean what they mean in the simulated network: a rule or a cut applies to a message
 //! when it is sent, and no message overtakes another on its connection.
 
-use crate::harness::real::layout::NodeId;
 use crate::host::ConnectionId;
 use bytes::{Buf, Bytes, BytesMut};
+use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;

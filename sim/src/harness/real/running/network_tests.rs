@@ -1,8 +1,8 @@
 //! Tests of the faults between two real processes.
 
 use super::network::{Fate, Network, Packet, Rule, with_size};
-use crate::harness::real::layout::NodeId;
 use crate::host::ConnectionId;
+use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::base::spec::NetworkSpec;

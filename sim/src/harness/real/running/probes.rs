@@ -6,10 +6,10 @@
 use super::cluster::{RealCluster, TICK};
 use super::network::with_size;
 use crate::harness::real::java::releases::{has_consumer_protocol, has_share_consumer};
-use crate::harness::real::layout::NodeId;
+use crate::harness::real::layout::broker_port;
 use crate::host::Signal;
 use kafka::group::OFFSETS_TOPIC;
-use kafka::ids::{BrokerId, Offset, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
@@ -95,7 +95,7 @@ impl RealCluster<'_> {
             return None;
         }
         if process.connection.is_none() {
-            process.connection = self.host.connect(process.id, broker.broker_port());
+            process.connection = self.host.connect(process.id, broker_port(broker));
         }
         self.host.send(process.connection?, with_size(request.clone()));
         process.awaits_response = true;

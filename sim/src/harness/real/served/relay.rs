@@ -10,14 +10,13 @@ use super::recording::Recorded;
 use crate::harness::backend::{Output, Requested};
 use crate::harness::observe::observer::{LONG_WAIT, ServiceObserver};
 use crate::harness::plan::{ServicePlan, Setup};
-use crate::harness::real::layout::NodeId;
 use crate::harness::real::playing::player::Player;
 use crate::harness::real::running::cluster::{FIRST_OUTSIDE_END, OutsideEvent};
 use crate::harness::real::running::network::{self, Packet, with_size};
 use crate::harness::run_history::conduct::Trouble;
 use bytes::Bytes;
 use kafka::error::ErrorCode;
-use kafka::ids::{BrokerId, ConnectionId, Topic, TopicId, TopicPartition};
+use kafka::ids::{BrokerId, ConnectionId, NodeId, Topic, TopicId, TopicPartition};
 use kafka::messages::produce::Acks;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::time::{Micros, Time};
@@ -153,15 +152,10 @@ impl Relay {
             now,
             Recorded::Opened { connection: shared(id), broker: layout.name(broker).into(), instance },
         ));
-        let all_clients = layout.find(ALL_CLIENTS).map(Into::into);
+        let all_clients = layout.find(ALL_CLIENTS);
         let connection = Connection {
             broker,
-            sender: Sender {
-                node: client.into(),
-                name: layout.name(client).to_owned(),
-                all_clients,
-                instance,
-            },
+            sender: Sender { node: client, name: layout.name(client).to_owned(), all_clients, instance },
             client_id,
             is_open: true,
             used_at: now,
@@ -220,14 +214,11 @@ impl Relay {
             if let Some(id) = player.cluster.layout.kind(*broker).id() {
                 self.observer.on_contact(instance, id);
             }
-            self.observer.on_request(instance, (client_id, (*broker).into()), request, now);
+            self.observer.on_request(instance, (client_id, *broker), request, now);
         }
         self.transactional_batches.on_request(request);
         player.service.programs.on_request(shared(id), request, now);
-        player
-            .service
-            .identities
-            .extend(Identity::all_in(request).map(|identity| (identity, sender.node.into())));
+        player.service.identities.extend(Identity::all_in(request).map(|identity| (identity, sender.node)));
         let event = Recorded::Request {
             connection: shared(id),
             client_id: client_id.clone(),
@@ -487,7 +478,7 @@ impl Relay {
                 let waited = if request.api() == ApiKey::JoinGroup { Micros::ZERO } else { waited };
                 self.observer.on_response(
                     instance,
-                    (&connection.client_id, connection.broker.into()),
+                    (&connection.client_id, connection.broker),
                     &response,
                     waited,
                     now,

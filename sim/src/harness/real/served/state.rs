@@ -2,11 +2,11 @@
 
 use super::committed::CommittedLog;
 use crate::harness::backend::{ClusterState, GroupOffsets, Leading, ServerHealth};
-use crate::harness::real::layout::{NodeId, NodeKind};
+use crate::harness::real::layout::NodeKind;
 use crate::harness::real::playing::player::Player;
 use crate::harness::real::running::metadata::PartitionState;
 use kafka::coordinator::is_internal;
-use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use simulator::base::nodes::Status;
 use simulator::base::real_programs::log_change::LogChange;
 use simulator::programs::Programs;
