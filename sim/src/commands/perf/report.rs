@@ -7,6 +7,7 @@ use super::run::{Measurement, STALL_TIMEOUT};
 use super::setup::Test;
 use kafka::time::{Micros, Timestamp};
 use serde_json::{Value, json};
+use simulator::base::iso_date;
 use simulator::base::layout::{counted, page, table, wrapped};
 use simulator::language::grammar::words::{Bandwidth, ByteSize, Span};
 use simulator::story::duration::brief;
@@ -55,23 +56,9 @@ fn paragraph(text: &str) -> String {
 
 /// Formats a time in UTC as Kafka's consumer test does: `yyyy-MM-dd HH:mm:ss:SSS`.
 fn date(time: Timestamp) -> String {
-    let (mut days, millis) = (time.0 / 86_400_000, time.0 % 86_400_000);
-    let (mut year, mut month) = (1970, 1);
-    loop {
-        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-        let length = match month {
-            2 => 28 + i64::from(is_leap),
-            4 | 6 | 9 | 11 => 30,
-            _ => 31,
-        };
-        if days < length {
-            break;
-        }
-        days -= length;
-        (year, month) = (year + month / 12, month % 12 + 1);
-    }
+    let millis = time.0 % 86_400_000;
     let (hour, minute, second) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
-    format!("{year}-{month:02}-{:02} {hour:02}:{minute:02}:{second:02}:{:03}", days + 1, millis % 1000)
+    format!("{} {hour:02}:{minute:02}:{second:02}:{:03}", iso_date::day(time), millis % 1000)
 }
 
 /// Describes the cluster and the machines of a test.
