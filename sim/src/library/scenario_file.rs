@@ -27,8 +27,12 @@ impl Scenario {
         Scenario { title: contents.title.clone(), seed: contents.seed, contents }
     }
 
-    pub(super) fn whole(&self) -> file::Scenario {
-        file::Scenario { title: self.title.clone(), seed: self.seed, ..(*self.contents).clone() }
+    /// Returns the whole scenario, which is a copy only if a test has changed the title or the seed.
+    pub(super) fn whole(&self) -> Cow<'_, file::Scenario> {
+        if self.title == self.contents.title && self.seed == self.contents.seed {
+            return Cow::Borrowed(&*self.contents);
+        }
+        Cow::Owned(file::Scenario { title: self.title.clone(), seed: self.seed, ..(*self.contents).clone() })
     }
 }
 
@@ -40,7 +44,7 @@ impl PartialEq for Scenario {
 
 impl Serialize for Scenario {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Serialize::serialize(&self.whole(), serializer)
+        Serialize::serialize(&*self.whole(), serializer)
     }
 }
 

@@ -118,7 +118,7 @@ impl Plan {
     /// # Errors
     /// If the scenario is not valid.
     pub fn of(scenario: scenario_file::Scenario) -> Result<Plan, problem::Problem> {
-        Plan::new(scenario.whole()).map_err(problem::Problem::of)
+        Plan::new(scenario.whole().into_owned()).map_err(problem::Problem::of)
     }
 
     fn new(scenario: Scenario) -> Result<Plan, Problem> {
@@ -144,7 +144,12 @@ impl Plan {
     /// Runs the generated scenario like [`Plan::run`], and calls the callback `onlooker` after every simulation event.
     /// The run stops when `onlooker` returns false.
     pub fn run_watched(&self, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
-        self.run_with(&mut |world| onlooker(&World::of(world)))
+        let mut last: Option<World> = None;
+        self.run_with(&mut |world| {
+            let seen = last.get_or_insert_with(|| World::of(world));
+            seen.update(world);
+            onlooker(seen)
+        })
     }
 
     fn run_with(&self, onlooker: &mut dyn FnMut(&simulation::World) -> bool) -> RunResult {
@@ -156,7 +161,7 @@ impl Plan {
     }
 
     fn validated(&self) -> ValidScenario {
-        ValidScenario::of(self.scenario.whole(), "plan")
+        ValidScenario::of(self.scenario.whole().into_owned(), "plan")
             .expect("a generated scenario is validated when it is created")
     }
 }
@@ -232,14 +237,14 @@ impl PlanTree {
     /// Selects the next smaller scenario to test, skipping invalid scenarios. Returns false if none is left.
     fn next(&mut self) -> bool {
         self.tried = None;
-        let held = self.held.scenario.whole();
         loop {
             while let Some(scenario) = self.left.pop() {
+                let held = self.held.scenario.whole();
                 // Skip a candidate that has more steps than the smallest failing scenario found so far. If scenarios
                 // could grow, shrinking might never end.
                 let is_smaller = scenario.steps.len() <= held.steps.len();
                 if is_smaller
-                    && scenario != held
+                    && scenario != *held
                     && let Ok(plan) = Plan::new(scenario)
                 {
                     self.tried = Some(plan);

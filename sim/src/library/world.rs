@@ -16,13 +16,22 @@ pub struct World {
 
 impl World {
     pub(super) fn of(world: &simulation::World) -> World {
-        let nodes = &world.nodes;
-        let names = nodes.slots.iter().map(|slot| slot.name.clone()).collect();
-        let brokers = nodes
-            .brokers()
-            .map(|(node, broker)| (node, Broker { controller_epoch: broker.controller_epoch() }))
-            .collect();
-        World { nodes: Nodes { names, brokers }, now: world.now(), events: world.events() }
+        let mut copy = World { nodes: Nodes::default(), now: Time::ZERO, events: 0 };
+        copy.update(world);
+        copy
+    }
+
+    /// Moves on to a later moment of the same run. This is called after each event, so it reuses its memory.
+    pub(super) fn update(&mut self, world: &simulation::World) {
+        let Nodes { names, brokers } = &mut self.nodes;
+        // A run only ever adds nodes.
+        names.extend(world.nodes.slots.iter().skip(names.len()).map(|slot| slot.name.clone()));
+        brokers.clear();
+        for (node, broker) in world.nodes.brokers() {
+            brokers.push((node, Broker { controller_epoch: broker.controller_epoch() }));
+        }
+        self.now = world.now();
+        self.events = world.events();
     }
 
     /// Returns the virtual time.
