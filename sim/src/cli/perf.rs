@@ -24,6 +24,7 @@ use simulator::language::syntax::problem::{Problem, near};
 use simulator::language::syntax::source::Source;
 use simulator::runner::validation::validate;
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 
@@ -189,119 +190,52 @@ pub struct PerfArguments {
     client_cpu_speed: Option<String>,
 }
 
-/// Parses the value of an option, and stores it in a test.
-type Setter = fn(&mut Test, &str) -> Result<(), String>;
+/// The options that `--sweep` can vary: the name of each, and its value on the command line.
+type Options<'a> = [(&'static str, Option<&'a String>); 17];
 
-/// The options that `--sweep` can vary: the name of each, its value on the command line, and its parser.
-#[allow(clippy::type_complexity, reason = "the table is used only in this file")]
-const OPTIONS: [(&str, fn(&PerfArguments) -> Option<&String>, Setter); 17] = [
-    (
-        "num-records",
-        |perf| Some(&perf.num_records),
-        |test, text| whole(text, 1..=10_000_000_000).map(|count| test.records = count),
-    ),
-    (
-        "record-size",
-        |perf| perf.record_size.as_ref(),
-        |test, text| whole(text, 0..=100_000_000).map(|size| test.record_size = size),
-    ),
-    (
-        "throughput",
-        |perf| Some(&perf.throughput),
-        |test, text| {
+/// Parses the value of one of the [`Options`], and stores it in a test. The error says what was expected.
+fn set_option(test: &mut Test, name: &str, text: &str) -> Result<(), String> {
+    match name {
+        "num-records" => test.records = whole(text, 1..=10_000_000_000)?,
+        "record-size" => test.record_size = whole(text, 0..=100_000_000)?,
+        "throughput" => {
             let rate = (text != "-1").then(|| whole(text, 1..=1_000_000_000)).transpose();
-            rate.map(|rate| test.throughput = rate)
-                .map_err(|expected| format!("{expected}, or -1 for no limit"))
-        },
-    ),
-    (
-        "era",
-        |perf| perf.era.as_ref(),
-        |test, text| eras::read(text).map(|era| test.era = era).map_err(|problem| problem.what),
-    ),
-    (
-        "controller",
-        |perf| perf.controller.as_ref(),
-        |test, text| {
+            test.throughput = rate.map_err(|expected| format!("{expected}, or -1 for no limit"))?;
+        }
+        "era" => test.era = eras::read(text).map_err(|problem| problem.what)?,
+        "controller" => {
             test.controller = Some(match text {
                 "zookeeper" => ControllerKind::ZooKeeper,
                 "kraft" => ControllerKind::KRaft,
                 _ => return Err("expected `zookeeper` or `kraft`".to_owned()),
             });
-            Ok(())
-        },
-    ),
-    (
-        "brokers",
-        |perf| perf.brokers.as_ref(),
-        |test, text| whole(text, 1..=limits::BROKERS).map(|count| test.brokers = count),
-    ),
-    (
-        "partitions",
-        |perf| perf.partitions.as_ref(),
-        |test, text| whole(text, 1..=limits::PARTITIONS as u64).map(|count| test.partitions = count),
-    ),
-    (
-        "replication-factor",
-        |perf| perf.replication_factor.as_ref(),
-        |test, text| whole(text, 1..=limits::BROKERS).map(|count| test.replication_factor = count),
-    ),
-    (
-        "producers",
-        |perf| perf.producers.as_ref(),
-        |test, text| whole(text, 1..=1_000).map(|count| test.producers = count),
-    ),
-    (
-        "latency",
-        |perf| perf.latency.as_ref(),
-        |test, text| {
-            let Span(latency) = Span::parse(text)?;
-            test.latency = latency;
-            (1..=1_000_000)
-                .contains(&latency.0)
-                .then_some(())
-                .ok_or("expected a time from 1us to 1s".to_owned())
-        },
-    ),
-    (
-        "cores",
-        |perf| perf.cores.as_ref(),
-        |test, text| whole(text, 1..=1_024).map(|count| test.machine.cores = count as u32),
-    ),
-    ("disk", |perf| perf.disk.as_ref(), |test, text| bandwidth(text).map(|rate| test.machine.disk = rate)),
-    (
-        "network",
-        |perf| perf.network.as_ref(),
-        |test, text| bandwidth(text).map(|rate| test.machine.network = rate),
-    ),
-    (
-        "page-cache",
-        |perf| perf.page_cache.as_ref(),
-        |test, text| {
+        }
+        "brokers" => test.brokers = whole(text, 1..=limits::BROKERS)?,
+        "partitions" => test.partitions = whole(text, 1..=limits::PARTITIONS as u64)?,
+        "replication-factor" => test.replication_factor = whole(text, 1..=limits::BROKERS)?,
+        "producers" => test.producers = whole(text, 1..=1_000)?,
+        "latency" => {
+            let Span(Micros(latency)) = Span::parse(text)?;
+            test.latency = Micros(within(latency, 1..=1_000_000, "a time from 1us to 1s")?);
+        }
+        "cores" => test.machine.cores = whole(text, 1..=1_024)? as u32,
+        "disk" => test.machine.disk = bandwidth(text)?,
+        "network" => test.machine.network = bandwidth(text)?,
+        "page-cache" => {
             let size = quantity::<ByteSize>(text)?.0;
-            test.machine.page_cache = size;
-            (1_000_000..=100_000_000_000_000)
-                .contains(&size)
-                .then_some(())
-                .ok_or("expected 1MB to 100TB".to_owned())
-        },
-    ),
-    (
-        "cpu-speed",
-        |perf| perf.cpu_speed.as_ref(),
-        |test, text| speed(text).map(|speed| test.cpu_speed = speed),
-    ),
-    (
-        "client-cores",
-        |perf| perf.client_cores.as_ref(),
-        |test, text| whole(text, 1..=1_024).map(|count| test.client_cores = count as u32),
-    ),
-    (
-        "client-cpu-speed",
-        |perf| perf.client_cpu_speed.as_ref(),
-        |test, text| speed(text).map(|speed| test.client_cpu_speed = speed),
-    ),
-];
+            test.machine.page_cache = within(size, 1_000_000..=100_000_000_000_000, "1MB to 100TB")?;
+        }
+        "cpu-speed" => test.cpu_speed = speed(text)?,
+        "client-cores" => test.client_cores = whole(text, 1..=1_024)? as u32,
+        "client-cpu-speed" => test.client_cpu_speed = speed(text)?,
+        _ => unreachable!("`{name}` is listed as an option, but has no parser"),
+    }
+    Ok(())
+}
+
+fn within(value: u64, range: RangeInclusive<u64>, expected: &str) -> Result<u64, String> {
+    if range.contains(&value) { Ok(value) } else { Err(format!("expected {expected}")) }
+}
 
 /// Parses a plain number, or a number with a unit, as the `machines` step does.
 fn quantity<T: DeserializeOwned>(text: &str) -> Result<T, String> {
@@ -310,11 +244,7 @@ fn quantity<T: DeserializeOwned>(text: &str) -> Result<T, String> {
 }
 
 fn bandwidth(text: &str) -> Result<u64, String> {
-    let rate = quantity::<Bandwidth>(text)?.0;
-    (100_000..=1_000_000_000_000)
-        .contains(&rate)
-        .then_some(rate)
-        .ok_or("expected 100kB/s to 1TB/s".to_owned())
+    within(quantity::<Bandwidth>(text)?.0, 100_000..=1_000_000_000_000, "100kB/s to 1TB/s")
 }
 
 fn speed(text: &str) -> Result<CpuSpeed, String> {
@@ -325,11 +255,11 @@ fn speed(text: &str) -> Result<CpuSpeed, String> {
 
 /// Sets an option or a Kafka setting to one value of a sweep. A name that several kinds of settings share, such as
 /// `compression.type`, means the setting of the client.
-fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
-    if let Some((_, _, set)) = OPTIONS.iter().find(|(option, ..)| *option == name) {
+fn set(test: &mut Test, options: &Options<'_>, name: &str, value: &str) -> Result<(), Problem> {
+    if options.iter().any(|(option, _)| *option == name) {
         let problem =
             |expected| Problem::new(format!("`{value}` is not a valid value for `{name}`")).help(expected);
-        return set(test, value).map_err(problem);
+        return set_option(test, name, value).map_err(problem);
     }
     let kinds = [ConfigKind::Consumer, ConfigKind::Producer, ConfigKind::Topic, ConfigKind::Broker];
     let kinds = &kinds[usize::from(!test.is_consumer)..];
@@ -340,7 +270,7 @@ fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
         Some(ConfigKind::Broker) => &mut test.broker_settings,
         None => {
             let known = kinds.iter().flat_map(|kind| config::names(*kind, &test.era));
-            let help = match near(name, OPTIONS.iter().map(|(option, ..)| *option).chain(known)) {
+            let help = match near(name, options.iter().map(|(option, _)| *option).chain(known)) {
                 _ if Definition::find(ConfigKind::Consumer, name).is_some() => "add `--consumer`".to_owned(),
                 Some(similar) => format!("did you mean `{similar}`?"),
                 None => "expected a name such as `batch.size`, `num.io.threads` or `partitions`".to_owned(),
@@ -355,6 +285,28 @@ fn set(test: &mut Test, name: &str, value: &str) -> Result<(), Problem> {
 }
 
 impl PerfArguments {
+    fn options(&self) -> Options<'_> {
+        [
+            ("num-records", Some(&self.num_records)),
+            ("record-size", self.record_size.as_ref()),
+            ("throughput", Some(&self.throughput)),
+            ("era", self.era.as_ref()),
+            ("controller", self.controller.as_ref()),
+            ("brokers", self.brokers.as_ref()),
+            ("partitions", self.partitions.as_ref()),
+            ("replication-factor", self.replication_factor.as_ref()),
+            ("producers", self.producers.as_ref()),
+            ("latency", self.latency.as_ref()),
+            ("cores", self.cores.as_ref()),
+            ("disk", self.disk.as_ref()),
+            ("network", self.network.as_ref()),
+            ("page-cache", self.page_cache.as_ref()),
+            ("cpu-speed", self.cpu_speed.as_ref()),
+            ("client-cores", self.client_cores.as_ref()),
+            ("client-cpu-speed", self.client_cpu_speed.as_ref()),
+        ]
+    }
+
     /// Returns the name of the swept option or setting.
     fn swept(&self) -> Option<&str> {
         self.sweep.as_ref().map(|(name, _)| match name.as_str() {
@@ -424,8 +376,9 @@ impl PerfArguments {
             let notes = test.take_from(&ready, self.topic.as_deref())?;
             out.warnings(&Vec::from_iter(notes.iter().map(|note| format!("note: {note}"))));
         }
-        for (name, given, _) in OPTIONS {
-            given(self).map_or(Ok(()), |value| set(&mut test, name, value))?;
+        let options = self.options();
+        for (name, given) in options {
+            given.map_or(Ok(()), |value| set(&mut test, &options, name, value))?;
         }
         Ok(test)
     }
@@ -441,7 +394,10 @@ impl PerfArguments {
                 )));
             }
             tests = vec![tests[0].clone(); values.len()];
-            tests.iter_mut().zip(values).try_for_each(|(test, value)| set(test, name, value))?;
+            tests
+                .iter_mut()
+                .zip(values)
+                .try_for_each(|(test, value)| set(test, &self.options(), name, value))?;
         }
         for test in tests.iter_mut().filter(|test| test.replication_factor == 0) {
             // A failover needs followers.
