@@ -100,19 +100,16 @@ fn compare_clusters(
         for recording in &all {
             out.text(&report::shown(recording, &show(recording)));
         }
-        return report_unreadable(bad, out).map_or(Ok(CommandOutcome::AsExpected), Err);
+        return report_unreadable(bad, out).map(|()| CommandOutcome::AsExpected);
     }
     Variants::new(&all, None).each(play, |recording, comparison| {
         out.text(&report::told(recording, &comparison));
         count.add(&comparison);
     });
     if files.len() > 1 {
-        let (recording_count, counts_by_result) = (files.len(), count.in_words(bad.len()));
-        out.line(&format!("{recording_count} recordings, {counts_by_result}"));
+        out.line(&format!("{} recordings, {}", files.len(), count.in_words(bad.len())));
     }
-    if let Some(problem) = report_unreadable(bad, out) {
-        return Err(problem);
-    }
+    report_unreadable(bad, out)?;
     Ok(if count.differ + count.need == 0 { CommandOutcome::AsExpected } else { CommandOutcome::Differs })
 }
 
@@ -139,12 +136,12 @@ fn compare_group_case(
 
 /// Reports the recordings of real clusters that `trial compare` could not read. Returns the last error, and prints all
 /// the others.
-fn report_unreadable(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
+fn report_unreadable(mut bad: Vec<Problem>, out: &mut Out) -> Result<(), Problem> {
     let last = bad.pop();
     for problem in bad {
         out.text(&problem.render(false));
     }
-    last
+    last.map_or(Ok(()), Err)
 }
 
 /// Counts the results of comparing recordings of real clusters with the simulator.
@@ -173,24 +170,16 @@ impl Count {
     }
 
     fn in_words(&self, unreadable_files: usize) -> String {
-        let Count {
-            equal,
-            by_race: forced_recordings,
-            differ: differing_recordings,
-            need: unsupported_recordings,
-        } = *self;
-        let matching_recordings = equal + forced_recordings;
-        let mut parts = vec![format!("{matching_recordings} equal")];
-        if forced_recordings > 0 {
+        let Count { equal, by_race, differ, need } = *self;
+        let mut parts = vec![format!("{} equal", equal + by_race)];
+        if by_race > 0 {
             parts[0] += &format!(
-                " ({forced_recordings} of them only after the simulated timing was adjusted to match the recording)"
+                " ({by_race} of them only after the simulated timing was adjusted to match the recording)"
             );
         }
-        parts.push(format!("{differing_recordings} differ"));
-        if unsupported_recordings > 0 {
-            parts.push(format!(
-                "{unsupported_recordings} need a Kafka feature that the simulator does not have"
-            ));
+        parts.push(format!("{differ} differ"));
+        if need > 0 {
+            parts.push(format!("{need} need a Kafka feature that the simulator does not have"));
         }
         if unreadable_files > 0 {
             parts.push(format!("{unreadable_files} cannot be read"));

@@ -18,7 +18,6 @@ mod disk;
 mod disks;
 mod eras;
 mod explore;
-mod fail_on;
 mod failing;
 mod files;
 mod follow;

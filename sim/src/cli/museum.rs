@@ -10,12 +10,12 @@ use crate::commands::museum::category::BugCategory;
 use crate::commands::museum::fingerprint::fingerprint;
 use crate::commands::museum::flaws::{FLAWS, Flaw};
 use crate::commands::museum::planted::{category_of, found_by, mutations};
-use crate::commands::museum::results_file::{BASES, Catch, Mutation, ResultsFile, Shrunk};
+use crate::commands::museum::results_file::{BASES, Catch, Found, Mutation, ResultsFile, Shrunk};
 use crate::commands::museum::table::Museum;
 use crate::commands::museum::work::{Place, question, take, trial, try_again};
-use crate::commands::processors::Processors;
+use crate::commands::processors::Threads;
 use crate::commands::search::found::is_stream;
-use crate::commands::shrink::order::Order;
+use crate::commands::shrink::order::{Order, Progress};
 use crate::commands::shrink::shrink;
 use clap::{Args, ValueEnum};
 use kafka::era::{Era, Release};
@@ -242,6 +242,10 @@ impl Session<'_> {
         if is_stream(self.file) { Ok(()) } else { stored.write(self.file) }
     }
 
+    fn jobs(&self, trials: usize) -> Jobs<'static> {
+        Jobs { count: trials, threads: self.arguments.workers.jobs, at_most: None, stop: self.stop }
+    }
+
     fn stopped(&self) -> bool {
         self.stop.load(Ordering::Relaxed)
     }
@@ -328,12 +332,10 @@ impl Session<'_> {
         }
         try_again(results, release);
         let from = results.trials;
-        let jobs =
-            Jobs { count: trials, threads: self.arguments.workers.jobs, at_most: None, stop: self.stop };
         let (mut saved, mut done) = (Duration::ZERO, 0);
         let mut failed = None;
         in_parallel(
-            &jobs,
+            &self.jobs(trials),
             |index| timed(|| trial(category, release, from + index as u64)),
             |(outcome, took), bar| {
                 done += 1;
@@ -367,35 +369,22 @@ impl Session<'_> {
     ) -> Result<(), Problem> {
         for flaw in FLAWS {
             let ((with, _), category) = (flaw.seen_in(stored), flaw.category());
-            let is_new = |stored: &ResultsFile| {
-                let found = stored.results(category, with).and_then(|results| results.find(&flaw.key()));
-                found.is_some_and(|found| found.shrunk.is_none())
-            };
-            let is_fresh = |session: &mut Self, stored: &ResultsFile| {
-                let fingerprint = session.fingerprint(category, with);
-                stored.results(category, with).is_some_and(|results| results.fingerprint == fingerprint)
-            };
-            if self.stopped()
-                || !wanted.contains(&(category, with))
-                || !is_new(stored)
-                || !is_fresh(self, stored)
-            {
+            if self.stopped() || !wanted.contains(&(category, with)) {
                 continue;
             }
-            let shrunk = self.shrunk(stored, flaw, with, budget);
             let fingerprint = self.fingerprint(category, with);
+            let fresh = stored.results(category, with).filter(|results| results.fingerprint == fingerprint);
+            let found = fresh.and_then(|results| results.find(&flaw.key()));
+            let Some(found) = found.filter(|found| found.shrunk.is_none()) else { continue };
+            let shrunk = self.shrunk(found, flaw, with, budget);
             stored.continued(category, with, &fingerprint).0.find_mut(&flaw.key()).shrunk = shrunk;
             self.save(stored)?;
         }
         Ok(())
     }
 
-    fn shrunk(&self, stored: &ResultsFile, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
+    fn shrunk(&self, found: &Found, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
         let category = flaw.category();
-        let found = stored
-            .results(category, with)
-            .and_then(|results| results.find(&flaw.key()))
-            .expect("the bug was found in this release");
         let mut places: Vec<Place> = Vec::new();
         for (profile, bases) in found.first.iter().enumerate() {
             let own = (0..BASES).filter_map(|base| Some(Place { profile, base, number: bases[base]? }));
@@ -416,11 +405,10 @@ impl Session<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on = |progress: &crate::commands::shrink::order::Progress| {
-                meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
-            };
+            let mut go_on =
+                |progress: &Progress| meter.report_progress(progress) && !stop.load(Ordering::Relaxed);
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };
-            let shrunk = shrink(order, &Processors);
+            let shrunk = shrink(order, &Threads::PER_PROCESSOR);
             meter.finish();
             let shrunk = shrunk.ok()?;
             let causes = shrunk.reason.fix().map(FixingChanges::causes).unwrap_or_default();
@@ -455,14 +443,8 @@ impl Session<'_> {
             });
             let from = mutation.trials;
             if mutation.found.is_none() {
-                let jobs = Jobs {
-                    count: trials,
-                    threads: self.arguments.workers.jobs,
-                    at_most: None,
-                    stop: self.stop,
-                };
                 in_parallel(
-                    &jobs,
+                    &self.jobs(trials),
                     |index| found_by(release, value.name, from + index as u64),
                     |found, bar| {
                         bar.set_message(value.name);

@@ -11,7 +11,7 @@ use simulator::language::grammar::words::Span;
 use simulator::trials::part::Part;
 use std::ffi::OsStr;
 use std::ops::Range;
-use std::sync::OnceLock;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// The last heading in the help of a command. Its options concern Trial itself, not the simulated cluster.
@@ -36,7 +36,7 @@ pub struct Which {
         long,
         value_name = "RELEASE",
         hide_possible_values = true,
-        value_parser = Completed { parse: any, known: releases }
+        value_parser = Completed { parse: |text| Ok(text.to_owned()), known: &RELEASES }
     )]
     pub era: Option<String>,
     /// The random seed. The default is the scenario file's seed, or 0. Seed 0 has fixed latency and timers.
@@ -52,7 +52,7 @@ pub struct Overrides {
         long,
         value_name = "NAME=VALUE",
         hide_possible_values = true,
-        value_parser = Completed { parse: rule, known: rules }
+        value_parser = Completed { parse: rule, known: &RULES }
     )]
     pub rule: Vec<(String, String)>,
 }
@@ -138,7 +138,7 @@ pub fn wall_time(text: &str) -> Result<Duration, String> {
 #[derive(Clone)]
 struct Completed<T> {
     parse: fn(&str) -> Result<T, String>,
-    known: fn() -> &'static [String],
+    known: &'static LazyLock<Vec<String>>,
 }
 
 impl<T: Clone + Send + Sync + 'static> TypedValueParser for Completed<T> {
@@ -154,36 +154,25 @@ impl<T: Clone + Send + Sync + 'static> TypedValueParser for Completed<T> {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new((self.known)().iter().map(|known| PossibleValue::new(known.as_str()))))
+        Some(Box::new(self.known.iter().map(|known| PossibleValue::new(known.as_str()))))
     }
 }
 
-#[allow(clippy::unnecessary_wraps, reason = "a value parser must return a `Result`")]
-fn any(text: &str) -> Result<String, String> {
-    Ok(text.to_owned())
-}
+/// The releases that can be simulated.
+static RELEASES: LazyLock<Vec<String>> =
+    LazyLock::new(|| can_run().map(|release| release.to_string()).collect());
 
-/// Returns the releases that can be simulated.
-fn releases() -> &'static [String] {
-    static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
-    KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
-}
-
-/// Returns all `NAME=VALUE` arguments that `--rule` accepts. NAME is a rule, and VALUE is one of its values. A rule
-/// that has two names is listed under both.
-fn rules() -> &'static [String] {
-    static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
-    let all = || {
-        Rules::list().into_iter().flat_map(|rule| {
-            let mut overrides = Vec::new();
-            for name in std::iter::once(rule.name).chain(plain_name(rule.name)) {
-                overrides.extend(rule.values.iter().map(|value| format!("{name}={}", value.name)));
-            }
-            overrides
-        })
-    };
-    KNOWN.get_or_init(|| all().collect())
-}
+/// All `NAME=VALUE` arguments that `--rule` accepts. NAME is a rule, and VALUE is one of its values. A rule that has
+/// two names is listed under both.
+static RULES: LazyLock<Vec<String>> = LazyLock::new(|| {
+    let mut overrides = Vec::new();
+    for rule in Rules::list() {
+        for name in std::iter::once(rule.name).chain(plain_name(rule.name)) {
+            overrides.extend(rule.values.iter().map(|value| format!("{name}={}", value.name)));
+        }
+    }
+    overrides
+});
 
 pub fn settings(text: &str) -> Result<(String, Vec<String>), String> {
     const EXPECTED: &str = "expected SETTING=V1,V2,..., as in min.insync.replicas=1,2";
@@ -221,8 +210,8 @@ mod tests {
         for bad in ["", "3", "5..5", "5..3", "a..b", "0..999999999999"] {
             assert!(seeds(bad).is_err(), "{bad}");
         }
-        assert!(rules().contains(&"truncation=to-epoch-end".to_owned()));
-        assert!(["2.8.1", "4.4.0"].iter().all(|known| releases().contains(&(*known).to_owned())));
+        assert!(RULES.contains(&"truncation=to-epoch-end".to_owned()));
+        assert!(["2.8.1", "4.4.0"].iter().all(|known| RELEASES.contains(&(*known).to_owned())));
         assert!(seed("-1").is_err() && seed("7") == Ok(7));
         assert!(setting("min.insync.replicas").is_err() && setting("=1").is_err());
         assert_eq!(setting("a.b=c=d"), Ok(("a.b".to_owned(), "c=d".to_owned())));

@@ -4,7 +4,7 @@ use super::name;
 use super::options::{Settings, Workers, seed, seeds};
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use super::view::{may_write, written};
+use super::view::{destination, written};
 use crate::commands::report::costs::WAITS;
 use crate::commands::report::findings::{AFTER_UPGRADE, Findings};
 use crate::commands::report::incidents::StandardIncident;
@@ -100,8 +100,7 @@ pub fn report(arguments: &ReportArguments, out: &mut Out) -> Result<CommandOutco
         Format::Html => markdown::HTML_START,
         Format::Json => json::START,
     };
-    let place = arguments.output.as_deref().filter(|place| place.as_os_str() != "-");
-    place.map_or(Ok(()), |place| may_write(place, mark))?;
+    let place = destination(arguments.output.clone(), mark)?;
     let request = ReportRequest {
         program: name::typed(),
         file: &arguments.file,
@@ -121,7 +120,7 @@ pub fn report(arguments: &ReportArguments, out: &mut Out) -> Result<CommandOutco
         Format::Html => markdown::html(&findings),
         Format::Json => json::text(&findings),
     };
-    written(&text, place, "", out)?;
+    written(&text, place.as_deref(), "", out)?;
     Ok(CommandOutcome::AsExpected)
 }
 

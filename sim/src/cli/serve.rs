@@ -1,6 +1,5 @@
 //! `trial serve`: a simulated cluster for real Kafka clients.
 
-use super::fail_on::FailOnOption;
 use super::options::{Settings, Which};
 use super::out::Out;
 use super::outcome::CommandOutcome;
@@ -22,7 +21,7 @@ use crate::host::Clock;
 use crate::host::real_time::since_1970;
 use clap::Args;
 use simulator::base::real_programs::instance::MOST_INSTANCES;
-use simulator::history::accounts::external::RecordId;
+use simulator::history::accounts::external::{FailOn, RecordId};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::step::Service;
 use simulator::language::syntax::problem::Problem;
@@ -82,9 +81,10 @@ pub struct ServeArguments {
     /// Where each record has the id that the application reports: `key`, `value`, `header:NAME` or `json:FIELD`.
     #[arg(long, value_name = "WHERE")]
     pub record_id: Option<RecordId>,
-    /// The findings that fail the verdict in addition to losses.
-    #[command(flatten)]
-    pub fail_on: FailOnOption,
+    /// Also fail if a record is `duplicated` in a topic, `repeated` by a consumer, or `pending`. Takes a list, as in
+    /// duplicated,pending.
+    #[arg(long, value_name = "FINDINGS", value_delimiter = ',', hide_possible_values = true)]
+    pub fail_on: Vec<FailOn>,
     /// Write the session to this file, for `trial replay`, `view`, `why` and `shrink`. It contains all records.
     #[arg(long, value_name = "FILE")]
     pub record: Option<PathBuf>,
@@ -145,13 +145,10 @@ fn record_limit(text: &str) -> Result<u64, String> {
 /// Parses `HOST`, `HOST:PORT`, an IPv6 address, or `[IPV6]:PORT`.
 fn advertised(text: &str) -> Result<(String, Option<u16>), String> {
     let (host, first_port) = match text.rsplit_once(':') {
-        Some((host, number)) if !host.contains(':') || host.ends_with(']') => (
-            host,
-            Some(
-                numbers::whole(number, 1..=u16::MAX.into())
-                    .map_err(|expected| format!("the port: {expected}"))? as u16,
-            ),
-        ),
+        Some((host, number)) if !host.contains(':') || host.ends_with(']') => {
+            let port = numbers::whole(number, 1..=u16::MAX.into());
+            (host, Some(port.map_err(|expected| format!("the port: {expected}"))? as u16))
+        }
         _ => (text, None),
     };
     let host = host.trim_start_matches('[').trim_end_matches(']');
@@ -322,15 +319,15 @@ impl ServeArguments {
         words.extend(self.file.iter().map(|file| quoted(&file.to_string_lossy())));
         words.push(format!("--era {}", setup.era.release));
         words.extend(self.brokers.map(|brokers| format!("--brokers {brokers}")));
-        words.extend(
-            self.settings
-                .set
-                .iter()
-                .map(without_secret)
-                .map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))),
-        );
+        for (name, value) in self.settings.set.iter().map(without_secret) {
+            words.push(format!("--set {}", quoted(&format!("{name}={value}"))));
+        }
         words.extend(self.record_id.iter().map(|id| format!("--record-id {}", quoted(&id.to_string()))));
-        words.extend(self.fail_on.as_argument());
+        if !self.fail_on.is_empty() {
+            let names: Vec<&str> =
+                BTreeSet::from_iter(&self.fail_on).into_iter().map(|it| it.name()).collect();
+            words.push(format!("--fail-on {}", names.join(",")));
+        }
         words.extend(self.security.as_arguments());
         words.push(format!("--chaos {} --seed {}", profile.name(), setup.seed));
         if !self.without.is_empty() {
@@ -359,7 +356,7 @@ impl ServeArguments {
         let (mut setup, ready) = cluster.setup(scenario, out)?;
         setup.seed = seed_of(&ready, self.which.seed.or_else(|| self.chaos.map(|_| random_seed())));
         setup.record_id = self.record_id.clone().or(setup.record_id);
-        setup.fail_on.extend(self.fail_on.findings());
+        setup.fail_on.extend(self.fail_on.iter().copied());
         if date_of(&ready)?.is_some() {
             out.warnings(&[DATE_IN_REAL_TIME.to_owned()]);
         }

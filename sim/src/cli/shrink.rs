@@ -7,9 +7,9 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::session::{Session, lifted};
 use crate::commands::jobs::{Meter, Watch};
-use crate::commands::processors::Processors;
+use crate::commands::processors::Threads;
 use crate::commands::search::found::{is_stream, link_target, write_whole};
-use crate::commands::shrink::order::{CountUnwanted, Order, Shrunk};
+use crate::commands::shrink::order::{CountUnwanted, Order, Progress, Shrunk};
 use crate::commands::shrink::shrink_avoiding;
 use crate::harness::confirmation::ConfirmedCase;
 use crate::harness::real::support;
@@ -22,8 +22,7 @@ use simulator::base::layout::{PAGE, counted, wrapped};
 use simulator::causes::case::{Case, era_of};
 use simulator::causes::failure::Failure;
 use simulator::causes::fixing_changes::Reason;
-use simulator::language::grammar::file::Scenario;
-use simulator::language::grammar::file::executed_steps;
+use simulator::language::grammar::file::{Scenario, executed_steps};
 use simulator::language::grammar::write::write;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::RunResult;
@@ -94,12 +93,14 @@ pub fn shrink(arguments: &ShrinkArguments, out: &mut Out) -> Result<CommandOutco
     arguments.output.as_deref().map(probe).transpose()?;
     let failure = subject.chosen(name).map_err(|problem| problem.help(arguments.failing.place()))?;
     let steps = executed_steps(&subject.file.plan);
-    shrink_case((subject.case_for(&failure), Some(failure), steps), arguments, out)
+    shrink_case(subject.case_for(&failure), failure, steps, arguments, out)
 }
 
 /// Shrinks a test case with a failure and with so many steps, and writes the scenario.
-pub fn shrink_case(
-    (case, failure, steps): (Case, Option<Failure>, usize),
+fn shrink_case(
+    case: Case,
+    failure: Failure,
+    steps: usize,
     arguments: &ShrinkArguments,
     out: &mut Out,
 ) -> Result<CommandOutcome, Problem> {
@@ -107,16 +108,16 @@ pub fn shrink_case(
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
     let (mut is_announced, to) = (false, &*out);
-    let mut go_on = |progress: &crate::commands::shrink::order::Progress| {
+    let mut go_on = |progress: &Progress| {
         let stopped = stop.load(Ordering::Relaxed);
         if stopped && !std::mem::replace(&mut is_announced, true) {
             meter.suspend(|| to.error(STOPPED));
         }
         meter.report_progress(progress) && !stopped
     };
-    let order = Order { case, failure, most_tries: arguments.tries, go_on: &mut go_on };
+    let order = Order { case, failure: Some(failure), most_tries: arguments.tries, go_on: &mut go_on };
     let refused: CountUnwanted = |ready, era| support::refusals(ready, era).len();
-    let found = shrink_avoiding(order, arguments.for_confirm.then_some(refused), &Processors);
+    let found = shrink_avoiding(order, arguments.for_confirm.then_some(refused), &Threads::PER_PROCESSOR);
     meter.finish();
     let shrunk = found.map_err(|problem| problem.help(arguments.failing.place()))?;
     let text = write(&shrunk.scenario);
@@ -237,7 +238,7 @@ impl Session {
             Ok((case, failure)) => {
                 say("the same failure occurs with built-in clients, so Trial shrinks that scenario");
                 let steps = executed_steps(&case.plan);
-                shrink_case((case, Some(failure), steps), arguments, out)
+                shrink_case(case, failure, steps, arguments, out)
             }
             Err(reason) => {
                 say(&format!("{reason} No scenario is written."));

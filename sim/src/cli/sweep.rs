@@ -4,16 +4,13 @@ use super::identity::identity;
 use super::options::{MOST_SEEDS, Overrides, Which, Workers, seeds, settings};
 use super::out::Out;
 use super::outcome::CommandOutcome;
-use super::sweep::SweepFormat as Format;
-use super::view::{may_write, written};
+use super::view::{destination, written};
 use crate::commands::variants::Variants;
 use crate::commands::view::bars;
 use crate::formats::tables;
 use crate::input::parse::read_with;
 use crate::output::run_report;
-use crate::output::sweep::{
-    Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds, text, text_of_seeds,
-};
+use crate::output::sweep::{Row, Sample, Sheet, Spread, each_run, example, grid, sheet_of, sheet_of_seeds};
 use clap::{Args, ValueEnum};
 use simulator::base::layout::{PAGE, wrapped};
 use simulator::language::check::validate::ValidScenario;
@@ -63,7 +60,7 @@ pub struct SweepArguments {
     pub overrides: Overrides,
     /// The output format.
     #[arg(long, value_enum, default_value = "text")]
-    pub format: SweepFormat,
+    pub format: Format,
     /// The file for the HTML page, or `-` for standard output. By default the file is named after the scenario.
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
@@ -71,7 +68,7 @@ pub struct SweepArguments {
 
 /// The output format of `trial sweep`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub enum SweepFormat {
+pub enum Format {
     /// A human-readable table.
     Text,
     /// JSON, one object per line.
@@ -129,19 +126,19 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
             _ => rows.push(row),
         },
     );
-    if arguments.format == Format::Text {
-        out.text(&text(&rows));
-        out.line(&format!(
-            "\nEach row is one run, with seed {seed}. Other seeds may differ: try --seeds 0..20."
-        ));
-    }
-    if arguments.format == Format::Markdown {
-        markdown(first, &format!("Each row is one run, with seed {seed}."), &sheet_of(&rows), out);
-    }
-    if arguments.format == Format::Html {
-        let about = identity(first, first_era(first), seed);
-        let page = bars::page(&first.scenario().title, &about, &rows);
-        written(&page, place.as_deref(), ": open this HTML page in a browser", out)?;
+    let note = format!("Each row is one run, with seed {seed}.");
+    match arguments.format {
+        Format::Text => {
+            out.text(&sheet_of(&rows).text());
+            out.line(&format!("\n{note} Other seeds may differ: try --seeds 0..20."));
+        }
+        Format::Markdown => markdown(first, &note, &sheet_of(&rows), out),
+        Format::Html => {
+            let about = identity(first, first_era(first), seed);
+            let page = bars::page(&first.scenario().title, &about, &rows);
+            written(&page, place.as_deref(), ": open this HTML page in a browser", out)?;
+        }
+        Format::Json | Format::Csv => {}
     }
     Ok(CommandOutcome::AsExpected)
 }
@@ -159,9 +156,10 @@ fn heading(first: &ValidScenario, identity: &str, out: &mut Out) {
 fn markdown(first: &ValidScenario, seeds: &str, sheet: &Sheet, out: &mut Out) {
     let (version, file, era) = (env!("CARGO_PKG_VERSION"), &first.parsed.source.name, first_era(first));
     out.line(&format!("### {}\n", tables::markdown_text(&first.scenario().title)));
-    out.text(&tables::markdown(&sheet.rows));
+    let (rows, notes) = sheet.in_full();
+    out.text(&tables::markdown(&rows));
     let origin = format!("Simulated by trial {version} from {file}, as Kafka {era}. {seeds}");
-    for note in sheet.notes.iter().chain([&origin]) {
+    for note in notes.iter().chain([&origin]) {
         out.line(&format!("\n{}", tables::markdown_text(note)));
     }
 }
@@ -192,14 +190,9 @@ fn from_seeds(
     }
     let (first, era) = (&all[0], first_era(&all[0]));
     if arguments.format == Format::Text {
-        let source = &first.parsed.source;
-        let (version, file_hash) = (env!("CARGO_PKG_VERSION"), source.hash());
-
-        let scenario_name = &source.name;
-        let header = format!(
-            "trial {version}  {scenario_name} {file_hash:016x}  Kafka {kafka_release}  seeds {range}",
-            kafka_release = era
-        );
+        let (version, source) = (env!("CARGO_PKG_VERSION"), &first.parsed.source);
+        let header =
+            format!("trial {version}  {} {:016x}  Kafka {era}  seeds {range}", source.name, source.hash());
         heading(first, &header, out);
     }
     let mut samples = Vec::new();
@@ -231,17 +224,16 @@ fn from_seeds(
         markdown(first, &note, &sheet_of_seeds(&spreads), out);
     }
     if arguments.format == Format::Text {
-        out.text(&text_of_seeds(&spreads));
+        out.text(&sheet_of_seeds(&spreads).text());
         let mut note = format!("The scenario was run with seeds {range} for each value of the setting.");
         if let Some((given, seed)) = example(&spreads) {
-            let set = given.iter().map(|(name, value)| format!(" --set {name}={value}"));
+            let set: String = given.iter().map(|(name, value)| format!(" --set {name}={value}")).collect();
             let file = &first.parsed.source.name;
             note += " The number in brackets is the seed that gave the worst result. \
                      To repeat one of these runs, use:";
             out.line("");
             wrapped(&note, PAGE).iter().for_each(|line| out.line(line));
-            let (kafka_release, set_options) = (era, set.collect::<String>());
-            out.line(&format!("trial run {file} --era {kafka_release}{set_options} --seed {seed}"));
+            out.line(&format!("trial run {file} --era {era}{set} --seed {seed}"));
         } else {
             out.line(&format!("\n{note}"));
         }
@@ -256,9 +248,7 @@ fn place(arguments: &SweepArguments) -> Result<Option<PathBuf>, Problem> {
         (Format::Html, output) => {
             let stem = file.file_stem().map_or("run".into(), |stem| stem.to_string_lossy());
             let place = output.clone().unwrap_or_else(|| PathBuf::from(format!("{stem}-sweep.html")));
-            let place = (place.as_os_str() != "-").then_some(place);
-            place.as_deref().map_or(Ok(()), |place| may_write(place, bars::MARK))?;
-            Ok(place)
+            destination(Some(place), bars::MARK)
         }
         (_, None) => Ok(None),
         (_, Some(_)) => {

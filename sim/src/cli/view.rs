@@ -134,14 +134,9 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
         format,
     } = arguments;
     let (rule, set) = (&overrides.rule, &settings.set);
-    let place = match (output, format) {
-        (Some(place), _) if place.as_os_str() == "-" => None,
-        (Some(place), _) => Some(place.clone()),
-        (None, Format::Html) => Some(Path::new(&name(what)).with_extension("html")),
-        (None, _) => None,
-    };
+    let default = (*format == Format::Html).then(|| Path::new(&name(what)).with_extension("html"));
     // Before the run starts, check that writing the output will not overwrite a file that some other program wrote.
-    place.as_deref().map_or(Ok(()), |place| may_write(place, format.begins()))?;
+    let place = destination(output.clone().or(default), format.begins())?;
     if beside.is_some() && !matches!(format, Format::Html | Format::Trace) {
         return Err(Problem::new("`--beside` works only with `--format html` or `--format trace`")
             .help("remove `--format`, or remove `--beside` and write each of the two runs to its own file"));
@@ -249,25 +244,28 @@ fn name(what: &[String]) -> String {
     let name = if line_reading::is_line(what) { words.join("-") } else { stem.unwrap_or_default() };
     // Append `.html` as text. Setting the path's extension would replace the end of a name with dots, such as
     // `2.8.0-elections-7`.
-    let name: String = name.chars().map(|c| if c == '/' { '-' } else { c }).collect();
-    if name.is_empty() { "run.html".to_owned() } else { name + ".html" }
+    if name.is_empty() { "run.html".to_owned() } else { name.replace('/', "-") + ".html" }
 }
 
-/// Checks that writing to a path will not overwrite another program's file. The path must be new, a pipe, a device, an
-/// empty file, or a file whose contents start with the prefix `begins`.
-pub fn may_write(place: &Path, begins: &str) -> Result<(), Problem> {
-    if is_stream(place) {
-        return Ok(());
+/// Returns the file for an output, or `None` for standard output, which `-` also stands for.
+///
+/// # Errors
+/// If writing would overwrite another program's file. The path must be new, a pipe, a device, an empty file, or a file
+/// whose contents start with the prefix `begins`.
+pub fn destination(given: Option<PathBuf>, begins: &str) -> Result<Option<PathBuf>, Problem> {
+    let Some(place) = given.filter(|place| place.as_os_str() != "-") else { return Ok(None) };
+    if is_stream(&place) {
+        return Ok(Some(place));
     }
     let is_ours = |known: &[u8]| known.is_empty() || known.starts_with(begins.as_bytes());
-    match std::fs::read(place) {
+    match std::fs::read(&place) {
         Ok(known) if !is_ours(&known) => Err(Problem::new(format!("{} already exists", place.display()))
             .help(
                 "Trial overwrites only pages and data that it wrote itself; choose another name with `-o`",
             )),
         _ if place.is_dir() => Err(Problem::new(format!("{} is a directory", place.display()))
             .help("expected a file, as in `-o page.html`")),
-        _ => Ok(()),
+        _ => Ok(Some(place)),
     }
 }
 

@@ -10,19 +10,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// The stack of a thread in bytes. It is that of a main thread, so that a trial which runs there also runs in a pool.
 const STACK: usize = 8 << 20;
 
-/// An executor with one thread for each processor.
-pub struct Processors;
-
-impl Executor for Processors {
-    fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
-        Threads(None).first(count, job)
-    }
-
-    fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
-        Threads(None).all(count, job)
-    }
-}
-
 /// An executor with a given number of threads. `None` means one for each processor.
 pub struct Threads(pub Option<usize>);
 
@@ -50,6 +37,8 @@ impl Executor for Threads {
 }
 
 impl Threads {
+    pub const PER_PROCESSOR: Threads = Threads(None);
+
     /// Calls `work` with a pool for `count` jobs, and waits until the threads of the pool have ended.
     ///
     /// Rayon's global pool is not used: it belongs to the program that uses the library, and its threads would print
@@ -73,10 +62,13 @@ mod tests {
     fn parallel_and_sequential_executors_find_the_same_first_result() {
         for wanted in [0, 1, 7, 63, 64] {
             let job = |index: usize| (index >= wanted && index % 3 != 1).then_some(index);
-            assert_eq!(Processors.first(64, &job), Alone.first(64, &job));
+            assert_eq!(Threads::PER_PROCESSOR.first(64, &job), Alone.first(64, &job));
         }
-        assert_eq!(Processors.all(100, &|index| index * index), Alone.all(100, &|index| index * index));
-        assert_eq!(Processors.first(0, &|_| Some(())), None);
+        assert_eq!(
+            Threads::PER_PROCESSOR.all(100, &|index| index * index),
+            Alone.all(100, &|index| index * index)
+        );
+        assert_eq!(Threads::PER_PROCESSOR.first(0, &|_| Some(())), None);
     }
 
     #[test]

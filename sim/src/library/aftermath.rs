@@ -8,7 +8,7 @@
 //! None of these steps can hide the failure. An error in writing or shrinking only adds a line to the report.
 
 use super::{problem, scenario_file};
-use crate::commands::processors::Processors;
+use crate::commands::processors::Threads;
 use crate::commands::search::found::Found;
 use crate::commands::shrink::order::{Order, Shrunk};
 use crate::commands::shrink::shrink;
@@ -19,8 +19,7 @@ use simulator::base::layout::{PAGE, wrapped};
 use simulator::causes::case::Case;
 use simulator::causes::failure::Failure;
 use simulator::language::check::validate::ValidScenario;
-use simulator::language::grammar::file::Scenario;
-use simulator::language::grammar::write::write;
+use simulator::language::grammar::file::{Scenario, executed_steps};
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::{run_watched, seed_of};
 use simulator::simulation::World;
@@ -181,10 +180,9 @@ impl Aftermath {
         let found = Found::open(&directory);
         let (mut files, mut notes) = (Vec::new(), Vec::new());
         let mut keep = |name: &str, scenario: &Scenario, notes: &mut Vec<String>| {
-            let text = write(scenario);
             let written = found.as_ref().map_err(|problem| problem.what.clone());
             let written =
-                written.and_then(|found| found.save_text(name, &text).map_err(|problem| problem.to_string()));
+                written.and_then(|found| found.save(name, scenario).map_err(|problem| problem.to_string()));
             match written {
                 Ok(file) => files.push(file),
                 Err(problem) if notes.contains(&problem) => {}
@@ -195,12 +193,10 @@ impl Aftermath {
         let shrunk = if let Some((case, failure)) = to_shrink.filter(|_| self.tries > 0) {
             let has_time = self.timer();
             let order = Order { case, failure, most_tries: self.tries, go_on: &mut |_| has_time() };
-            match shrink(order, &Processors) {
+            match shrink(order, &Threads::PER_PROCESSOR) {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
-                    notes.extend(
-                        shrunk.in_words(simulator::language::grammar::file::executed_steps(scenario)),
-                    );
+                    notes.extend(shrunk.in_words(executed_steps(scenario)));
                     let how_to_continue = if shrunk.cut_short {
                         "; run `trial shrink` to continue the search for a smaller failing scenario"
                     } else {
@@ -228,26 +224,20 @@ impl Aftermath {
 
     /// Writes the scenario of a failed run to a file, shrinks it, and builds the failure report.
     pub fn of(&self, broken: FailedRun) -> Finding {
-        let FailedRun { heading, why, fails_by, seed, hash, line, name, scenario, era, to_shrink } = broken;
+        let FailedRun { mut heading, why, fails_by, seed, hash, line, name, scenario, era, to_shrink } =
+            broken;
         let Saved { files, notes, shrunk } = self.save(&name, &scenario, to_shrink);
         let moments = match &shrunk {
             Some(shrunk) => last_moments(&shrunk.scenario, &Era::of(shrunk.case.release)),
             None => last_moments(&scenario, &era),
         };
         let reason = shrunk.as_ref().map(|shrunk| shrunk.reason.to_string());
-        let heading = match why.map(|why| reason.unwrap_or(why)) {
-            Some(why) => {
-                let (first, rest) = heading
-                    .split_once('\n')
-                    .map_or((&*heading, ""), |(first, _)| (first, &heading[first.len()..]));
-                format!("{first}: {why}{rest}")
-            }
-            None => heading,
-        };
-        let mut text = format!(
-            "{heading}\n\n  {replay_command}\n  to repeat the run from this test, set TRIAL_SEED={seed}\n",
-            replay_command = line
-        );
+        if let Some(why) = why {
+            let end_of_line = heading.find('\n').unwrap_or(heading.len());
+            heading.insert_str(end_of_line, &format!(": {}", reason.unwrap_or(why)));
+        }
+        let mut text =
+            format!("{heading}\n\n  {line}\n  to repeat the run from this test, set TRIAL_SEED={seed}\n");
         if !moments.is_empty() {
             let title = match shrunk {
                 Some(_) => "the last events of the shrunk scenario's run",

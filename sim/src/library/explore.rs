@@ -4,7 +4,8 @@
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failure_files};
 use super::results::{self, FailedTrial};
 use super::{problem, seeds};
-use crate::commands::processors::Processors;
+use crate::commands::processors::Threads;
+use crate::commands::search::cluster_file::read_own;
 use crate::commands::search::found::{name, replay_line, titled};
 use simulator::causes::case::Case;
 use simulator::causes::executor::Executor;
@@ -199,11 +200,7 @@ impl ExploreCheck {
     fn question(&self, era: &str) -> Result<Question, Problem> {
         let question = Question::read(era, &self.rules, &self.profile, &self.properties)?;
         let file = self.cluster.as_ref().map(|file| file.display().to_string());
-        let cluster = file
-            .map(|file| {
-                crate::commands::search::cluster_file::read_own(&file, &eras::read(era)?, question.profile)
-            })
-            .transpose()?;
+        let cluster = file.map(|file| read_own(&file, &eras::read(era)?, question.profile)).transpose()?;
         question.on(BaseCluster { cluster, set: self.settings.clone() })
     }
 
@@ -219,7 +216,7 @@ impl ExploreCheck {
         let (mut next, last) = (*seeds.start(), *seeds.end());
         loop {
             let count = (last - next).min(AT_ONCE - 1) + 1;
-            let outcomes = Processors.all(count as usize, &|index| {
+            let outcomes = Threads::PER_PROCESSOR.all(count as usize, &|index| {
                 let seed = next + index as u64;
                 let _panic_guard = PanicGuard(question.line_in_short(seed));
                 trial(seed)
@@ -243,12 +240,9 @@ impl ExploreCheck {
         // Keep the words "fails by" in the heading of the failure report. Users' tests and the example crate search the
         // report for them.
         let mut heading = format!(
-            "trial {run_number} (profile {fault_profile}, Kafka {kafka_release}) fails by \
-             {failed_checks}",
-            run_number = summary.trials,
-            fault_profile = profile,
-            kafka_release = era,
-            failed_checks = fails_by.join(", ")
+            "trial {} (profile {profile}, Kafka {era}) fails by {}",
+            summary.trials,
+            fails_by.join(", ")
         );
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
@@ -261,6 +255,7 @@ impl ExploreCheck {
         if let Some(first) = failure.violations.first() {
             first.report.iter().for_each(|line| heading += &format!("\n  {line}"));
         }
+        let scenario = titled(outcome, failure);
         Some(self.aftermath.of(FailedRun {
             heading,
             why: Some(why),
@@ -269,10 +264,9 @@ impl ExploreCheck {
             hash: outcome.hash,
             line: replay_line(outcome, failure),
             name: name(failure),
-            scenario: titled(outcome, failure),
+            to_shrink: (!named.is_empty()).then(|| (Case::of(&scenario, era, outcome.seed), asked)),
+            scenario,
             era: era.clone(),
-            to_shrink:
-                (!named.is_empty()).then(|| (Case::of(&titled(outcome, failure), era, outcome.seed), asked)),
         }))
     }
 }

@@ -191,8 +191,7 @@ impl ScenarioCheck {
     }
 
     fn line(&self, era: &Era, seed: u64) -> String {
-        let (scenario_file, kafka_release) = (self.file.display(), era.release);
-        let mut line = format!("trial run {scenario_file} --era {kafka_release} --seed {seed}");
+        let mut line = format!("trial run {} --era {} --seed {seed}", self.file.display(), era.release);
         self.rules.iter().for_each(|(rule, value)| line += &format!(" --rule {rule}={value}"));
         self.settings.iter().for_each(|(setting, value)| line += &format!(" --set {setting}={value}"));
         line
@@ -208,9 +207,8 @@ impl ScenarioCheck {
         // Damage fails a test only through an expectation.
         all.retain(|failure| !matches!(failure, Failure::Damage(_)));
         let failure = all.iter().find(is_new).cloned();
-        let (scenario_file, kafka_release) = (self.file.display(), era);
         let mut heading =
-            format!("{scenario_file} does not give the expected result in {kafka_release} with seed {seed}:");
+            format!("{} does not give the expected result in {era} with seed {seed}:", self.file.display());
         differences.iter().for_each(|line| heading += &format!("\n  {line}"));
         let mut rules = validated.scenario().rules.clone();
         for (rule, value) in &self.rules {

@@ -161,16 +161,3 @@ fn merge_adjacent_rows(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     };
     alike.map(together).collect()
 }
-
-/// Groups releases with the same outcome into rows of three cells: the releases, the result, and whether the scenario
-/// file expects that result.
-pub fn by_verdict(runs: &[(String, String, String)]) -> Vec<Vec<String>> {
-    let mut rows: Vec<Vec<String>> = Vec::new();
-    for (era, verdict, last) in runs {
-        match rows.iter_mut().find(|row| row[1] == *verdict && row[2] == *last) {
-            Some(row) => row[0] += &format!(" {era}"),
-            None => rows.push(vec![format!("  {era}"), verdict.clone(), last.clone()]),
-        }
-    }
-    rows
-}

@@ -82,13 +82,8 @@ fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
     alike
         .map(|alike| {
             let ((first, cell), (last, _)) = (alike[0], alike[alike.len() - 1]);
-            let releases = match first == last {
-                true => name(*first),
-                false => {
-                    let (oldest_release, newest_release) = (name(*first), name(*last));
-                    format!("{oldest_release} – {newest_release}")
-                }
-            };
+            let releases =
+                if first == last { name(*first) } else { format!("{} – {}", name(*first), name(*last)) };
             (releases, cell.text())
         })
         .collect()
@@ -134,11 +129,11 @@ pub fn matrix_page(all: &[ValidScenario], directory: &str) -> String {
             chapter = Some(own.to_owned());
         }
         let (file, mark) = match path.strip_suffix(OVERRIDDEN) {
-            Some(file) => (file, " *"),
+            Some(file) => (file, " \\*"),
             None => (&*path, ""),
         };
         let name = file.strip_prefix(own).unwrap_or(file).trim_start_matches('/');
-        let mut head = format!("{}{}", link(name, file, directory), mark.replace('*', "\\*"));
+        let mut head = link(name, file, directory) + mark;
         for (releases, verdict) in ranges(&cells) {
             let scenario_link = std::mem::take(&mut head);
             text += &format!("| {scenario_link} | {releases} | {verdict} |\n").replace("|  |", "| |");

@@ -11,6 +11,7 @@ pub mod era_table;
 #[cfg(all(test, feature = "cli"))]
 mod experience_tests;
 pub mod find;
+pub mod grouping;
 pub mod matrix;
 pub mod matrix_data;
 #[cfg(feature = "cli")]

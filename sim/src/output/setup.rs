@@ -4,6 +4,7 @@
 //! The description is one paragraph, because a printed run has a line limit. Internal topics and their settings are
 //! omitted. A setting that has no effect on the run is marked as ignored.
 
+use super::grouping::grouped;
 use kafka::config::{ConfigKind, has_no_effect, is_missing_from};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
@@ -132,8 +133,7 @@ fn format_value(value: &Ordered) -> String {
     match value {
         Ordered::Scalar(Value::String(text)) => text.clone(),
         Ordered::Array(items) if items.len() > MAX_LISTED => {
-            let (first_item, omitted_count) = (format_value(&items[0]), items.len() - 1);
-            format!("{first_item} and {omitted_count} more")
+            format!("{} and {} more", format_value(&items[0]), items.len() - 1)
         }
         Ordered::Array(items) => items.iter().map(format_value).collect::<Vec<String>>().join(","),
         // Print "custom" for a custom assignor, because its full definition is too long for the heading of the run's
@@ -171,15 +171,9 @@ fn format_clients(ignored: &Ignored<'_>, kind: ClientKind) -> Vec<String> {
 fn format_entries(mut entries: Vec<Entry>, noun: &str) -> Vec<String> {
     entries.retain(|(_, items)| !items.is_empty());
     let omitted = entries.len().saturating_sub(MAX_DESCRIBED);
-    let mut merged: Vec<Entry> = Vec::new();
-    for (name, items) in entries.into_iter().take(MAX_DESCRIBED) {
-        match merged.iter_mut().find(|(_, known)| *known == items) {
-            Some((names, _)) => *names += &format!(", {name}"),
-            None => merged.push((name, items)),
-        }
-    }
+    let alike = grouped(entries.into_iter().take(MAX_DESCRIBED).map(|(name, items)| (items, name)));
     let mut parts: Vec<String> =
-        merged.iter().map(|(names, items)| format!("{names}: {}", items.join(", "))).collect();
+        alike.iter().map(|(items, names)| format!("{}: {}", names.join(", "), items.join(", "))).collect();
     if omitted > 0 {
         parts.push(counted(omitted as u64, &format!("more {noun}"), &format!("more {noun}s")));
     }

@@ -2,7 +2,7 @@
 //! expectation.
 
 use crate::input::parse::parse;
-use crate::output::sweep::{Row, Sample, Spread, example, text as table_of, text_of_seeds};
+use crate::output::sweep::{Row, Sample, Spread, example, sheet_of, sheet_of_seeds};
 use crate::output::{run_report, what_if};
 use serde_json::{Value, json};
 use simulator::language::check::validate::ValidScenario;
@@ -167,7 +167,7 @@ fn sweep(cluster: &str, steps: &str, setting: &str, values: &[&str], heads: &[&s
         let run = run_measured(&ready, &ready.eras[0], 0, false);
         Row::new(vec![(setting.to_owned(), (*value).to_owned())], run, |_| json!({}))
     });
-    let text = table_of(&rows.collect::<Vec<_>>());
+    let text = sheet_of(&rows.collect::<Vec<_>>()).text();
     let lines: Vec<&str> = text.lines().collect();
     let place = |head: &&str| lines[0].find(*head).unwrap_or_else(|| panic!("no {head} in {text}"));
     let cell = |line: &str, head: &&str| line[place(head)..].split("  ").next().unwrap().to_owned();
@@ -279,7 +279,7 @@ fn a_value_from_many_seeds_has_its_median_its_worst_and_the_seed_of_that() {
     let seed = number("seed_of_most");
     let again = run(&ready(THREE, steps, "", &[("min.insync.replicas", "1")]), seed);
     assert_eq!(again.figures.leaderless().0, number("most"));
-    let text = text_of_seeds(&spreads);
+    let text = sheet_of_seeds(&spreads).text();
     let labels: Vec<&str> =
         text.lines().skip(1).take(3).filter_map(|line| line[19..].split_whitespace().next()).collect();
     assert_eq!(labels, ["median", "most", "least"], "{text}");
@@ -296,7 +296,7 @@ fn columns_that_do_not_fit_are_listed_below_the_table() {
         let run = run_measured(&ready, &ready.eras[0], 0, false);
         Row::new(vec![("min.insync.replicas".to_owned(), value.to_owned())], run, |_| json!({}))
     });
-    let text = table_of(&rows);
+    let text = sheet_of(&rows).text();
     assert!(text.lines().all(|line| line.chars().count() <= simulator::base::layout::PAGE), "{text}");
     let (head, below) = (text.lines().next().unwrap(), text.lines().skip(3).collect::<Vec<_>>().join(" "));
     for column in ["lost", "unanswered", "max leaderless ms"] {

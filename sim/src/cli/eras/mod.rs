@@ -179,8 +179,7 @@ fn rule_changes(wanted: &str) -> String {
                     format!("{} {about}", info.about)
                 }
                 Some(old_value) => {
-                    let kip_or_issue = &known.source;
-                    lines.push(format!("  {name}: {old_value} → {value}  ({kip_or_issue})"));
+                    lines.push(format!("  {name}: {old_value} → {value}  ({})", known.source));
                     about.to_owned()
                 }
             };

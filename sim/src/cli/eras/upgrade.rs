@@ -6,7 +6,7 @@ use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::commands::jobs;
 use crate::commands::upgrade::changes::Upgrade;
-use crate::commands::upgrade::{effect, json, stories, text_with, worse_json, worse_stories};
+use crate::commands::upgrade::{effect, json, stories, text, worse_json, worse_stories};
 use crate::input::parse;
 use crate::output::{deciding_rule, run_report};
 use kafka::era::{Era, RELEASES, Release};
@@ -70,14 +70,14 @@ pub fn upgrade(
     let upgrade = Upgrade::between(from, to);
     let files = &arguments.files[1..];
     if files.is_empty() {
-        let find = || (stories(&upgrade), worse_stories(from, to));
+        let find = || (stories(&upgrade), worse_stories(from, to, None, None));
         let (stories, worse) = jobs::with_spinner("finding scenarios that this upgrade affects", find);
         match arguments.format {
             Format::Json => {
                 let all = json(&upgrade, &stories).into_iter().chain(worse.iter().map(worse_json));
                 all.for_each(|one| out.line(&one.to_string()));
             }
-            Format::Text => out.text(&text_with(&upgrade, &stories, &worse, arguments.all)),
+            Format::Text => out.text(&text(&upgrade, &stories, &worse, arguments.all)),
         }
         return Ok(CommandOutcome::AsExpected);
     }
@@ -149,14 +149,7 @@ fn of_scenario(
     let came = |result: &RunResult| (run_report::judged(result), result.clients_in_words());
     let runs = both.iter().map(|result| (result, control_plane(result)));
     for (result, control_plane) in runs.chain(with_kraft.iter().map(|result| (result, "KRaft"))) {
-        say(
-            2,
-            &format!(
-                "{release} with {control_plane}  {verdict}",
-                release = result.era,
-                verdict = run_report::judged(result)
-            ),
-        );
+        say(2, &format!("{} with {control_plane}  {}", result.era, run_report::judged(result)));
         run_report::of_clients(result).iter().for_each(|line| say(4, line));
     }
     if migrates {
@@ -182,13 +175,11 @@ fn of_scenario(
                 [] => "No single rule explains the difference: settings or \
                      protocol messages also changed between the releases"
                     .to_owned(),
-                rules => format!(
-                    "With this seed, the difference is caused by the rule {rule_names}",
-                    rule_names = rules.join(" or ")
-                ),
+                rules => {
+                    format!("With this seed, the difference is caused by the rule {}", rules.join(" or "))
+                }
             };
-            let new_release = &upgrade.to;
-            say(2, &format!("The result for clients is {better_or_worse} in {new_release}. {explanation}."));
+            say(2, &format!("The result for clients is {better_or_worse} in {}. {explanation}.", upgrade.to));
         }
         (None, None) if both.iter().any(|result| result.unmet.is_some()) => {
             say(2, "The results cannot be compared, because a run did not go as the scenario file describes.")

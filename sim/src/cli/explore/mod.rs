@@ -78,10 +78,9 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
     let own = part.unwrap_or(Part::WHOLE);
     let search = SplitSearch::new(&question, seed, trials, during, own.of).guided(arguments.guided);
     if part.is_some() && finished_before(found, &search, own)? {
+        let directory = found.display();
         out.error(&format!(
-            "note: {search_part} has already finished and is not run again; its result is in {directory}\n",
-            search_part = own,
-            directory = found.display()
+            "note: {own} has already finished and is not run again; its result is in {directory}\n"
         ));
         return Ok(CommandOutcome::AsExpected);
     }
@@ -148,9 +147,8 @@ pub fn explore(arguments: &ExploreArguments, out: &mut Out) -> Result<CommandOut
         Finished { search, number: own.number, millis, summary }.write(found)?;
         if text {
             out.line(&format!(
-                "\n{search_part} has finished; run `trial sum` on the directory {directory} to combine the results of all parts",
-                search_part = own,
-                directory = found.display()
+                "\n{own} has finished; run `trial sum` on the directory {} to combine the results of all parts",
+                found.display()
             ));
         }
     }
@@ -182,8 +180,7 @@ fn run_trials(
             }
         };
         let alike = summary.take(&outcome);
-        let (event_count, failed_runs) = (summary.events, summary.failing);
-        bar.set_message(format!("{event_count} events simulated, {failed_runs} trials failed"));
+        bar.set_message(format!("{} events simulated, {} trials failed", summary.events, summary.failing));
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, &summary, arguments.format == Format::Text)
         {

@@ -20,7 +20,7 @@ use super::run::charts::{check_charts, run_as_asked};
 use super::run::verdicts::{AS_WRITTEN, comparison_with_file, demanded, difference_lines, eras_of, outcome};
 use crate::commands::variants::Variants;
 use crate::input::control::controls_of;
-use crate::output::era_table::by_verdict;
+use crate::output::grouping::grouped;
 use crate::output::outline_text;
 use crate::output::run_report;
 use crate::output::simplifications::Notes;
@@ -32,6 +32,7 @@ use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::Verdict;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::{RunResult, seed_of};
+use simulator::story;
 
 /// Runs `trial run`.
 pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
@@ -71,10 +72,6 @@ pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Pr
     }
 }
 
-fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
-    vec![result.era.to_string(), run_report::in_full(result), comparison_with_file(ready, demanded, result)]
-}
-
 /// Checks the verdict of every run, without printing the runs' events. Used for many files, and for JSON output.
 fn list(
     arguments: &RunArguments,
@@ -101,20 +98,18 @@ fn list(
             let written = disks.map_or(Ok(()), |disks| disks.write(ready, era, result.seed, &result.world));
             written.map_err(|problem| Box::new((problem.what.clone(), problem)))?;
             let wanted = demanded(arguments, ready, era);
+            let differs = outcome(wanted, &result) == CommandOutcome::Differs;
             Ok(match arguments.format {
-                Format::Json => RunReport {
-                    outcome: self::outcome(wanted, &result),
-                    missed_expectation: !result.missed.is_empty(),
-                    has_only_damage: false,
-                    row: Vec::new(),
-                    notes: Notes::default(),
-                    text: json(ready, &result, wanted, level).to_string(),
-                },
+                Format::Json => {
+                    let text = json(ready, &result, wanted, level).to_string();
+                    RunReport { differs, text, ..RunReport::default() }
+                }
                 Format::Text => RunReport {
-                    outcome: self::outcome(wanted, &result),
+                    differs,
                     missed_expectation: !result.missed.is_empty(),
                     has_only_damage: run_report::damage_despite_verdict(&result).is_some(),
-                    row: verdict_row(ready, wanted, &result),
+                    verdict: run_report::in_full(&result),
+                    comparison_with_file: comparison_with_file(ready, wanted, &result),
                     notes: Notes::of(ready, &result),
                     text: difference_lines(wanted, &result)
                         .iter()
@@ -157,36 +152,37 @@ fn list(
                 "{aborted_runs} ABORTED because a step of the scenario could not be carried out"
             ));
         }
-        let (scenario_count, outcome_counts) = (all.len(), end.join(", "));
-        out.line(&format!("\n{scenario_count} scenarios, {runs} runs, {outcome_counts}"));
+        out.line(&format!("\n{} scenarios, {runs} runs, {}", all.len(), end.join(", ")));
     }
     if let Some(problem) = failed {
         return Err(problem);
     }
-    Ok(listing.outcome.unwrap_or(CommandOutcome::AsExpected))
+    Ok(if listing.differing > 0 { CommandOutcome::Differs } else { CommandOutcome::AsExpected })
 }
 
 /// Returns the result of a run as JSON, with its events if `--zoom` has given a `level`.
 fn json(ready: &ValidScenario, result: &RunResult, wanted: Option<&Verdict>, level: Option<Level>) -> Value {
-    if let Some(zoom) = level.and_then(Level::zoom) {
-        return run_report::json_with_story(ready, result, wanted, zoom);
-    }
     let mut object = run_report::json(ready, result, wanted);
-    if level == Some(Level::Outline) {
+    if let Some(zoom) = level.and_then(Level::zoom) {
+        object["story"] =
+            story::json::story(result.world.recorder.entries(), &result.world.nodes, zoom).into();
+    } else if level == Some(Level::Outline) {
         object["outline"] = outline_text::json(result);
     }
     object
 }
 
 /// What `trial run` prints and counts for one run when it checks many scenario files or writes JSON.
+#[derive(Default)]
 struct RunReport {
-    outcome: CommandOutcome,
+    differs: bool,
     /// Whether the run continued although a condition that the scenario expects was not met. A run normally stops
     /// there, but continues if the user overrode the scenario's settings.
     missed_expectation: bool,
     /// Whether the run has damage, although it has violated and lost nothing.
     has_only_damage: bool,
-    row: Vec<String>,
+    verdict: String,
+    comparison_with_file: String,
     notes: Notes,
     text: String,
 }
@@ -205,15 +201,7 @@ impl RunReport {
             .to_string(),
             Format::Text => format!("    {message}\n"),
         };
-        let row = vec![era.to_string(), "run aborted".to_owned(), String::new()];
-        RunReport {
-            outcome: CommandOutcome::Differs,
-            missed_expectation: false,
-            has_only_damage: false,
-            row,
-            notes: Notes::default(),
-            text,
-        }
+        RunReport { differs: true, verdict: "run aborted".to_owned(), text, ..RunReport::default() }
     }
 }
 
@@ -225,8 +213,8 @@ struct Listing {
     differing: usize,
     elsewhere: usize,
     damaged: usize,
-    outcome: Option<CommandOutcome>,
-    eras: Vec<(String, String, String)>,
+    /// The cells for the result and for its comparison with the file, each with its release.
+    eras: Vec<([String; 2], String)>,
     details: String,
     notes: Notes,
 }
@@ -242,24 +230,20 @@ impl Listing {
         out: &mut Out,
     ) {
         self.runs += 1;
-        self.outcome = self.outcome.max(Some(run_report.outcome));
-        let differs = run_report.outcome == CommandOutcome::Differs;
-        self.differing += usize::from(differs);
+        self.differing += usize::from(run_report.differs);
         self.damaged += usize::from(run_report.has_only_damage);
         self.elsewhere += usize::from(run_report.missed_expectation);
         if arguments.format == Format::Json {
             out.line(&run_report.text);
             return;
         }
-        let [era_name, verdict, as_written] =
-            <[String; 3]>::try_from(run_report.row).expect("a row has three cells");
-        let as_written = match as_written.strip_prefix(AS_WRITTEN) {
+        let comparison = match run_report.comparison_with_file.strip_prefix(AS_WRITTEN) {
             Some(but) => but.trim_start_matches(", ").to_owned(),
-            None => as_written,
+            None => run_report.comparison_with_file,
         };
-        self.eras.push((era_name, verdict, as_written));
+        self.eras.push(([run_report.verdict, comparison], era.to_string()));
         self.notes.add(run_report.notes);
-        if differs || run_report.missed_expectation {
+        if run_report.differs || run_report.missed_expectation {
             self.details += &format!(
                 "  {}\n{}",
                 identity(ready, era, seed_of(ready, arguments.which.seed)),
@@ -269,10 +253,12 @@ impl Listing {
         if is_last {
             let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);
             wrapped(&title, PAGE).iter().for_each(|line| out.line(line));
-            out.text(&table(&by_verdict(&self.eras), &[0, 1]));
+            let rows = grouped(self.eras.drain(..)).into_iter().map(|([verdict, comparison], eras)| {
+                vec![format!("  {}", eras.join(" ")), verdict, comparison]
+            });
+            out.text(&table(&Vec::from_iter(rows), &[0, 1]));
             out.text(&std::mem::take(&mut self.details));
             out.warnings(&std::mem::take(&mut self.notes).lines());
-            self.eras.clear();
         }
     }
 }

@@ -63,15 +63,14 @@ pub fn run(
     out: &mut Out,
 ) -> Result<CommandOutcome, Problem> {
     let mut total = CommandOutcome::AsExpected;
-    let mut rows =
-        vec![["  release", "verdict", "runs", "first seed", "hashes", "events"].map(str::to_owned).to_vec()];
     if arguments.format == Format::Text {
         out.line(&format!("seeds {}..{}", seeds.start, seeds.end));
     }
-    let mut ranges = vec![["  release", "figure", "min", "median", "max"].map(str::to_owned).to_vec()];
     for ready in all {
-        rows.truncate(1);
-        ranges.truncate(1);
+        let mut rows = vec![
+            ["  release", "verdict", "runs", "first seed", "hashes", "events"].map(str::to_owned).to_vec(),
+        ];
+        let mut ranges = vec![["  release", "figure", "min", "median", "max"].map(str::to_owned).to_vec()];
         let mut notes = Notes::default();
         for era in eras_of(arguments, ready) {
             let count = one_era(arguments, ready, era, seeds.clone(), disks, out)?;
@@ -133,14 +132,10 @@ fn one_era(
             let text = match arguments.format {
                 Format::Json => Some(run_report::json(ready, &result, wanted).to_string()),
                 Format::Text if outcome == CommandOutcome::Differs => {
-                    let lines: Vec<String> =
-                        difference_lines(wanted, &result).iter().map(|line| format!("\n  {line}")).collect();
-                    let run_result = run_report::in_full(&result);
-                    let (scenario_release_and_seed, run_hash, differences) =
-                        (identity(ready, era, seed), result.hash, lines.concat());
-                    Some(format!(
-                        "{scenario_release_and_seed}  hash {run_hash:016x}  {run_result}{differences}"
-                    ))
+                    let mut text = identity(ready, era, seed);
+                    text += &format!("  hash {:016x}  {}", result.hash, run_report::in_full(&result));
+                    text.extend(difference_lines(wanted, &result).iter().map(|line| format!("\n  {line}")));
+                    Some(text)
                 }
                 Format::Text => None,
             };

@@ -84,6 +84,5 @@ pub fn comparison_with_file(ready: &ValidScenario, demanded: Option<&Verdict>, r
 /// if, for example, it has an effect in another Kafka release. The clause is empty if there are no such steps.
 fn steps_without_effect(result: &RunResult) -> String {
     let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
-    let steps_without_effect = what.join(", ");
-    if what.is_empty() { String::new() } else { format!(", but {steps_without_effect}") }
+    if what.is_empty() { String::new() } else { format!(", but {}", what.join(", ")) }
 }

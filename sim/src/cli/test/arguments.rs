@@ -260,12 +260,8 @@ impl TestArguments {
             return Err(problem.help("without `--feed`, COMMAND is a test that runs once and ends by itself"));
         }
         // An error of the file itself is reported later, with its position.
-        let Err((key, what)) = service
-            .check()
-            .or_else(|error| if mistake_of_file.as_ref() == Some(&error) { Ok(()) } else { Err(error) })
-        else {
-            return Ok(service);
-        };
+        let mistake = service.check().err().filter(|error| mistake_of_file.as_ref() != Some(error));
+        let Some((key, what)) = mistake else { return Ok(service) };
         let option = match key {
             "values" if system.is_some() => "for",
             "values" if self.samples.is_some() => "samples",

@@ -21,7 +21,7 @@ pub(super) fn test(arguments: &TestArguments, out: &mut Out) -> Result<CommandOu
     let name =
         arguments.system.as_ref().map_or_else(|| name_of(&arguments.command), |path| name_of(&[path.into()]));
     let search = plan_search(arguments, name, interrupt::flag()?, out)?;
-    let results = run(&search, Printer::for_command(arguments, &search, out))?;
+    let results = run(&search, Printer::new(arguments, &search, out).with_command())?;
     Ok(if results.failed().next().is_some() {
         CommandOutcome::Differs
     } else if search.is_interrupted() {
@@ -70,13 +70,8 @@ pub(super) fn on_invalid_arguments(error: &clap::Error) {
     let is_report =
         path.is_file() && std::fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuite"));
     if error.use_stderr() && options.contains(&"test") && is_report {
-        junit::write(
-            path,
-            "trial",
-            &[junit::JunitCase::error(format!("invalid options: {}", error.kind()))],
-            &[],
-        )
-        .ok();
+        let case = junit::JunitCase::error(format!("invalid options: {}", error.kind()));
+        junit::write(path, "trial", &[case], &[]).ok();
     }
 }
 

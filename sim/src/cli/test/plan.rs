@@ -147,9 +147,7 @@ pub(super) fn search<'a>(
             setup,
             security,
             service,
-            system: Arc::new(
-                system.map_or_else(|| System::of_command(&arguments.command), |read| read.system),
-            ),
+            system: Arc::new(system.map_or(of_command, |read| read.system)),
             clock,
             date,
             is_isolated: arguments.isolated,
@@ -298,7 +296,7 @@ fn check_steps_in_real_time(ready: &ValidScenario) -> Result<(), Problem> {
 }
 
 fn seeds(arguments: &TestArguments, of_file: Option<u64>) -> Seeds {
-    let part = arguments.part.unwrap_or(Part { number: 1, of: 1 });
+    let part = arguments.part.unwrap_or(Part::WHOLE);
     match (arguments.which.seed, &arguments.seeds, of_file) {
         (None, None, _) if arguments.budget.is_some() => Seeds { first: 0, count: None, part },
         (Some(seed), ..) | (None, None, Some(seed)) => Seeds { first: seed, count: Some(1), part },

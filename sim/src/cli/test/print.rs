@@ -67,12 +67,9 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Returns a printer that also says with which command a fix is tested.
-    pub fn for_command(
-        arguments: &'a TestArguments,
-        search: &'a SeedSearch<'a>,
-        out: &'a mut Out,
-    ) -> Printer<'a> {
+    /// Makes the printer also say with which command a fix is tested.
+    pub fn with_command(self) -> Printer<'a> {
+        let arguments = self.arguments;
         let mut words: Vec<String> = arguments.security.as_arguments().collect();
         if arguments.isolated {
             words.push("--isolated".to_owned());
@@ -83,9 +80,9 @@ impl<'a> Printer<'a> {
             words.push(format!("--system {}", word(path)));
         } else {
             words.push("--".to_owned());
-            words.extend(command_words(&arguments.command, &search.plan.security.users));
+            words.extend(command_words(&arguments.command, &self.search.plan.security.users));
         }
-        Printer { again: Some(words.join(" ")), ..Printer::new(arguments, search, out) }
+        Printer { again: Some(words.join(" ")), ..self }
     }
 
     pub fn on_progress(&mut self, progress: Progress<'_>) -> Result<(), Problem> {
@@ -307,22 +304,18 @@ impl<'a> Printer<'a> {
     fn conclusion(&self, result: &SeedResult) -> Vec<String> {
         let (Some(shrinking), Some(found)) = (&result.shrinking, &result.found) else { return Vec::new() };
         let count = fault_count(result);
-        let (heading, report, session) = match shrinking {
-            Shrinking::NotTried => (None, &result.report, &found.session),
-            Shrinking::Shrunk(shrunk, run) => {
-                let heading =
-                    format!("shrunk from {count} to {}: {}", remaining(shrunk), run.report.headline);
-                (Some(heading), &run.report, &run.found.session)
+        let (report, session) = match shrinking {
+            Shrinking::Shrunk(_, run) => (&run.report, &run.found.session),
+            _ => (&result.report, &found.session),
+        };
+        let heading = match shrinking {
+            Shrinking::NotTried => None,
+            Shrinking::Shrunk(shrunk, _) => {
+                Some(format!("shrunk from {count} to {}: {}", remaining(shrunk), report.headline))
             }
-            Shrinking::Interrupted => (
-                Some(format!("not shrunk: stopped by {}", interrupt::cause())),
-                &result.report,
-                &found.session,
-            ),
+            Shrinking::Interrupted => Some(format!("not shrunk: stopped by {}", interrupt::cause())),
             Shrinking::NotRepeated => {
-                let heading =
-                    format!("not shrunk: the failure did not come back, so the file has all {count}");
-                (Some(heading), &result.report, &found.session)
+                Some(format!("not shrunk: the failure did not come back, so the file has all {count}"))
             }
         };
         let mut lines = Vec::new();
@@ -333,8 +326,9 @@ impl<'a> Printer<'a> {
         if let Shrinking::Shrunk(_, run) = shrinking {
             lines.extend(about_witness(run.witness).map(|line| format!("  {line}")));
         }
+        let file = found.scenario.as_ref().or(self.search.own_scenario.as_ref());
         if let Some(again) = &self.again {
-            lines.push(match found.scenario.as_ref().or(self.search.own_scenario.as_ref()) {
+            lines.push(match file {
                 Some(file) => format!("test your fix with: trial test {} {again}", word(file)),
                 None => format!("test your fix with the same options and `--seed {}`", result.seed),
             });
@@ -346,8 +340,7 @@ impl<'a> Printer<'a> {
             && plan.service.is_fed()
             && plan.setup.validate().is_ok_and(|ready| support::check(&ready, &plan.setup.era).is_ok())
             && self.arguments.security.as_arguments().next().is_none();
-        if let (Some(again), Some(file)) =
-            (&self.again, found.scenario.as_ref().or(self.search.own_scenario.as_ref()))
+        if let (Some(again), Some(file)) = (&self.again, file)
             && can_confirm
         {
             lines.push(format!("try it on real Kafka with: trial confirm {} {again}", word(file)));

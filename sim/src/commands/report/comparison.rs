@@ -4,9 +4,8 @@ use super::costs::Cost;
 use super::findings::Findings;
 use super::incidents::StandardIncident;
 use super::runs::{Row, worst_of};
+use crate::commands::view::page::escaped;
 use crate::formats::tables;
-use pulldown_cmark::Event;
-use simulator::base::layout::harmless;
 
 /// The number of characters of the longest bar in Markdown.
 const BAR: u64 = 40;
@@ -31,15 +30,6 @@ struct Entry<'a> {
 pub(super) struct Comparison<'a> {
     variants: Vec<String>,
     entries: Vec<Entry<'a>>,
-}
-
-fn html_text(text: &str) -> String {
-    let mut escaped = String::new();
-    pulldown_cmark::html::push_html(
-        &mut escaped,
-        [Event::Text(harmless(text).to_string().into())].into_iter(),
-    );
-    escaped
 }
 
 impl<'a> Comparison<'a> {
@@ -157,7 +147,7 @@ impl<'a> Comparison<'a> {
     pub fn html_chart(&self) -> String {
         let mut chart = format!("<figure>\n<figcaption>{}</figcaption>\n<p>", self.title());
         for (index, name) in self.variants.iter().enumerate().filter(|_| self.variants.len() > 1) {
-            chart += &format!("<span class=\"key\"><i class=\"v{index}\"></i>{}</span> ", html_text(name));
+            chart += &format!("<span class=\"key\"><i class=\"v{index}\"></i>{}</span> ", escaped(name));
         }
         chart += "</p>\n<dl>\n";
         for (entry, percent, label) in self.bars(65) {
@@ -167,7 +157,7 @@ impl<'a> Comparison<'a> {
             chart += &format!(
                 "<dd><i class=\"v{}\" style=\"width: {percent}%\"></i><span class=\"unseen\">{}: </span>{label}</dd>\n",
                 entry.variant,
-                html_text(&self.variants[entry.variant])
+                escaped(&self.variants[entry.variant])
             );
         }
         chart + "</dl>\n</figure>\n"

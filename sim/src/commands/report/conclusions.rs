@@ -10,6 +10,7 @@ use super::runs::{Row, all_runs, measured, worst_of};
 use super::upgrade::{Upgraded, changed_incidents};
 use crate::commands::upgrade::violations_in_words;
 use crate::formats::tables::{markdown_code as code, markdown_text};
+use crate::output::grouping::grouped;
 use simulator::base::layout::counted;
 use std::collections::BTreeSet;
 
@@ -120,18 +121,15 @@ fn damage(rows: &[Row]) -> Vec<String> {
 
 /// Returns each established cause, with its incidents and with the errors that it caused.
 fn causes(rows: &[Row]) -> Vec<String> {
-    let mut causes: Vec<&String> = Vec::new();
-    for cause in measured(rows).flat_map(|(_, cost)| cost.causes.keys()) {
-        causes.extend((!causes.contains(&cause)).then_some(cause));
-    }
-    let describe = |cause: &String| {
-        let errors = measured(rows).filter_map(|(_, cost)| cost.causes.get(cause)).flatten().copied();
-        let errors = Vec::from_iter(errors.collect::<BTreeSet<&str>>()).join(", ");
+    let causes = measured(rows).flat_map(|(_, cost)| &cost.causes);
+    let describe = |(cause, errors): (&String, Vec<&BTreeSet<&'static str>>)| {
+        let errors: BTreeSet<&str> = errors.into_iter().flatten().copied().collect();
+        let errors = Vec::from_iter(errors).join(", ");
         let errors = if errors.is_empty() { errors } else { format!(". Clients received {errors}") };
         let incidents = incidents(rows, |cost| cost.causes.contains_key(cause));
         format!("**Cause** ({incidents}): {}.", plain(&format!("{cause}{errors}")))
     };
-    causes.into_iter().map(describe).collect()
+    grouped(causes).into_iter().map(describe).collect()
 }
 
 /// Returns an item for each cause, broken guarantee, stuck consumer, and incident without complete figures.
@@ -165,14 +163,8 @@ pub(super) fn problems(rows: &[Row]) -> Vec<String> {
 
 /// Returns a line for each reason, which begins with the incidents that have it.
 fn by_reason(reasons: impl Iterator<Item = (StandardIncident, String)>) -> Vec<String> {
-    let mut grouped: Vec<(String, Vec<String>)> = Vec::new();
-    for (incident, reason) in reasons {
-        match grouped.iter_mut().find(|(known, _)| *known == reason) {
-            Some((_, incidents)) => incidents.push(incident.title()),
-            None => grouped.push((reason, vec![incident.title()])),
-        }
-    }
-    grouped.iter().map(|(reason, incidents)| format!("{}: {reason}", incidents.join(", "))).collect()
+    let groups = grouped(reasons.map(|(incident, reason)| (reason, incident.title())));
+    groups.iter().map(|(reason, incidents)| format!("{}: {reason}", incidents.join(", "))).collect()
 }
 
 /// Returns the longest of each wait, with the incident and its target.

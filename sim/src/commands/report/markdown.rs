@@ -12,6 +12,7 @@ use crate::commands::new::cluster_size::{self, ClusterSize};
 use crate::formats::tables::{markdown_code as code, markdown_text};
 use pulldown_cmark::{Options, Parser};
 use simulator::base::layout::{counted, markdown_table};
+use std::fmt::Display;
 
 /// The beginning of every report in Markdown.
 pub const TITLE: &str = "# What incidents cost";
@@ -56,14 +57,14 @@ pub fn html(findings: &Findings<'_>) -> String {
     format!(
         "{HTML_START}{HTML_HEAD}{}<div class=\"first\">\n{}{}</div>\n{}</html>\n",
         rendered(&heading(findings)),
-        rendered(&list(&conclusions::of(findings))),
+        rendered(&list(conclusions::of(findings))),
         comparison.html_chart(),
         rendered(&paragraphs(&[vec![INCIDENTS.to_owned(), comparison.table()], details(findings)].concat()))
     )
 }
 
 pub fn text(findings: &Findings<'_>) -> String {
-    let (conclusions, comparison) = (list(&conclusions::of(findings)), Comparison::of(findings));
+    let (conclusions, comparison) = (list(conclusions::of(findings)), Comparison::of(findings));
     let first = vec![
         heading(findings),
         conclusions,
@@ -105,15 +106,12 @@ fn details(findings: &Findings<'_>) -> Vec<String> {
     let errors: Vec<String> = errors.collect();
     if !errors.is_empty() {
         let retried = "Clients retry after most of these, so the application sees only a wait.";
-        parts.extend(["## Errors that brokers returned".to_owned(), retried.to_owned(), list(&errors)]);
+        parts.extend(["## Errors that brokers returned".to_owned(), retried.to_owned(), list(errors)]);
     }
     let about = |it: StandardIncident| {
         Some(format!("**{}:** {}.", it.title(), plain(&it.steps(subject, &[]).ok()?.0)))
     };
-    parts.extend([
-        "## What was run".to_owned(),
-        list(&StandardIncident::all().filter_map(about).collect::<Vec<_>>()),
-    ]);
+    parts.extend(["## What was run".to_owned(), list(StandardIncident::all().filter_map(about))]);
     if !advice.tried.is_empty() {
         let tried: Vec<String> =
             advice.tried.iter().map(|(name, value)| code(&format!("{name}={value}"))).collect();
@@ -146,12 +144,12 @@ fn worst_runs(rows: &[Row]) -> impl Iterator<Item = &IncidentRun> {
     rows.iter().flat_map(|row| &row.runs).map(|runs| runs.most_harmful())
 }
 
-fn list(items: &[String]) -> String {
-    items.iter().map(|item| format!("- {item}\n")).collect()
+fn list(items: impl IntoIterator<Item: Display>) -> String {
+    items.into_iter().map(|item| format!("- {item}\n")).collect()
 }
 
 fn plain_list(items: &[String]) -> String {
-    list(&items.iter().map(|item| plain(item)).collect::<Vec<_>>())
+    list(items.iter().map(|item| plain(item)))
 }
 
 /// Describes the cluster and its traffic in one sentence.
@@ -237,14 +235,14 @@ fn upgrade(
         parts.extend((!list.is_empty()).then(|| format!("### {title}\n\n{list}")))
     };
     section("Incidents that get worse", plain_list(&changes.worse_incidents));
-    section("Rarer failures that end worse", list(&stories.collect::<Vec<_>>()));
+    section("Rarer failures that end worse", list(stories));
     section("Changes with a downside", plain_list(&changes.downsides));
     section("New bugs", plain_list(&changes.new_bugs));
     section("Your settings that no longer exist", plain_list(&changes.removed_settings));
     section("Defaults that change", plain_list(&changes.changed_defaults));
     section("Incidents that get better", plain_list(&changes.better_incidents));
-    section("Remarks on the upgrade itself", list(&conclusions::problems(std::slice::from_ref(roll))));
-    section(&format!("Remarks on the incidents in {to}"), list(&conclusions::problems(rows)));
+    section("Remarks on the upgrade itself", list(conclusions::problems(std::slice::from_ref(roll))));
+    section(&format!("Remarks on the incidents in {to}"), list(conclusions::problems(rows)));
     section(
         "Fixes that can change the outcome of an incident, and their conditions",
         plain_list(&changes.fixed_bugs),

@@ -3,10 +3,8 @@
 use super::incidents::StandardIncident;
 use super::runs::{Row, RunOptions, measured, worst_of};
 use super::subject::Subject;
-use crate::commands::upgrade::changes::Upgrade;
-use crate::commands::upgrade::{
-    Features, Unchanged, conditions_in_words, default_in_words, worse_stories_for,
-};
+use crate::commands::upgrade::changes::{Setting, Upgrade};
+use crate::commands::upgrade::{Features, Unchanged, conditions_in_words, default_in_words, worse_stories};
 use kafka::config::{self, ConfigKind};
 use kafka::era::Release;
 use kafka::fixes::{Fix, Here, Side, Weight};
@@ -87,12 +85,11 @@ impl Upgraded {
         let applies = |fix: &&&Fix| fix.side == Side::Broker && features.is_affected_by(fix, kraft_after);
         let (gone, new) = (upgrade.gone.iter().filter(applies), upgrade.new.iter().filter(applies));
         let unchanged = Unchanged { clients, features: subject.own.cluster.features.clone() };
-        let stories =
-            worse_stories_for(from, to, Some(&unchanged), plan.threads).into_iter().filter(|story| {
-                let has_same_control_plane =
-                    story.features.kraft == features.kraft || story.features.kraft && kraft_after;
-                has_same_control_plane && features.includes(story.features)
-            });
+        let stories = worse_stories(from, to, Some(&unchanged), plan.threads).into_iter().filter(|story| {
+            let has_same_control_plane =
+                story.features.kraft == features.kraft || story.features.kraft && kraft_after;
+            has_same_control_plane && features.includes(story.features)
+        });
         let in_words = |fix: &Fix, behaviour: &str| {
             let mark = if matches!(fix.here, Here::Left(_)) { " (not simulated)" } else { "" };
             let conditions = conditions_in_words(fix, kraft_after, Some(clients));
@@ -165,19 +162,13 @@ pub(super) fn changed_incidents(before: &[Row], after: &[Row], rising: bool) -> 
 /// Lists the simulated broker and topic settings whose default changes, unless the file sets them for all brokers.
 fn changed_defaults(upgrade: &Upgrade, ready: &ValidScenario) -> Vec<String> {
     let changed = upgrade.settings.iter().filter(|it| {
-        it.before.and(it.after).is_some()
+        it.is_in_both()
             && matches!(it.kind, ConfigKind::Broker | ConfigKind::Topic)
             && config::has_an_effect(it.kind, it.name)
             && ready.scenario().cluster.settings.get(it.name).is_none()
     });
-    changed
-        .map(|it| {
-            format!(
-                "{setting} from {old_default} to {new_default}",
-                setting = it.name,
-                old_default = default_in_words(it.before),
-                new_default = default_in_words(it.after)
-            )
-        })
-        .collect()
+    let in_words = |it: &Setting| {
+        format!("{} from {} to {}", it.name, default_in_words(it.before), default_in_words(it.after))
+    };
+    changed.map(in_words).collect()
 }

@@ -10,14 +10,9 @@ use simulator::trials::trial::Outcome;
 /// Formats the replay line that reproduces a failing trial, with its cause or its violated properties as a comment.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
-    let replay_command = replay_line(outcome, failure);
-    Some(match &failure.attribution {
-        Some(failure_causes) => format!("{replay_command}  # {failure_causes}"),
-        None => format!(
-            "{replay_command}  # {violated_properties}",
-            violated_properties = outcome.fails_by.join(", ")
-        ),
-    })
+    let comment =
+        failure.attribution.as_ref().map_or_else(|| outcome.fails_by.join(", "), ToString::to_string);
+    Some(format!("{}  # {comment}", replay_line(outcome, failure)))
 }
 
 /// Describes a failing trial as JSON.

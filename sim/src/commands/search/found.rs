@@ -58,11 +58,7 @@ impl Found {
     /// # Errors
     /// If the file cannot be written.
     pub fn save(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
-        self.save_text(name, &write(scenario))
-    }
-
-    /// Like [`Found::save`], for a scenario that is already text.
-    pub(crate) fn save_text(&self, name: &str, text: &str) -> Result<PathBuf, Problem> {
+        let text = write(scenario);
         let mut path = self.directory.join(format!("{name}.json"));
         let mut number = 1;
         // Try numbered file names until one is unused or already has this content. Also stop at a file that cannot be
@@ -76,7 +72,7 @@ impl Found {
             number += 1;
             path = self.directory.join(format!("{name}-{number}.json"));
         }
-        write_whole(&path, text)?;
+        write_whole(&path, &text)?;
         Ok(path)
     }
 }
@@ -164,17 +160,15 @@ pub fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
 /// how the run was generated and how it fails.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
-    let line = &failure.line;
-    let (violated_properties, kafka_release) = (outcome.fails_by.join(", "), &line.era);
-    scenario.title = format!("Found: {violated_properties} in {kafka_release}");
+    scenario.title = format!("Found: {} in {}", outcome.fails_by.join(", "), failure.line.era);
     scenario.about = vec![replay_line(outcome, failure)];
     // Describe the first violation that makes the trial fail. Skip violations of properties that the user did not ask
     // to check, even if they happened earlier.
     let mut violations = failure.violations.iter();
     if let Some(first) = violations.find(|violation| outcome.fails_by.contains(&violation.property)) {
-        let (time, event_number, violated_property) = (first.at.millis(), first.event.0, &first.property);
-        let moment = format!("At {time} ms, event {event_number}: {violated_property}.");
-        scenario.about.extend([moment].into_iter().chain(first.report.iter().cloned()));
+        let at = first.at.millis();
+        scenario.about.push(format!("At {at} ms, event {}: {}.", first.event.0, first.property));
+        scenario.about.extend_from_slice(&first.report);
     }
     scenario
 }

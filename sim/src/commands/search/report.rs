@@ -19,10 +19,8 @@ use std::collections::BTreeSet;
 /// Formats the header that `trial explore` prints: the Kafka release, the profile, `which_trials`, and any cluster file
 /// or settings that the user supplied.
 pub fn head(question: &Question, which_trials: &str) -> String {
-    let (version, Question { era: kafka_release, base, .. }) = (env!("CARGO_PKG_VERSION"), question);
-    let fault_profile = question.profile;
-    let mut text =
-        format!("trial {version}  Kafka {kafka_release}  profile {fault_profile}  {which_trials}\n");
+    let (version, Question { era, profile, base, .. }) = (env!("CARGO_PKG_VERSION"), question);
+    let mut text = format!("trial {version}  Kafka {era}  profile {profile}  {which_trials}\n");
     if !base.is_generated() {
         let cluster = base.cluster.iter().map(|own| format!("cluster defined in {file}", file = own.file));
         let set = base.set.iter().map(|(name, value)| format!("{name}={value}"));
@@ -105,16 +103,11 @@ fn trials_and_failures(noun: &str, summary: &Summary, millis: u64) -> String {
             }
         };
     }
-    let declared = summary.declared.iter();
-    let declared: Vec<String> = declared
-        .map(|(kafka_setting, (lost, of))| {
-            let (record_count, run_count) = (records(*lost), trials(*of));
-            format!("{record_count} in {run_count} ({kafka_setting})")
-        })
-        .collect();
-    if !declared.is_empty() {
-        text += &paragraph("record losses that the settings allow", &declared);
-    }
+    let losses = summary.declared.iter();
+    let declared = Vec::from_iter(
+        losses.map(|(by, (lost, of))| format!("{} in {} ({by})", records(*lost), trials(*of))),
+    );
+    text += &list("record losses that the settings allow", &declared);
     if summary.quorum.1 > 0 {
         let count = |count: u64, one: &str, many: &str| match count {
             1 => one.to_owned(),
@@ -208,6 +201,11 @@ fn shortest(summary: &Summary) -> String {
     format!("\n{}", table(&rows, &[3]))
 }
 
+/// Formats a list after its title, or nothing if the list is empty.
+fn list(title: &str, parts: &[String]) -> String {
+    if parts.is_empty() { String::new() } else { paragraph(title, parts) }
+}
+
 fn paragraph(title: &str, parts: &[String]) -> String {
     let lines = wrapped(&format!("{title}: {}", parts.join(", ")), PAGE);
     format!("\n{}\n", lines.join("\n"))
@@ -233,11 +231,8 @@ fn occurrences(enabled: &[FaultKind], coverage: &Coverage) -> String {
         rules_seen = decided.len(),
     );
     let moves = coverage.moves.iter().map(|((from, to, new_leader), trials)| {
-        let (old_partition_state, new_partition_state, run_count) = (from.name(), to.name(), number(*trials));
-        match *new_leader {
-            true => format!("{old_partition_state} → {new_partition_state} with a new leader ({run_count})"),
-            false => format!("{old_partition_state} → {new_partition_state} ({run_count})"),
-        }
+        let leader = if *new_leader { " with a new leader" } else { "" };
+        format!("{} → {}{leader} ({})", from.name(), to.name(), number(*trials))
     });
     text += &paragraph(
         "partition state changes (and in how many trials each occurred)",
@@ -248,24 +243,17 @@ fn occurrences(enabled: &[FaultKind], coverage: &Coverage) -> String {
     for from in Standing::ALL {
         for to in Standing::ALL.into_iter().filter(|to| *to != from) {
             if !coverage.moves.keys().any(|seen| (seen.0, seen.1) == (from, to)) {
-                let (old_partition_state, new_partition_state) = (from.name(), to.name());
-                never.push(format!("{old_partition_state} → {new_partition_state}"));
+                never.push(format!("{} → {}", from.name(), to.name()));
             }
         }
     }
-    if !never.is_empty() {
-        text += &paragraph("never seen", &never);
-    }
-    text
+    text + &list("never seen", &never)
 }
 
 /// Formats the coverage report: what occurred, the safety checks that never decided, and the exceptions to properties.
 pub fn coverage(enabled: &[FaultKind], covered: &Coverage) -> String {
     let mut text = occurrences(enabled, covered);
-    let undecided = names_of(&covered.undecided());
-    if !undecided.is_empty() {
-        text += &paragraph("safety checks that never decided", &undecided);
-    }
+    text += &list("safety checks that never decided", &names_of(&covered.undecided()));
     let mut applied = Vec::new();
     let mut never_applied = Vec::new();
     for (name, trials) in covered.all_exceptions() {
@@ -275,13 +263,8 @@ pub fn coverage(enabled: &[FaultKind], covered: &Coverage) -> String {
             applied.push(format!("{name} ({})", number(trials)));
         }
     }
-    if !applied.is_empty() {
-        text += &paragraph("exceptions to properties (and in how many trials each applied)", &applied);
-    }
-    if !never_applied.is_empty() {
-        text += &paragraph("exceptions that never applied", &never_applied);
-    }
-    text
+    text += &list("exceptions to properties (and in how many trials each applied)", &applied);
+    text + &list("exceptions that never applied", &never_applied)
 }
 
 fn names_of(checks: &[SafetyCheck]) -> Vec<String> {

@@ -48,8 +48,12 @@ pub struct Setting {
     pub after: Option<DefaultValue>,
 }
 
-const KINDS: [ConfigKind; 4] =
-    [ConfigKind::Broker, ConfigKind::Topic, ConfigKind::Producer, ConfigKind::Consumer];
+impl Setting {
+    /// Returns whether both releases have the setting, so that only its default changes.
+    pub(crate) fn is_in_both(&self) -> bool {
+        self.before.is_some() && self.after.is_some()
+    }
+}
 
 /// Returns the entries of a default value, without what is only notation: the brackets of a list, the order of a map,
 /// and whether an assignor is named by its class.
@@ -108,8 +112,7 @@ impl Upgrade {
                     .find(|value| value.name == name)
                     .expect("a release rule's value is in its list of values")
             };
-            let (before, after) = (old[index].1, other[index].1);
-            let (before, after) = (value(before), value(after));
+            let (before, after) = (value(old[index].1), value(other[index].1));
             let is_asked = !never_asked.contains(&info.name) && !is_past(info.name, &after);
             // Minor rules would bury the changes that matter. `trial eras --list` shows them.
             if before != after && is_asked && !explained(info.name) && !is_minor(info.name) {
@@ -127,7 +130,9 @@ impl Upgrade {
                 after,
             })
         };
-        let all = KINDS.into_iter().flat_map(|kind| Definition::all(kind).iter().map(move |one| (kind, one)));
+        let all = ConfigKind::ALL
+            .into_iter()
+            .flat_map(|kind| Definition::all(kind).iter().map(move |one| (kind, one)));
         Upgrade { from, to, gone, new, decisions, settings: all.filter_map(defaults).collect() }
     }
 
@@ -135,9 +140,7 @@ impl Upgrade {
     /// issue that changed the rule.
     pub fn because_of(&self, rule: &str) -> Vec<String> {
         let flaws = self.gone.iter().chain(&self.new).filter(|fix| fix.rules().contains(&rule));
-        let describe = |kip_or_issue: &str, old_behaviour: &str, new_behaviour: &str| {
-            format!("{kip_or_issue}: {old_behaviour} → {new_behaviour}")
-        };
+        let describe = |source: &str, before: &str, after: &str| format!("{source}: {before} → {after}");
         let descriptions: Vec<String> =
             flaws.map(|fix| describe(&fix.number, fix.before, fix.after)).collect();
         match self.decisions.iter().find(|decision| decision.rule == rule) {

@@ -16,14 +16,10 @@ mod report;
 mod stories;
 mod worse;
 
+pub(crate) use conditions::conditions_in_words;
+pub(crate) use features::{Features, producers_with_weak_acks};
+pub(crate) use report::{default_in_words, worse_json};
 pub use report::{json, text};
 pub(crate) use stories::effect;
 pub use stories::stories;
-pub(crate) use {
-    conditions::conditions_in_words,
-    features::Features,
-    features::producers_with_weak_acks,
-    report::default_in_words,
-    report::{text_with, worse_json},
-    worse::{Unchanged, violations_in_words, worse_stories, worse_stories_for},
-};
+pub(crate) use worse::{Unchanged, violations_in_words, worse_stories};

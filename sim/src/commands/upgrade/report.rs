@@ -4,34 +4,27 @@ use super::changes::{Decision, Setting, Upgrade};
 use super::conditions::conditions_in_words;
 use super::stories::Seen;
 use super::worse::Worse;
-use kafka::config::{ConfigKind, DefaultValue};
+use kafka::config::DefaultValue;
 use kafka::era::Release;
 use kafka::fixes::{Fix, Here, Side, Weight, WhyNot};
 use serde_json::{Value as Json, json};
-use simulator::base::layout::{page, wrapped};
+use simulator::base::layout::{counted, page, wrapped};
 use std::collections::BTreeMap;
 
 type Stories = BTreeMap<&'static str, Seen>;
 
 /// Formats the report on a Kafka upgrade as text. What gets worse comes before what is fixed, broker changes come
 /// before client changes, and the most severe changes come first. For bugs that are rarely encountered
-/// (`Weight::Rare`), only their number is printed, unless `all` is set.
-pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
-    text_with(upgrade, stories, &[], all)
-}
-
-/// Formats the report as [`text`] does, and starts it with the scenarios that end worse.
-pub(crate) fn text_with(upgrade: &Upgrade, stories: &Stories, worse: &[Worse], all: bool) -> String {
+/// (`Weight::Rare`), only their number is printed, unless `all` is set. The scenarios that end `worse` come first.
+pub fn text(upgrade: &Upgrade, stories: &Stories, worse: &[Worse], all: bool) -> String {
     let Upgrade { from, to, gone, new, decisions, settings } = upgrade;
     let mut page = Page { from: *from, to: *to, text: String::new(), all };
     if gone.is_empty() && new.is_empty() && decisions.is_empty() && settings.is_empty() {
         page.say(0, &format!("Kafka {to} has no known differences in behaviour from {from}."));
         return page.text;
     }
-    let bugs = |count: usize| if count == 1 { "1 bug".to_owned() } else { format!("{count} bugs") };
-    let (fixed_bugs, new_bugs) = (bugs(gone.len()), bugs(new.len()));
-    let changed_count =
-        settings.iter().filter(|setting| setting.before.is_some() && setting.after.is_some()).count();
+    let [fixed_bugs, new_bugs] = [gone, new].map(|bugs| counted(bugs.len() as u64, "bug", "bugs"));
+    let changed_count = settings.iter().filter(|setting| setting.is_in_both()).count();
     page.say(
         0,
         &format!(
@@ -135,18 +128,16 @@ impl Page {
         match self.to.next_of(&fix.first_in) {
             // The upgrade's target release has this bug. Tell the user which later Kafka release fixes it.
             Some(release) if fix.is_flaw_of(self.to) => {
-                let corrected_behaviour = fix.after;
-                self.say(5, &format!("→ fixed in {release}: {corrected_behaviour}"))
+                self.say(5, &format!("→ fixed in {release}: {}", fix.after))
             }
             _ => self.say(5, &format!("→ {}", fix.after)),
         }
         if let Some(conditions) = conditions_in_words(fix, !self.to.has_zookeeper(), None) {
             self.say(5, &conditions);
         }
-        if let Some(Seen { story: scenario, came: [old_result, new_result], .. }) = seen {
-            let Page { from: old_release, to: new_release, .. } = *self;
-            self.say(5, &format!("Result of `trial run {scenario} --era {old_release}`: {old_result}"));
-            self.say(5, &format!("Result of the same scenario with `--era {new_release}`: {new_result}"));
+        if let Some(Seen { story, came: [before, after], .. }) = seen {
+            self.say(5, &format!("Result of `trial run {story} --era {}`: {before}", self.from));
+            self.say(5, &format!("Result of the same scenario with `--era {}`: {after}", self.to));
         }
     }
 
@@ -170,51 +161,30 @@ impl Page {
         let Decision { rule, about, before, after } = decision;
         let source = after.brought_by().or(before.brought_by()).unwrap_or(rule);
         self.say(3, &format!("{source}  {about}"));
-        let (old_behaviour, new_behaviour) = (before.about.trim(), after.about.trim());
-        self.say(5, &format!("{old_behaviour} → {new_behaviour}"));
+        self.say(5, &format!("{} → {}", before.about.trim(), after.about.trim()));
     }
 
     fn settings(&mut self, settings: &[Setting]) {
-        let changed: Vec<&Setting> =
-            settings.iter().filter(|setting| setting.before.is_some() && setting.after.is_some()).collect();
+        let changed: Vec<&Setting> = settings.iter().filter(|setting| setting.is_in_both()).collect();
         if !changed.is_empty() {
             self.heading("Defaults that change");
         }
-        for setting in changed {
-            let Setting { kind, name: setting_name, before, after } = setting;
-            let (config_type, old_default, new_default) =
-                (whose(*kind), default_in_words(*before), default_in_words(*after));
-            self.say(3, &format!("{config_type} {setting_name}: {old_default} → {new_default}"));
+        for Setting { kind, name, before, after } in changed {
+            let (before, after) = (default_in_words(*before), default_in_words(*after));
+            self.say(3, &format!("{} {name}: {before} → {after}", kind.name()));
         }
-        let names = |is: &dyn Fn(&Setting) -> bool| {
-            let of = |setting: &&Setting| is(setting);
-            settings
-                .iter()
-                .filter(of)
-                .map(|setting| format!("{} {}", whose(setting.kind), setting.name))
-                .collect::<Vec<_>>()
-        };
-        for (title, names) in [
-            (
-                "Removed settings: delete them from your configuration",
-                names(&|setting| setting.after.is_none()),
-            ),
-            ("New settings", names(&|setting| setting.before.is_none())),
-        ] {
-            if !names.is_empty() {
-                self.heading(title);
-                self.say(3, &names.join(", "));
-            }
-        }
+        let removed = settings.iter().filter(|setting| setting.after.is_none());
+        self.setting_names("Removed settings: delete them from your configuration", removed);
+        self.setting_names("New settings", settings.iter().filter(|setting| setting.before.is_none()));
     }
-}
 
-fn whose(kind: ConfigKind) -> &'static str {
-    match kind {
-        ConfigKind::Broker => "broker",
-        ConfigKind::Topic => "topic",
-        ConfigKind::Producer => "producer",
-        ConfigKind::Consumer => "consumer",
+    fn setting_names<'a>(&mut self, title: &str, settings: impl Iterator<Item = &'a Setting>) {
+        let names =
+            Vec::from_iter(settings.map(|setting| format!("{} {}", setting.kind.name(), setting.name)));
+        if !names.is_empty() {
+            self.heading(title);
+            self.say(3, &names.join(", "));
+        }
     }
 }
 
@@ -279,7 +249,7 @@ pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
     all.extend(upgrade.settings.iter().map(|setting| {
         json!({
             "setting": setting.name,
-            "whose": whose(setting.kind),
+            "whose": setting.kind.name(),
             "before": setting.before.map(|default| default_in_words(Some(default))),
             "after": setting.after.map(|default| default_in_words(Some(default))),
         })

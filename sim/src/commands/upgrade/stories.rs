@@ -56,19 +56,9 @@ impl RunSummary {
     /// Runs a scenario in the Kafka release `release`, and summarizes the result. The rules named in `rules` are
     /// switched to work as they do in the release `old`.
     ///
-    /// Returns `None` if the run does not finish. Also returns `None` if the scenario itself overrides a rule, because
-    /// the run would then not show how the release behaves.
+    /// Returns `None` if the run does not finish within `events` events. Also returns `None` if the scenario itself
+    /// overrides a rule, because the run would then not show how the release behaves.
     fn of(
-        ready: &ValidScenario,
-        release: Release,
-        rules: &[&'static str],
-        old: Release,
-    ) -> Option<RunSummary> {
-        RunSummary::within(MOST_EVENTS, ready, release, rules, old)
-    }
-
-    /// Runs a scenario and summarizes the result, as `RunSummary::of` does, but with a limit of `events` events.
-    fn within(
         events: u64,
         ready: &ValidScenario,
         release: Release,
@@ -129,7 +119,7 @@ fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
     let path = PathBuf::from(format!("{SCENARIOS}/{story}.json"));
     let in_release = |release: Release| {
         let ready = parse::read(&path, Some(&Era::of(release)), &[]).ok()?;
-        let came = RunSummary::of(&ready, release, &[], release)?;
+        let came = RunSummary::of(MOST_EVENTS, &ready, release, &[], release)?;
         Some((ready, came))
     };
     let ((old, before), (new, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
@@ -150,7 +140,7 @@ pub(crate) struct Effect {
 pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {
-        Some(RunSummary::within(events, ready, release, rules, other)?.damage)
+        Some(RunSummary::of(events, ready, release, rules, other)?.damage)
     };
     let (from, to) = (upgrade.from, upgrade.to);
     let (before, after) = (damage(old, from, &[], to)?, damage(new, to, &[], from)?);
@@ -218,7 +208,7 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
             // The scenario demonstrates a Kafka bug only if its result is worse in the release that has the bug.
             let is_shown = (before.damage > after.damage) == fix.is_flaw_of(upgrade.from);
             let changes = |ready, release, other, came: &RunSummary| {
-                RunSummary::of(ready, release, rules, other)
+                RunSummary::of(MOST_EVENTS, ready, release, rules, other)
                     .is_some_and(|swapped| swapped.damage != came.damage)
             };
             let makes_it = is_shown

@@ -24,9 +24,9 @@ use std::sync::Arc;
 
 /// A built-in scenario that ends worse after an upgrade.
 #[derive(Clone, Debug)]
-pub(crate) struct Worse {
-    pub story: &'static str,
-    pub title: String,
+pub struct Worse {
+    pub(crate) story: &'static str,
+    pub(crate) title: String,
     /// What happens only after the upgrade, without the names of records and properties.
     pub harm: String,
     /// The scenario's lesson, or its title if it has none.
@@ -36,7 +36,7 @@ pub(crate) struct Worse {
     /// Whether the cluster used ZooKeeper in one release and KRaft in the other.
     pub changes_control_plane: bool,
     /// The features that the scenario uses.
-    pub features: Features,
+    pub(crate) features: Features,
     /// The KRaft features that the scenario needs to end worse, and that the user would have to raise.
     pub needs: Vec<String>,
     loses_more: bool,
@@ -65,13 +65,9 @@ pub(crate) fn violations_in_words(names: &[String]) -> String {
     violated.iter().map(|info| info.broken).collect::<Vec<_>>().join(", and ")
 }
 
-/// Returns the built-in scenarios that end worse in `to` than in `from`. Those that lose more records come first.
-pub(crate) fn worse_stories(from: Release, to: Release) -> Vec<Worse> {
-    worse_stories_for(from, to, None, None)
-}
-
-/// Returns the scenarios of [`worse_stories`] that also end worse if these parts of their cluster are unchanged.
-pub(crate) fn worse_stories_for(
+/// Returns the built-in scenarios that end worse in `to` than in `from`. Those that lose more records come first. With
+/// `unchanged`, a scenario must also end worse if these parts of its cluster stay as they are.
+pub(crate) fn worse_stories(
     from: Release,
     to: Release,
     unchanged: Option<&Unchanged>,
@@ -222,7 +218,7 @@ mod tests {
     #[test]
     fn the_data_loss_of_4_1_is_reported_from_a_release_that_its_scenario_does_not_list() {
         let [from, to] = ["3.7", "4.1"].map(|name| eras::read(name).unwrap().release);
-        assert_eq!(worse_stories(from, to)[0].story, "quorum/empty-eligible-replica-elected");
+        assert_eq!(worse_stories(from, to, None, None)[0].story, "quorum/empty-eligible-replica-elected");
     }
 
     #[test]

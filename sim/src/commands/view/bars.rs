@@ -2,8 +2,9 @@
 //! show what happened to the records and how long clients waited.
 
 use super::page::{escaped, filled};
-use crate::output::sweep::{Bars, Row};
+use crate::output::sweep::Row;
 use kafka::time::Micros;
+use simulator::simulation::figures::{Experience, Figures};
 
 const PAGE: &str = include_str!("../../../page/sweep.html");
 
@@ -11,26 +12,25 @@ const PAGE: &str = include_str!("../../../page/sweep.html");
 pub const MARK: &str = "<!doctype html><!-- written by trial sweep -->";
 
 /// A function that reads one duration, such as the longest time without a leader, from the statistics of a run.
-type Span = fn(&Bars) -> Micros;
+type Span = fn(&Figures) -> Micros;
 
 /// The durations that the HTML page of `trial sweep` draws as bars for each run. Each entry has a label, and a function
 /// that reads the duration from the run's statistics.
 const TIMES: [(&str, Span); 2] = [
-    ("longest time without a leader", |bars| bars.leaderless),
-    ("longest wait for a response", |bars| bars.waited),
+    ("longest time without a leader", Figures::leaderless),
+    ("longest wait for a response", Figures::waited),
 ];
 
 /// Renders the results of `trial sweep` as an HTML page. `about` names the file, release and seed.
 pub fn page(title: &str, about: &str, rows: &[Row]) -> String {
-    let all: Vec<(&Row, Option<Bars>)> = rows.iter().map(|row| (row, row.bars())).collect();
-    let longest = |of: Span| all.iter().flat_map(|(_, bars)| bars).map(of).max();
+    let longest = |of: Span| rows.iter().filter_map(Row::figures).map(|(figures, _)| of(figures)).max();
     let mut text = String::new();
-    for (row, bars) in &all {
+    for row in rows {
         text += &format!("<section>\n<h2>{}</h2>\n", escaped(&row.name()));
-        if let Some(bars) = bars {
-            text += &records(bars);
+        if let Some((figures, experience)) = row.figures() {
+            text += &records(figures, experience);
             for (name, of) in TIMES {
-                text += &time(name, of(bars), longest(of).unwrap_or(Micros(0)));
+                text += &time(name, of(figures), longest(of).unwrap_or(Micros(0)));
             }
         }
         text += &format!("<p>{}</p>\n</section>\n", escaped(row.verdict()));
@@ -45,9 +45,13 @@ pub fn page(title: &str, about: &str, rows: &[Row]) -> String {
 }
 
 /// Renders a bar of all records, divided into kept, lost, failed and unanswered.
-fn records(bars: &Bars) -> String {
-    let parts =
-        [("kept", bars.kept), ("lost", bars.lost), ("failed", bars.failed), ("unanswered", bars.unanswered)];
+fn records(figures: &Figures, experience: &Experience) -> String {
+    let parts = [
+        ("kept", figures.written.saturating_sub(figures.lost)),
+        ("lost", figures.lost),
+        ("failed", figures.failed()),
+        ("unanswered", experience.stuck.unanswered + experience.stuck.never_sent),
+    ];
     let parts = parts.into_iter().filter(|(_, count)| *count > 0);
     let spans = parts
         .clone()

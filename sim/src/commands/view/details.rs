@@ -28,11 +28,12 @@ impl ViewModel<'_> {
         event.0.saturating_sub(self.moments.first.0)
     }
 
-    fn changes<T>(&self, series: &Series<T>, value: impl Fn(&T) -> Value) -> Value {
-        changes(series, |event| self.number(event), value)
+    /// Returns a series as a list of `[event, new value]`.
+    pub(super) fn changes<T>(&self, series: &Series<T>, value: impl Fn(&T) -> Value) -> Value {
+        series.0.iter().map(|(event, state)| json!([self.number(*event), value(state)])).collect()
     }
 
-    fn optional<T>(&self, series: &Series<Option<T>>, value: impl Fn(&T) -> Value) -> Value {
+    pub(super) fn optional<T>(&self, series: &Series<Option<T>>, value: impl Fn(&T) -> Value) -> Value {
         self.changes(series, |state| state.as_ref().map_or(Value::Null, &value))
     }
 
@@ -289,12 +290,4 @@ impl ViewModel<'_> {
             "unflushed_from": self.optional(&storage.unflushed_from, |offset| offset.0.into()),
         })
     }
-}
-
-pub(super) fn changes<T>(
-    series: &Series<T>,
-    event: impl Fn(EventId) -> u64,
-    value: impl Fn(&T) -> Value,
-) -> Value {
-    series.0.iter().map(|(at, is)| json!([event(*at), value(is)])).collect()
 }

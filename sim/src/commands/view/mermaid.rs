@@ -3,7 +3,7 @@
 use super::model::ViewModel;
 use super::story::Kind;
 use simulator::base::facts::EventId;
-use simulator::base::layout::harmless;
+use simulator::base::layout::{abbreviated, harmless};
 use simulator::story::timeline::{Fate, Message};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -58,8 +58,7 @@ pub fn mermaid(model: &ViewModel<'_>) -> String {
         (Some(only), _) => format!("n{only}"),
         (None, _) => return text,
     };
-    let (scenario_title, kafka_release) = (plain(&head.title), &head.era);
-    line(format!("Note over {all_participants}: {scenario_title} ({kafka_release})"));
+    line(format!("Note over {all_participants}: {} ({})", plain(&head.title), head.era));
     for story_line in story {
         // Keep the sequence diagram in time order: first draw the arrows for all messages that arrived up to this
         // event, and then the event itself.
@@ -75,14 +74,8 @@ pub fn mermaid(model: &ViewModel<'_>) -> String {
         let millis = story_line.at.millis();
         match (story_line.node, story_line.kind) {
             (Some(node_id), _) => line(format!("Note over n{node_id}: {millis} ms: {event_text}")),
-            (None, Kind::Step) => {
-                let scenario_step = event_text;
-                line(format!("Note over {all_participants}: ── {scenario_step}"));
-            }
-            (None, Kind::Violated) => {
-                let property_and_report = event_text;
-                line(format!("Note over {all_participants}: VIOLATED {property_and_report}"));
-            }
+            (None, Kind::Step) => line(format!("Note over {all_participants}: ── {event_text}")),
+            (None, Kind::Violated) => line(format!("Note over {all_participants}: VIOLATED {event_text}")),
             (None, _) => line(format!("Note over {all_participants}: {event_text}")),
         }
     }
@@ -91,8 +84,6 @@ pub fn mermaid(model: &ViewModel<'_>) -> String {
 
 /// Truncates a label and escapes the characters that are special in Mermaid.
 fn plain(text: &str) -> String {
-    let is_long = text.chars().count() > LONGEST;
-    let shown = text.chars().take(LONGEST).chain(is_long.then_some('…'));
     let one = |c: char| match c {
         '#' => "#35;".to_owned(),
         ';' => "#59;".to_owned(),
@@ -101,5 +92,5 @@ fn plain(text: &str) -> String {
         c if c.is_control() => " ".to_owned(),
         c => c.to_string(),
     };
-    harmless(&shown.map(one).collect::<String>()).into_owned()
+    harmless(&abbreviated(text, LONGEST).chars().map(one).collect::<String>()).into_owned()
 }

@@ -1,8 +1,8 @@
 //! What all renderings of a run are made from.
 
 use super::story::{self, StoryLine};
-use crate::output::run_report::{in_full, is_broken, judged, of_clients};
-use kafka::rules::Rules;
+use crate::output::run_report::{in_full, is_broken, judged, lesson, of_clients, rules_in_heading};
+use serde::Serialize;
 use simulator::base::facts::EventId;
 use simulator::causes::deciding_event::deciding_event;
 use simulator::causes::failure::Failure;
@@ -41,7 +41,7 @@ pub struct Head {
 }
 
 /// The result of a run.
-#[derive(Clone, Default, Debug)]
+#[derive(Clone, Debug, Serialize)]
 pub struct End {
     /// The violations and losses of the run, as text.
     pub verdict: String,
@@ -96,17 +96,13 @@ impl<'a> ViewModel<'a> {
         let (mut story, places) =
             story::lines(&result.world.recorder, &result.world.nodes, moments, &result.violations);
         let scenario = ready.scenario();
-        let own = Rules::of(result.era.release).values();
-        let overridden = result.era.rules.values().into_iter().filter(|value| !own.contains(value));
-        let mut rules: Vec<(String, String)> =
-            overridden.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect();
+        let mut rules = rules_in_heading(&result.era);
         rules.extend(decided(&result.world.recorder, &rules));
-        let is_as_written = result.unmet.is_none() && ready.set.is_empty();
         let head = Head {
             file: ready.parsed.source.name.clone(),
             title: scenario.title.clone(),
             about: scenario.about.clone(),
-            lesson: scenario.lesson.clone().filter(|_| is_as_written),
+            lesson: lesson(ready, result).map(str::to_owned),
             era: result.era.to_string(),
             seed: result.seed,
             set: ready.set.clone(),

@@ -4,7 +4,6 @@ use super::model::{Head, ViewModel, decided, kept};
 use super::story;
 use crate::commands::compare::comparison::Played;
 use crate::commands::compare::file::Recording;
-use simulator::checkers::Violation;
 
 impl<'a> ViewModel<'a> {
     /// Builds the view model of a simulated run that repeats the operations recorded on a real cluster.
@@ -13,8 +12,7 @@ impl<'a> ViewModel<'a> {
     /// If the simulated run did not keep its timeline with `World::keep_moments`.
     pub fn of_recording(recording: &Recording, played: &'a Played) -> ViewModel<'a> {
         let moments = kept(&played.world);
-        let violations: &[Violation] = &[];
-        let (story, _) = story::lines(&played.world.recorder, &played.world.nodes, moments, violations);
+        let (story, _) = story::lines(&played.world.recorder, &played.world.nodes, moments, &[]);
         let head = Head {
             file: recording.source.name.clone(),
             title: format!("{recording_name}, replayed in Trial", recording_name = recording.source.name),

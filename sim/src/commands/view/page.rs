@@ -95,6 +95,6 @@ fn script() -> String {
 }
 
 /// Escapes text for HTML. Control characters and bidirectional overrides are shown as escapes.
-pub(super) fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     harmless(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

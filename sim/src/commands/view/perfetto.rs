@@ -72,7 +72,7 @@ pub fn perfetto(model: &ViewModel<'_>) -> Value {
             (None, _) => continue,
         };
         events.push(json!({
-            "ph": "i", "name": line.text, "cat": line.kind.name(), "pid": pid, "tid": EVENTS, "ts": line.at.0, "s": scope,
+            "ph": "i", "name": line.text, "cat": line.kind, "pid": pid, "tid": EVENTS, "ts": line.at.0, "s": scope,
         }));
     }
     for (id, message) in moments.messages.all.iter().enumerate().filter(|(_, message)| !message.is_idle) {

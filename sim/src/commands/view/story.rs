@@ -2,6 +2,7 @@
 //! cluster's state after that event.
 
 use kafka::time::Time;
+use serde::Serialize;
 use serde_json::Value;
 use simulator::base::facts::EventId;
 use simulator::base::nodes::Nodes;
@@ -12,7 +13,8 @@ use simulator::story::recorder::Recorder;
 use simulator::story::timeline::Timeline;
 
 /// The kind of a line in the story, such as a step heading or a reported event.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Kind {
     /// The start of a scenario step.
     Step,
@@ -28,21 +30,6 @@ pub enum Kind {
     Fault,
     /// This line of the story reports the violation of a property.
     Violated,
-}
-
-impl Kind {
-    /// Returns the name of this kind of line in the JSON trace format.
-    pub fn name(self) -> &'static str {
-        match self {
-            Kind::Step => "step",
-            Kind::Says => "says",
-            Kind::Asks => "asks",
-            Kind::Answers => "answers",
-            Kind::Fact => "fact",
-            Kind::Fault => "fault",
-            Kind::Violated => "violated",
-        }
-    }
 }
 
 /// One line of the story on the HTML page.

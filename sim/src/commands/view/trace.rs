@@ -2,7 +2,7 @@
 //!
 //! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the end of cluster startup.
 
-use super::details::{changes, merged};
+use super::details::merged;
 use super::model::{Causes, Head, ViewModel};
 use super::story::StoryLine;
 use crate::output::waits::{self, wait_json};
@@ -28,7 +28,6 @@ const LOST: u8 = 4;
 pub fn trace(model: &ViewModel<'_>) -> Value {
     let ViewModel { head, world, moments, story, end, causes } = model;
     let first = moments.first.0;
-    let event = |event: EventId| model.number(event);
     let mut before = moments.events[0].0;
     let mut times = Vec::with_capacity(moments.events.len());
     let mut back = Vec::with_capacity(moments.events.len());
@@ -58,7 +57,7 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
     let mut metrics = Map::new();
     for ((node, name), series) in &moments.metrics {
         let of_node = metrics.entry(world.nodes.name(*node)).or_insert_with(|| Value::Object(Map::new()));
-        of_node[*name] = changes(series, event, |value| number(*value));
+        of_node[*name] = model.changes(series, |value| number(*value));
     }
     let real = moments.details.real_members.owners.iter().map(|((node, _), series)| (node, series));
     let owners = moments
@@ -67,15 +66,13 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
         .chain(real)
         .filter(|(_, series)| series.0.iter().any(|(_, owns)| owns.is_some()));
     let owners = owners.map(|(node, series)| {
-        let owns = |owns: &Option<simulator::story::timeline::Owns>| match owns {
-            Some(owns) => {
-                let partitions: Vec<String> = owns.partitions.iter().map(ToString::to_string).collect();
-                json!({ "group": *owns.group, "partitions": partitions })
-            }
-            None => Value::Null,
-        };
-        json!({ "node": node.0, "owns": changes(series, event, owns) })
+        let owns = model.optional(series, |owns| {
+            let partitions: Vec<String> = owns.partitions.iter().map(ToString::to_string).collect();
+            json!({ "group": *owns.group, "partitions": partitions })
+        });
+        json!({ "node": node.0, "owns": owns })
     });
+    let nodes = world.nodes.slots.iter().zip(&moments.lives).map(|(slot, life)| node(model, slot, life));
     let trace = json!({
         "format": "trial-trace",
         "version": VERSION,
@@ -84,28 +81,19 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
         "begins_us": moments.events[0].0.0,
         "times": times,
         "causes": back,
-        "nodes": world.nodes.slots.iter().zip(&moments.lives).map(|(slot, statuses)| node(slot, statuses, event)).collect::<Vec<_>>(),
-        "controller": changes(&moments.controller, event, |active| match active {
-            Some((node, epoch)) => json!([node.0, epoch.0]),
-            None => Value::Null,
-        }),
-        "partitions": partitions(model, event),
+        "nodes": nodes.collect::<Vec<_>>(),
+        "controller": model.optional(&moments.controller, |(node, epoch)| json!([node.0, epoch.0])),
+        "partitions": partitions(model),
         "owners": owners.collect::<Vec<_>>(),
         "metrics": metrics,
         "charts": simulator::simulation::metrics_report::charts_json(world),
-        "faults": faults(model, event),
+        "faults": faults(model),
         "words": moments.messages.words,
         "messages": moments.messages.all.iter().map(message).collect::<Vec<_>>(),
-        "story": story.iter().map(|story_line| line(story_line, event)).collect::<Vec<_>>(),
+        "story": story.iter().map(|story_line| line(model, story_line)).collect::<Vec<_>>(),
         "why": causes.iter().map(|Causes { of, places }| json!({ "of": of, "story": places })).collect::<Vec<_>>(),
         "wait": world.followed_wait().map(|wait| wait_json(wait, &waits::in_words(wait, &world.nodes), &world.wait_parts())),
-        "end": end.as_ref().map(|end| json!({
-            "verdict": end.verdict,
-            "in_full": end.in_full,
-            "is_broken": end.is_broken,
-            "clients": end.clients,
-            "audit": end.audit,
-        })),
+        "end": end,
     });
     merged(trace, model.details())
 }
@@ -129,12 +117,12 @@ fn head(head: &Head, model: &ViewModel<'_>) -> Value {
 /// Lists the faults that were injected during the run, for the JSON trace. In a replay of a real cluster's recording,
 /// client exits are not listed as faults. Such a replay uses a new client for every operation, so clients exit
 /// routinely.
-fn faults(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
+fn faults(model: &ViewModel<'_>) -> Vec<Value> {
     let own = model.moments.done.iter().filter(|done| done.event > model.moments.first);
     let own = own.filter(|done| model.end.is_some() || !is_client(model.world, done.node));
     own.map(|done| {
         let to = (done.node != NodeId::ZOOKEEPER).then_some(done.node.0);
-        json!({ "event": event(done.event), "what": done.what, "node": to, "mends": done.mends })
+        json!({ "event": model.number(done.event), "what": done.what, "node": to, "mends": done.mends })
     })
     .collect()
 }
@@ -150,7 +138,7 @@ fn number(value: Metric) -> Value {
     serde_json::from_str(&value.to_string()).unwrap_or(Value::Null)
 }
 
-fn node(slot: &NodeSlot, statuses: &Series<Status>, event: impl Fn(EventId) -> u64) -> Value {
+fn node(model: &ViewModel<'_>, slot: &NodeSlot, statuses: &Series<Status>) -> Value {
     let (kind, id) = match &*slot.process {
         Process::ZooKeeper(_) => ("zookeeper", None),
         Process::Broker(broker) => ("broker", Some(broker.id().0)),
@@ -175,30 +163,29 @@ fn node(slot: &NodeSlot, statuses: &Series<Status>, event: impl Fn(EventId) -> u
         "id": id,
         "rack": rack,
         "release": slot.era.to_string(),
-        "life": changes(statuses, event, is),
+        "life": model.changes(statuses, is),
     })
 }
 
 /// Lists the scenario's partitions, without those of Kafka's internal topics.
-fn partitions(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
+fn partitions(model: &ViewModel<'_>) -> Vec<Value> {
     let places = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<_>>();
-    let agreed = |agreed: &Option<Agreed>| match agreed {
-        Some(Agreed { leader, epoch, isr, assigned }) => json!({
+    let agreed = |Agreed { leader, epoch, isr, assigned }: &Agreed| {
+        json!({
             "leader": leader.map(|leader| leader.0),
             "epoch": epoch.0,
             "isr": places(isr),
             "assigned": places(assigned),
-        }),
-        None => Value::Null,
+        })
     };
     let own = model.moments.agreed.iter().filter(|(of, _)| is_own(**of));
     let one = own.map(|(of, series)| {
         let replicas = model.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
         let replicas = replicas
-            .map(|((_, node), own)| merged(replica(*node, own, event), model.storage(*of, *node, &own.log)));
+            .map(|((_, node), own)| merged(replica(model, *node, own), model.storage(*of, *node, &own.log)));
         json!({
             "name": of.to_string(),
-            "agreed": changes(series, event, agreed),
+            "agreed": model.optional(series, agreed),
             "replicas": replicas.collect::<Vec<_>>(),
             "batches": model.batches(*of),
         })
@@ -206,7 +193,7 @@ fn partitions(model: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> V
     one.collect()
 }
 
-fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Copy) -> Value {
+fn replica(model: &ViewModel<'_>, node: NodeId, replica: &Replica) -> Value {
     let role = |role: ReplicaRole| match role {
         ReplicaRole::Leader => "leader",
         ReplicaRole::Follower => "follower",
@@ -217,26 +204,26 @@ fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Cop
     let cell = |cell: &Cell| {
         let Cell { from, until, batch, name } = cell;
         let (base, last, epoch) = (batch.base_offset.0, batch.last_offset.0, batch.epoch.0);
-        json!([event(*from), until.map(event), base, last, epoch, name])
+        json!([model.number(*from), until.map(|event| model.number(event)), base, last, epoch, name])
     };
     json!({
         "node": node.0,
-        "part": changes(&replica.part, event, |(is, epoch)| json!([role(*is), epoch.0])),
-        "high_watermark": changes(&replica.high_watermark, event, |offset| offset.0.into()),
-        "last_stable_offset": changes(&replica.last_stable_offset, event, |offset| json!(offset.map(|at| at.0))),
-        "open_transactions": changes(&replica.open_transactions, event, |open| {
+        "part": model.changes(&replica.part, |(is, epoch)| json!([role(*is), epoch.0])),
+        "high_watermark": model.changes(&replica.high_watermark, |offset| offset.0.into()),
+        "last_stable_offset": model.changes(&replica.last_stable_offset, |offset| json!(offset.map(|at| at.0))),
+        "open_transactions": model.changes(&replica.open_transactions, |open| {
             open.iter().map(|(id, epoch, first)| json!([id, epoch, first.0])).collect()
         }),
-        "start": changes(&replica.start, event, |offset| offset.0.into()),
+        "start": model.changes(&replica.start, |offset| offset.0.into()),
         "log": replica.log.cells.iter().map(cell).collect::<Vec<_>>(),
     })
 }
 
-fn line(story_line: &StoryLine, event: impl Fn(EventId) -> u64) -> Value {
+fn line(model: &ViewModel<'_>, story_line: &StoryLine) -> Value {
     let mut line = json!({
-        "event": event(story_line.event),
+        "event": model.number(story_line.event),
         "time": time(story_line.at),
-        "kind": story_line.kind.name(),
+        "kind": story_line.kind,
         "text": story_line.text,
     });
     if let Some(node) = story_line.node {
@@ -250,11 +237,8 @@ fn line(story_line: &StoryLine, event: impl Fn(EventId) -> u64) -> Value {
     // the line already has, such as `time` and `node`.
     if let Value::Object(facts) = &story_line.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
-        let facts: Map<String, Value> = facts
-            .iter()
-            .filter(|(name, _)| !said.contains(&name.as_str()))
-            .map(|(name, is)| (name.clone(), is.clone()))
-            .collect();
+        let mut facts = facts.clone();
+        facts.retain(|name, _| !said.contains(&name.as_str()));
         line["fact"] = facts.into();
     }
     line

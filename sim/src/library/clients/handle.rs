@@ -99,12 +99,7 @@ impl Client {
 
     /// Makes a call that must not fail.
     pub(super) fn call_without_result(self: &Rc<Client>, method: Result<Method, Error>) {
-        self.process.submit(Request {
-            by: self.name.clone(),
-            client: Rc::downgrade(self),
-            method,
-            reply: None,
-        });
+        self.submit(method, None);
     }
 
     /// Makes a call. `convert` gets the value that it returns.
@@ -115,13 +110,12 @@ impl Client {
     ) -> Pending<T> {
         let method = method.and_then(|method| self.check(method));
         let reply = Rc::new(Reply::default());
-        self.process.submit(Request {
-            by: self.name.clone(),
-            client: Rc::downgrade(self),
-            method,
-            reply: Some(Rc::clone(&reply)),
-        });
+        self.submit(method, Some(Rc::clone(&reply)));
         Pending { client: Rc::clone(self), reply, convert }
+    }
+
+    fn submit(self: &Rc<Client>, method: Result<Method, Error>, reply: Option<Rc<Reply>>) {
+        self.process.submit(Request { by: self.name.clone(), client: Rc::downgrade(self), method, reply });
     }
 }
 
@@ -193,11 +187,7 @@ pub(super) fn partitions(names: impl IntoIterator<Item: AsRef<str>>) -> Result<V
 pub(super) fn offsets<P: AsRef<str>>(
     given: impl IntoIterator<Item = (P, i64)>,
 ) -> Result<Vec<(Partition, i64)>, Error> {
-    let mut offsets = Vec::new();
-    for (name, value) in given {
-        offsets.push((partition(name.as_ref())?, offset(value)?));
-    }
-    Ok(offsets)
+    given.into_iter().map(|(name, value)| Ok((partition(name.as_ref())?, offset(value)?))).collect()
 }
 
 pub(super) fn offset(value: i64) -> Result<i64, Error> {
@@ -208,7 +198,7 @@ pub(super) fn offset(value: i64) -> Result<i64, Error> {
 }
 
 /// Returns the names of partitions, sorted by topic and number.
-pub(super) fn names_of(partitions: &[TopicPartition]) -> Vec<String> {
+pub(in crate::library) fn names_of(partitions: &[TopicPartition]) -> Vec<String> {
     let mut sorted = partitions.to_vec();
     sorted.sort_by_key(|partition| (partition.topic.name(), partition.partition));
     sorted.iter().map(TopicPartition::to_string).collect()

@@ -292,12 +292,7 @@ impl<'a> Cluster<'a> {
         let is_met = self.wait(timeout.0, &mut |view| condition(State(view)));
         let lag = self.run.view().take_reason_for_lag();
         if !is_met {
-            let lag = lag.map_or(String::new(), |reason| {
-                format!(
-                    "
-  {reason}"
-                )
-            });
+            let lag = lag.map_or(String::new(), |reason| format!("\n  {reason}"));
             fail(&format!("the condition was not met within {timeout} of virtual time{lag}"));
         }
     }

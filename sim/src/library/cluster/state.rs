@@ -2,6 +2,7 @@
 
 use super::names::Node;
 use crate::library::clients::PartitionState;
+use crate::library::clients::handle::names_of;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::log::log_manager::has_topic_ids;
@@ -209,9 +210,7 @@ impl<'a> State<'a> {
     /// Returns the partitions that a member of a group believes that it owns, sorted by topic and number.
     #[track_caller]
     pub fn assignment(self, consumer: &str) -> Vec<String> {
-        let mut partitions = valid(self.0.assignment(consumer)).to_vec();
-        partitions.sort_by_key(|partition| (partition.topic.name(), partition.partition));
-        partitions.iter().map(TopicPartition::to_string).collect()
+        names_of(valid(self.0.assignment(consumer)))
     }
 
     /// Returns the offset that a group has committed for a partition, according to its coordinator.

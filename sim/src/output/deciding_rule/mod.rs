@@ -98,24 +98,14 @@ impl Deciding {
             let value = values.iter().find(|(name, _)| *name == rule).map_or("", |(_, value)| *value);
             format!("{rule}: {value}")
         };
-        let kafka_release = era;
         match self.known {
-            Known::Steady => {
-                let changed_behaviour = self.in_words(of);
-                format!("{kafka_release} ends differently because of {changed_behaviour}")
-            }
-            Known::Chance => {
-                format!(
-                    "the result in Kafka {kafka_release} may differ only by chance: see \
-                     `trial run {file} --seeds 0..{SEEDS_TO_SEE}`"
-                )
-            }
-            Known::Open => {
-                format!(
-                    "Kafka {kafka_release} has a different expected result: run `trial eras {file}` to \
-                     compare the releases"
-                )
-            }
+            Known::Steady => format!("{era} ends differently because of {}", self.in_words(of)),
+            Known::Chance => format!(
+                "the result in Kafka {era} may differ only by chance: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`"
+            ),
+            Known::Open => format!(
+                "Kafka {era} has a different expected result: run `trial eras {file}` to compare the releases"
+            ),
         }
     }
 
@@ -133,13 +123,9 @@ impl Deciding {
                  The cause may be a difference in protocol messages or settings."
                     .to_owned()
             }
-            _ => {
-                let changed_behaviour = self.in_words(str::to_owned);
-                format!("the difference is caused by {changed_behaviour}.")
-            }
+            _ => format!("the difference is caused by {}.", self.in_words(str::to_owned)),
         };
-        let (older_release, newer_release) = (earlier, later);
-        format!("{older_release} → {newer_release}: {explanation}")
+        format!("{earlier} → {later}: {explanation}")
     }
 }
 
@@ -329,10 +315,10 @@ fn collect_effective_rules(
 
 /// Shrinks the list `all` to a minimal subset that still satisfies the predicate `do_it`. Tries to remove each element
 /// in turn, starting with the last, and keeps the removal if the predicate still returns true.
-pub fn smallest_subset<T: Clone, E>(
-    mut all: Vec<T>,
-    do_it: impl Fn(&[T]) -> Result<bool, E>,
-) -> Result<Vec<T>, E> {
+fn smallest_subset(
+    mut all: Vec<usize>,
+    do_it: impl Fn(&[usize]) -> Result<bool, Spent>,
+) -> Result<Vec<usize>, Spent> {
     for index in (0..all.len()).rev() {
         let mut fewer = all.clone();
         fewer.remove(index);
@@ -348,10 +334,8 @@ type Same = fn(&Verdict, &Verdict) -> bool;
 /// Returns the comparison functions under which the run results `one` and `other` differ. Two functions are tried, in
 /// this order: the first compares violated properties and lost records, and the second compares only violated
 /// properties.
-fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
-    let differ: Vec<Same> =
-        [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect();
-    differ.into_iter()
+fn comparisons(one: &Verdict, other: &Verdict) -> Vec<Same> {
+    [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect()
 }
 
 /// Returns whether two runs violated the same properties and lost the same records. For records with generated values,
@@ -379,23 +363,14 @@ pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, 
     let Some(seed) = results.first().map(|result| result.seed) else { return Vec::new() };
     let runs = Runs::new(ready, seed, None, results);
     let mut found = Vec::new();
-    for pair in order.windows(2) {
-        let [earlier, later] = [&results[pair[0]], &results[pair[1]]];
-        if !alike(&earlier.verdict, &later.verdict) {
-            let came = |result: &'_ RunResult| (result.era.clone(), result.verdict.clone());
-            let ((one, first), (other, second)) = (came(earlier), came(later));
-            let deciding = deciding_rules(&runs, (&one, &first), (&other, &second));
-            found.push((pair[0], pair[1], deciding.unwrap_or_else(|Spent| Deciding::only(Known::Open))));
+    for &[earlier, later] in order.array_windows() {
+        let [one, other] = [earlier, later].map(|index| (&results[index].era, &results[index].verdict));
+        if !alike(one.1, other.1) {
+            let deciding = deciding_rules(&runs, one, other);
+            found.push((earlier, later, deciding.unwrap_or_else(|Spent| Deciding::only(Known::Open))));
         }
     }
     found
-}
-
-/// Returns the changes in Kafka's behaviour that give a scenario different results in two releases when it is run with
-/// `seed`. `earlier` is the older release.
-pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
-    let runs = Runs::new(ready, seed, None, &[]);
-    deciding_rules(&runs, earlier, later).unwrap_or_else(|Spent| Deciding::only(Known::Open))
 }
 
 /// Trial performs extra runs to explain why a scenario has a different result in another Kafka release. Those runs

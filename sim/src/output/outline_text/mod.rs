@@ -9,9 +9,8 @@ mod lines;
 mod summary;
 mod wording;
 
-use super::setup;
+use super::{run_report, setup};
 use kafka::era::Era;
-use kafka::rules::Rules;
 use lines::Line;
 use serde_json::{Value, json};
 use simulator::base::layout::{counted, page, wrapped};
@@ -49,11 +48,7 @@ pub fn text(ready: &ValidScenario, result: &RunResult, color: bool) -> String {
     if asks {
         printer.about(ready);
     }
-    // The lesson may be wrong for a run with other settings, or for one that has ended early.
-    if let Some(lesson) = ready.scenario().lesson.as_deref()
-        && result.unmet.is_none()
-        && ready.set.is_empty()
-    {
+    if let Some(lesson) = run_report::lesson(ready, result) {
         printer.paragraph("", lesson, 0, Paint::bold);
     }
     printer.text
@@ -115,9 +110,8 @@ impl Printer {
     fn heading(&mut self, ready: &ValidScenario, era: &Era) {
         self.paragraph("", &ready.scenario().title, 0, Paint::bold);
         self.paragraph("", &format!("Kafka {era}: {}", setup::describe(ready, era)), 2, Paint::plain);
-        let of_release = Rules::of(era.release).values();
         let mut overrides = ready.set.clone();
-        for (rule, value) in era.rules.values().into_iter().filter(|rule| !of_release.contains(rule)) {
+        for (rule, value) in run_report::overridden_rules(era) {
             overrides.push(format!("rule {rule}={value}"));
         }
         if !overrides.is_empty() {

@@ -26,20 +26,28 @@ use simulator::story::rendering::{Ending, StoryInput, render};
 /// records.
 pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     let verdict = summary(result);
-    // The scenario's `lesson` sentence says what the scenario teaches. Print it only if the run went as the file
-    // describes. It may be wrong for a run with overridden settings, or for a run that ended early.
-    let is_as_written = result.unmet.is_none() && ready.set.is_empty();
-    let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_written);
+    let lesson = lesson(ready, result);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
-    render_story(
-        ready,
-        &result.era,
-        &result.world,
-        ending,
-        why_other_releases_differ(ready, result),
-        zoom,
-        color,
-    )
+    let explanations = why_other_releases_differ(ready, result);
+    render_story(ready, &result.era, &result.world, ending, explanations, zoom, color)
+}
+
+/// Returns the sentence that says what the scenario teaches, if the run went as the file describes. It may be wrong for
+/// a run with overridden settings, or for one that ended early.
+pub fn lesson<'a>(ready: &'a ValidScenario, result: &RunResult) -> Option<&'a str> {
+    ready.scenario().lesson.as_deref().filter(|_| result.unmet.is_none() && ready.set.is_empty())
+}
+
+/// Returns the name and the value of each rule in which a run differs from its real release.
+pub(super) fn overridden_rules(era: &Era) -> Vec<(&'static str, &'static str)> {
+    let of_release = Rules::of(era.release).values();
+    era.rules.values().into_iter().filter(|rule| !of_release.contains(rule)).collect()
+}
+
+/// Returns the overridden rules as the heading of a story or of a page lists them.
+pub fn rules_in_heading(era: &Era) -> Vec<(String, String)> {
+    let rules = overridden_rules(era).into_iter();
+    rules.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect()
 }
 
 /// Returns a sentence for each neighbouring release of the file that has another verdict, with the rule that decides.
@@ -163,10 +171,6 @@ fn render_story(
     color: bool,
 ) -> String {
     let scenario = ready.scenario();
-    let own = Rules::of(era.release).values();
-    // A run can override individual Kafka behaviours, so that they differ from the real release. List only those
-    // behaviours in the heading of the run's output.
-    let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
     // Describe the cluster set-up in the heading of the run's output. The reader needs it before the first `ask` step,
     // which asks the reader what will happen next.
     let explanations: Vec<String> =
@@ -177,7 +181,7 @@ fn render_story(
         era: era.to_string(),
         set: &ready.set,
         otherwise: explanations,
-        rules: rules.map(|(name, value)| (name.to_owned(), format!("{value} (override)"))).collect(),
+        rules: rules_in_heading(era),
         recorder: &world.recorder,
         nodes: &world.nodes,
         ending,
@@ -229,9 +233,7 @@ fn with_violations(result: &RunResult, mut parts: Vec<String>) -> String {
 fn losses(result: &RunResult) -> Option<String> {
     let lost_records = result.verdict.losses()?;
     match causes(result) {
-        Some(cause_of_loss) if result.verdict.by.is_none() => {
-            Some(format!("{lost_records} by {cause_of_loss}"))
-        }
+        Some(cause) if result.verdict.by.is_none() => Some(format!("{lost_records} by {cause}")),
         _ => Some(lost_records),
     }
 }
@@ -276,19 +278,6 @@ pub fn is_broken(result: &RunResult) -> bool {
 
 fn in_json(unmet: &Unmet) -> Value {
     json!({ "what": unmet.what, "instead": unmet.instead, "place": unmet.place })
-}
-
-/// Returns the result of a run and the timeline of its events as JSON.
-pub fn json_with_story(
-    ready: &ValidScenario,
-    result: &RunResult,
-    expected: Option<&Verdict>,
-    zoom: Zoom,
-) -> Value {
-    let mut object = json(ready, result, expected);
-    let entries = result.world.recorder.entries();
-    object["story"] = simulator::story::json::story(entries, &result.world.nodes, zoom).into();
-    object
 }
 
 /// Returns the result of one run of a scenario as JSON, including its violated properties and lost records.

@@ -2,6 +2,7 @@
 
 use kafka::collections::Collect;
 use serde_json::{Value, json};
+use simulator::base::layout::counted;
 use simulator::checkers::pipeline::not_judged::NotJudged;
 use simulator::history::accounts::audit::{Audit, DeletedUnread, RemovalCause};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,10 +39,8 @@ fn deleted_unread(consumer: &str, partitions: &[&DeletedUnread]) -> String {
     let topics: BTreeSet<&str> = partitions.iter().map(|one| one.partition.topic.name()).collect_btree_set();
     let topics = Vec::from_iter(topics).join(", ");
     let unread_count = if deleted == 0 { skipped } else { deleted };
-    let (n_records, them) = match unread_count {
-        1 => ("1 record".to_owned(), "it"),
-        count => (format!("{count} records"), "them"),
-    };
+    let n_records = counted(unread_count, "record", "records");
+    let them = if unread_count == 1 { "it" } else { "them" };
     let deletion_cause = match sum(|one| one.by_operator) {
         0 => "retention",
         all if all == deleted => "DeleteRecords",

@@ -1,5 +1,6 @@
 //! What one run of a sweep has measured, and the words for its settings and for its steps that did not run as written.
 
+use crate::output::grouping::grouped;
 use crate::output::run_report::left_the_file;
 use kafka::time::Micros;
 use serde_json::Value as Json;
@@ -60,22 +61,15 @@ impl Measured {
 /// - a text that says how many runs missed an expectation, and gives the seed of one such run;
 /// - the expectations that were not met.
 pub(super) fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
-    // If several combinations of settings failed the same expectations, list those combinations together.
-    let mut left: Vec<(Vec<String>, String)> = Vec::new();
-    for (given, of, missed) in runs {
-        let given: Vec<String> = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        let given = given.join(" ") + &of;
-        let missed =
-            missed.iter().map(|Unmet { what: expectation, place, .. }| format!("  {place}: {expectation}"));
+    let reports = runs.map(|(given, of, missed)| {
+        let missed = missed.iter().map(|Unmet { what, place, .. }| format!("  {place}: {what}"));
         let missed: String =
             missed.flat_map(|line| wrapped(&line, PAGE)).map(|line| format!("{line}\n")).collect();
-        match left.iter_mut().find(|(_, known)| *known == missed) {
-            Some((with, _)) => with.push(given),
-            None => left.push((vec![given], missed)),
-        }
-    }
+        (missed, in_words(given) + &of)
+    });
     let mut text = String::new();
-    for (with, missed) in left {
+    // If several combinations of settings failed the same expectations, list those combinations together.
+    for (missed, with) in grouped(reports) {
         let settings = with.join(" or with ");
         let heading =
             format!("The runs with {settings} did not meet these expectations of the scenario file:");
@@ -87,4 +81,9 @@ pub(super) fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unm
 /// Returns the names of the settings that the user overrode with `--set`, without their values.
 pub(super) fn names(given: &[Given]) -> Vec<String> {
     given.iter().map(|(name, _)| name.clone()).collect()
+}
+
+/// Returns settings as `name=value` pairs, separated by spaces.
+pub(super) fn in_words(given: &[Given]) -> String {
+    Vec::from_iter(given.iter().map(|(name, value)| format!("{name}={value}"))).join(" ")
 }

@@ -22,17 +22,17 @@ mod sheet;
 mod spread;
 
 pub use sheet::Sheet;
-pub use spread::{Sample, Spread, each_run, example, sheet_of_seeds, text as text_of_seeds};
+pub use spread::{Sample, Spread, each_run, example, sheet_of_seeds};
 
-use super::sweep::measured::{Measured, left, names};
+use super::sweep::measured::{Measured, in_words, left, names};
 use crate::output::run_report::judged;
 use columns::{COLUMNS, Visibility};
-use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use sheet::Line;
 use simulator::language::check::given::Given;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::{Aborted, RunResult, Unmet};
+use simulator::simulation::figures::{Experience, Figures};
 use std::collections::BTreeSet;
 
 /// The maximum number of combinations of setting values with which one command runs a scenario. A request for more
@@ -68,23 +68,6 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
         points = points.into_iter().flat_map(with).collect();
     }
     Ok(points)
-}
-
-/// The values of one run that are drawn in the chart that compares settings: what happened to the records, and the
-/// longest waits.
-pub struct Bars {
-    /// The number of records that were written and not lost.
-    pub kept: u64,
-    /// The number of records that were written and then lost.
-    pub lost: u64,
-    /// The number of records that the producer reported as failed.
-    pub failed: u64,
-    /// The number of records that were neither acknowledged nor reported as failed, or that were never sent.
-    pub unanswered: u64,
-    /// The longest time that a partition had no leader.
-    pub leaderless: Micros,
-    /// The longest time that a producer waited for a record to be acknowledged or to fail.
-    pub waited: Micros,
 }
 
 /// One row of the table that compares settings: the settings and the outcome of one run.
@@ -150,23 +133,14 @@ impl Row {
         object
     }
 
-    /// Returns the record counts and the longest waits of this run, for the bar chart that compares settings. Returns
-    /// `None` if the run was aborted.
-    pub fn bars(&self) -> Option<Bars> {
-        self.came.as_ref().map(|Measured { figures, experience, .. }| Bars {
-            kept: figures.written.saturating_sub(figures.lost),
-            lost: figures.lost,
-            failed: figures.failed(),
-            unanswered: experience.stuck.unanswered + experience.stuck.never_sent,
-            leaderless: figures.leaderless(),
-            waited: figures.waited(),
-        })
+    /// Returns what the clients have experienced, or `None` if the run was aborted.
+    pub fn figures(&self) -> Option<(&Figures, &Experience)> {
+        self.came.as_ref().map(|came| (&came.figures, &came.experience))
     }
 
     /// Returns the settings that the user overrode for this run, as `name=value` pairs separated by spaces.
     pub fn name(&self) -> String {
-        let given: Vec<String> = self.given.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        given.join(" ")
+        in_words(&self.given)
     }
 
     /// Returns a text that gives the correctness properties that this run violated and the records that it lost.
@@ -191,27 +165,14 @@ impl Row {
     }
 }
 
-/// Formats the table that compares runs with different settings. Below the table, explains its columns and lists the
-/// scenario's expectations that some runs did not meet.
-pub fn text(rows: &[Row]) -> String {
-    let (names, lines) = lines_of(rows);
-    let text = sheet::text(&names, &lines);
+/// Returns the table that compares runs with different settings.
+pub fn sheet_of(rows: &[Row]) -> Sheet {
     let missed = rows.iter().filter_map(|row| {
         let missed = &row.came.as_ref()?.missed[..];
         (!missed.is_empty()).then_some((&row.given[..], String::new(), missed))
     });
-    text + &left(missed)
-}
-
-/// Returns the table that [`text`] formats, without a limit on its width.
-pub fn sheet_of(rows: &[Row]) -> Sheet {
-    let (names, lines) = lines_of(rows);
-    Sheet::new(&names, &lines)
-}
-
-/// Returns the names of the varied settings, and the lines of the table.
-fn lines_of(rows: &[Row]) -> (Vec<String>, Vec<Line>) {
-    (rows.first().map_or(Vec::new(), |row| names(&row.given)), rows.iter().map(Row::line).collect())
+    let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
+    Sheet { names, lines: rows.iter().map(Row::line).collect(), missed: left(missed) }
 }
 
 #[cfg(test)]

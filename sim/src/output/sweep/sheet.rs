@@ -27,6 +27,7 @@ const EXPECTED_HEADING: &str = "as expected";
 const NO_TROUBLE: &str = "0";
 
 /// The choice of columns to show in the table that compares runs with different settings.
+#[derive(Default)]
 struct Choice<'a> {
     names: &'a [String],
     lines: &'a [Line],
@@ -175,39 +176,36 @@ impl Choice<'_> {
     }
 }
 
-/// Formats the table that compares runs with different settings, followed by a note about the columns that it lacks.
-pub(super) fn text(names: &[String], lines: &[Line]) -> String {
-    let mut choice = choose(names, lines);
-    choice.fit();
-    let rows = choice.rows();
-    let mut text = table(&rows, &[rows[0].len() - 1]);
-    text.extend(wrapped(&choice.short_note(), PAGE).iter().map(|line| format!("{line}\n")));
-    text
-}
-
-/// The rows of the table that compares settings and the notes below it, without a limit on the width.
+/// The table that compares runs with different settings.
 pub struct Sheet {
-    pub rows: Vec<Vec<String>>,
-    pub notes: Vec<String>,
+    /// The names of the varied settings.
+    pub(super) names: Vec<String>,
+    pub(super) lines: Vec<Line>,
+    /// The report on the scenario's expectations that some runs did not meet.
+    pub(super) missed: String,
 }
 
 impl Sheet {
-    pub(super) fn new(names: &[String], lines: &[Line]) -> Sheet {
-        let choice = choose(names, lines);
-        Sheet { rows: choice.rows(), notes: choice.notes() }
+    /// Formats the table for the page, followed by a note about the columns that it lacks, and the missed expectations.
+    pub fn text(&self) -> String {
+        let mut choice = choose(self);
+        choice.fit();
+        let rows = choice.rows();
+        let mut text = table(&rows, &[rows[0].len() - 1]);
+        text.extend(wrapped(&choice.short_note(), PAGE).iter().map(|line| format!("{line}\n")));
+        text + &self.missed
+    }
+
+    /// Returns the rows without a limit on their width, and the notes below them.
+    pub fn in_full(&self) -> (Vec<Vec<String>>, Vec<String>) {
+        let choice = choose(self);
+        (choice.rows(), choice.notes())
     }
 }
 
 /// Chooses the columns by their values.
-fn choose<'a>(names: &'a [String], lines: &'a [Line]) -> Choice<'a> {
-    let mut choice = Choice {
-        names,
-        lines,
-        shown: Vec::new(),
-        same: Vec::new(),
-        left_out: Vec::new(),
-        all_expected: None,
-    };
+fn choose(sheet: &Sheet) -> Choice<'_> {
+    let mut choice = Choice { names: &sheet.names, lines: &sheet.lines, ..Choice::default() };
     for (place, column) in COLUMNS.iter().enumerate() {
         match column.visibility {
             Visibility::Always => choice.shown.push(place),

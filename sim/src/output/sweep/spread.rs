@@ -3,7 +3,7 @@
 
 use super::columns::{COLUMNS, Column};
 use super::measured::{Measured, left, names};
-use super::sheet::{self, Line};
+use super::sheet::{Line, Sheet};
 use crate::output::range::{Cells, Range};
 use crate::output::run_report::judged_alike;
 use crate::output::tally::{Alike, Tally};
@@ -39,8 +39,7 @@ impl Sample {
                 }
             }
             Err(aborted) => {
-                let reason = &aborted.problem.what;
-                let verdict = format!("run aborted: {reason}");
+                let verdict = format!("run aborted: {}", aborted.problem.what);
                 Sample { seed, figures: None, verdict, missed: Vec::new() }
             }
         }
@@ -124,10 +123,7 @@ impl Spread {
             (_, 0) => String::new(),
             (0, _) => "yes".to_owned(),
             (missed, ended) if missed == ended => "no".to_owned(),
-            (missed, completed_runs) => {
-                let runs_as_expected = completed_runs - missed;
-                format!("{runs_as_expected} of {completed_runs}")
-            }
+            (missed, ended) => format!("{} of {ended}", ended - missed),
         };
         let given: Vec<String> = self.given.iter().map(|(_, value)| value.clone()).collect();
         let count = if self.ended() == 0 { verdicts.len() } else { rows.len().max(verdicts.len()) };
@@ -195,18 +191,6 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     COLUMNS.iter().enumerate().find_map(furthest)
 }
 
-/// Returns the table that [`text`] formats, without a limit on its width.
-pub fn sheet_of_seeds(spreads: &[Spread]) -> sheet::Sheet {
-    let (names, lines) = lines_of(spreads);
-    sheet::Sheet::new(&names, &lines)
-}
-
-/// Returns the names of the varied settings, and the lines of the table.
-fn lines_of(spreads: &[Spread]) -> (Vec<String>, Vec<Line>) {
-    let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
-    (names, spreads.iter().flat_map(Spread::lines).collect())
-}
-
 /// Returns a heading and one row for each run, with all figures under their JSON keys. A cell is empty if there was
 /// nothing to measure.
 pub fn each_run(spreads: &[Spread]) -> Vec<Vec<String>> {
@@ -229,10 +213,8 @@ pub fn each_run(spreads: &[Spread]) -> Vec<Vec<String>> {
     rows
 }
 
-/// Formats the table that compares settings over many seeds. Below the table, explains its columns and lists the
-/// scenario's expectations that some runs did not meet.
-pub fn text(spreads: &[Spread]) -> String {
-    let (names, lines) = lines_of(spreads);
+/// Returns the table that compares settings over many seeds.
+pub fn sheet_of_seeds(spreads: &[Spread]) -> Sheet {
     let missed = spreads.iter().filter_map(|spread| {
         let (count, first) = spread.missed();
         let Sample { seed, missed, .. } = first?;
@@ -242,5 +224,6 @@ pub fn text(spreads: &[Spread]) -> String {
         };
         Some((&spread.given[..], of, &missed[..]))
     });
-    sheet::text(&names, &lines) + &left(missed)
+    let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
+    Sheet { names, lines: spreads.iter().flat_map(Spread::lines).collect(), missed: left(missed) }
 }

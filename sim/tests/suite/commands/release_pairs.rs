@@ -75,7 +75,7 @@ fn every_pair_of_lines_has_a_report() {
     for (from, to) in crate::size::sample(pairs(), 7) {
         let upgrade = Upgrade::between(from, to);
         assert!(!json(&upgrade, &BTreeMap::new()).is_empty(), "{from}..{to}");
-        assert!(text(&upgrade, &BTreeMap::new(), false).contains(&to.to_string()), "{from}..{to}");
+        assert!(text(&upgrade, &BTreeMap::new(), &[], false).contains(&to.to_string()), "{from}..{to}");
     }
 }
 
@@ -84,6 +84,6 @@ fn every_pair_of_lines_has_a_report() {
 fn every_pair_of_lines_has_a_report_with_stories() {
     for (from, to) in pairs() {
         let upgrade = Upgrade::between(from, to);
-        assert!(text(&upgrade, &stories(&upgrade), true).contains(&to.to_string()), "{from}..{to}");
+        assert!(text(&upgrade, &stories(&upgrade), &[], true).contains(&to.to_string()), "{from}..{to}");
     }
 }
