@@ -220,12 +220,8 @@ impl GroupCoordinator {
         // A group at generation 0 has no group metadata record to delete.
         keys.extend((removes_group && group.generation > 0).then(|| Key::Group { group: name.clone() }));
         if !keys.is_empty() {
-            context.store_with(
-                name,
-                keys.iter().map(|key| (key.write(), None)).collect(),
-                Acks::None,
-                OnAppend::Nothing,
-            );
+            let tombstones = keys.iter().map(|key| (key.write(), None)).collect();
+            context.store_as(name, tombstones, None, Acks::None, OnAppend::Nothing);
         }
         if !gone.is_empty() {
             context.note(group, || GroupNote::OffsetsForgotten {

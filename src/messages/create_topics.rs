@@ -111,9 +111,10 @@ impl CreateTopicsRequest {
         let topics = [(topic, NewTopic { settings, ..placed })].into();
         CreateTopicsRequest { topics, omits_configs: true, ..Self::default() }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for CreateTopicsRequest {
+    fn wire_size(&self) -> u64 {
         let topic = |topic: &NewTopic| 40 + 32 * topic.settings.len();
         24 + self.topics.values().map(topic).sum::<usize>() as u64
     }
@@ -129,15 +130,15 @@ impl CreateTopicsResponse {
             created.configs = describer.new_topic(&created.overrides);
         }
     }
+}
 
-    /// Returns the approximate size of the message on the wire, in bytes.
-    pub fn wire_size(&self) -> u64 {
+impl super::Message for CreateTopicsResponse {
+    fn wire_size(&self) -> u64 {
         let configs: usize = self.topics.values().flatten().map(|created| created.configs.len()).sum();
         48 * (self.topics.len().max(1) + configs) as u64
     }
 }
 
-same_in_all_versions!(CreateTopicsRequest);
 admin_response!(CreateTopicsResponse, error);
 
 #[cfg(test)]

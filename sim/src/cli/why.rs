@@ -6,7 +6,7 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::session::{Session, lifted};
 use crate::commands::jobs::{Spinner, Watch, sampled};
-use crate::commands::processors::Processors;
+use crate::commands::processors::Threads;
 use crate::commands::subject::Subject;
 use crate::commands::why::analysis::{self, Depth, Request, Section, Why};
 use crate::commands::why::answer::{self, event_data, event_lines, section_text};
@@ -129,8 +129,9 @@ fn analyse(
         }
         spinner.say(work_after(section));
     };
-    let explanation =
-        sampled(TICK, measure, || analysis::analyse(subject, &request, &Processors, &mut on_section));
+    let explanation = sampled(TICK, measure, || {
+        analysis::analyse(subject, &request, &Threads::PER_PROCESSOR, &mut on_section)
+    });
     let explanation = explanation.map_err(|problem| problem.help(arguments.failing.place()))?;
     if let (analysis::Explanation::OfWait(overview, wait), Format::Text) = (&explanation, arguments.format) {
         spinner.suspend(|| out.text(&answer::wait_text(overview, wait)));

@@ -7,6 +7,7 @@
 
 use super::variants::Variants;
 use simulator::base::layout::table;
+use simulator::history::accounts::anomalies;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{NOTHING_BROKEN, Verdict};
 use simulator::runner::validation::changed;
@@ -27,7 +28,8 @@ const DAMAGE: [&str; 4] = ["failed", "unanswered", "never sent", "in flight (ack
 
 impl Outcome {
     fn of(result: &RunResult) -> Outcome {
-        let kinds = result.world.checks.accounts().anomalies().into_iter().map(|anomaly| anomaly.kind.name());
+        let kinds =
+            anomalies::all(result.world.checks.accounts()).into_iter().map(|anomaly| anomaly.kind.name());
         let Unfinished { unanswered, never_sent, under_way, .. } = result.experience().stuck;
         Outcome {
             verdict: result.verdict.clone(),
@@ -89,4 +91,35 @@ pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult, threads: Opt
         cells.push(row);
     }
     table(&cells, &[0])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::input::parse::parse;
+    use serde_json::json;
+    use simulator::language::syntax::source::Source;
+    use simulator::runner::validation::validate;
+
+    fn table_with_largest_message(bytes: u32) -> String {
+        let file = json!({
+            "title": "t",
+            "cluster": { "brokers": 3, "topics": { "orders": { "assignment": [[0, 1, 2]] } } },
+            "steps": [{ "produce": { "to": "orders-0", "values": ["m1", "m2"], "every": "1s" } }, { "run_for": "5s" }],
+            "what_if": [{ "say": "another limit", "set": { "max.message.bytes": bytes } }],
+            "verdicts": { "3.9": "holds" },
+        });
+        let ready = validate(parse(Source::of("x.json", &file.to_string())).unwrap(), None, &[]).unwrap();
+        text(&ready, 0, &run_regardless(&ready, &ready.eras[0], 0).unwrap(), None)
+    }
+
+    #[test]
+    fn a_change_with_which_every_record_fails_is_no_blank_row() {
+        let text = table_with_largest_message(5);
+        let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split_whitespace().collect()).collect();
+        assert_eq!(rows[0].last(), Some(&"failed"), "{text}");
+        assert_eq!((rows[1].last(), rows[2].last()), (Some(&"0"), Some(&"2")), "{text}");
+        let text = table_with_largest_message(5000);
+        assert!(text.lines().skip(1).all(|line| line.ends_with("no promise was broken")), "{text}");
+    }
 }

@@ -2,9 +2,10 @@
 //! expectation.
 
 use crate::input::parse::parse;
+use crate::output::run_report;
 use crate::output::sweep::{Row, Sample, Spread, example, sheet_of, sheet_of_seeds};
-use crate::output::{run_report, what_if};
 use serde_json::{Value, json};
+use simulator::history::accounts::anomalies;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::source::Source;
 use simulator::runner::validation::validate_with;
@@ -45,7 +46,7 @@ fn what_is_sent_to_a_machine_without_power_is_lost_from_every_seed() {
             run_report::judged(&result),
             format!("loses {} batches by acks=0; no promise was broken", 600 - kept)
         );
-        let words = result.figures.in_words();
+        let words = result.clients_in_words();
         assert!(words.starts_with("600 of 600 sent with acks=0; ") && words.contains(" LOST;"), "{words}");
     }
 }
@@ -64,10 +65,12 @@ fn a_leader_that_stamps_records_hides_no_loss() {
 fn what_may_still_arrive_is_neither_written_nor_lost() {
     let steps = r#"{ "run_for": "1s" }, { "workload": { "to": "orders-0", "every": "20ms", "for": "4s" } }, { "run_for": "2s" },
         { "cut": { "from": "producer-1", "to": "broker-0" } }, { "run_for": "3s" }"#;
-    let figures = result(&format!("{THREE}, {UNANSWERED}"), steps).figures;
+    let result = result(&format!("{THREE}, {UNANSWERED}"), steps);
+    let figures = &result.figures;
     assert_eq!(figures.lost, 0);
     assert!((99..102).contains(&figures.under_way), "{figures:?}");
-    assert!(figures.damage()[0].ends_with(" records STILL IN FLIGHT with acks=0"), "{:?}", figures.damage());
+    let damage = figures.damage(result.experience().stuck);
+    assert!(damage[0].ends_with(" records STILL IN FLIGHT with acks=0"), "{damage:?}");
 }
 
 #[test]
@@ -93,33 +96,19 @@ fn json_reports_unmet_expectations() {
 }
 
 #[test]
-fn a_change_with_which_every_record_fails_is_no_blank_row() {
-    let steps =
-        r#"{ "produce": { "to": "orders-0", "values": ["m1", "m2"], "every": "1s" } }, { "run_for": "5s" }"#;
-    let change =
-        |say: &str, bytes: u32| format!(r#"{{ "say": "{say}", "set": {{ "max.message.bytes": {bytes} }} }}"#);
-    let table = |changes: &str| {
-        let ready = ready(THREE, steps, &format!(r#""what_if": [{changes}],"#), &[]);
-        what_if::text(&ready, 0, &run(&ready, 0))
-    };
-    let text = table(&change("too large", 5));
-    let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split_whitespace().collect()).collect();
-    assert_eq!(rows[0].last(), Some(&"failed"), "{text}");
-    assert_eq!((rows[1].last(), rows[2].last()), (Some(&"0"), Some(&"2")), "{text}");
-    let text = table(&change("large enough", 5000));
-    assert!(text.lines().skip(1).all(|line| line.ends_with("no promise was broken")), "{text}");
-}
-
-#[test]
 fn a_record_that_nobody_has_read_is_missed() {
     let cluster = r#""brokers": 1, "topics": { "orders": { "partitions": 2 } }, "clients": {
         "consumer-1": { "assign": "orders-0", "from": "earliest" },
         "consumer-2": { "assign": "orders-0", "from": "earliest" } }"#;
     let steps = r#"{ "produce": { "to": "orders-0", "value": "m1" } }, { "produce": { "to": "orders-1", "value": "m2" } },
         { "run_for": "9s" }, { "consume": { "by": "consumer-2", "from": "orders-0", "start": "earliest" } }, { "run_for": "9s" }"#;
-    let figures = result(cluster, steps).figures;
+    let result = result(cluster, steps);
+    let figures = &result.figures;
     assert_eq!((figures.read, figures.read_once, figures.read_again), (3, 1, 1));
-    assert_eq!(figures.in_words(), "2 of 2 acknowledged; 1 of 2 read, 1 of those records more than once");
+    assert_eq!(
+        result.clients_in_words(),
+        "2 of 2 acknowledged; 1 of 2 read, 1 of those records more than once"
+    );
     let table = sweep(cluster, steps, "linger.ms", &["0"], &["not read", "read again"]);
     assert_eq!(table, [["1", "1"]]);
 }
@@ -150,11 +139,13 @@ fn an_outage_reports_its_longest_and_total_time() {
         r#"{ "kill": "broker-0" }, { "run_for": "30s" }, { "restart": "broker-0" }, { "run_for": "10s" }"#;
     let cluster =
         r#""brokers": 2, "controller_at": "broker-1", "topics": { "orders": { "assignment": [[0]] } }"#;
-    let once = result(cluster, down).figures;
-    assert!(once.in_words().starts_with("no leader 30022 ms (orders-0)"), "{}", once.in_words());
+    let once = result(cluster, down).clients_in_words();
+    assert!(once.starts_with("no leader 30022 ms (orders-0)"), "{once}");
     let twice = result(cluster, &format!("{down}, {down}")).figures;
     assert!(
-        twice.in_words().starts_with("no leader 30022 ms in one outage, 60045 ms in all outages (orders-0)")
+        twice
+            .in_words(Vec::new())
+            .starts_with("no leader 30022 ms in one outage, 60045 ms in all outages (orders-0)")
     );
     assert_eq!(twice.leaderless().millis(), 30022, "tables have the longest");
 }
@@ -195,7 +186,7 @@ fn the_table_shows_poll_exceptions() {
     let table = sweep(cluster, steps, "auto.offset.reset", &["earliest", "none"], &["poll threw"]);
     assert_eq!(table, [["0"], ["NoOffsetForPartitionException"]]);
     let ready = ready(cluster, steps, "", &[("auto.offset.reset", "none")]);
-    let words = run(&ready, 0).figures.in_words();
+    let words = run(&ready, 0).clients_in_words();
     assert!(words.ends_with("0 of 1 read"), "{words}");
 }
 
@@ -249,10 +240,10 @@ fn anomalies_caused_by_a_loss_are_explained() {
         {{ "consume": {{ "from": "orders-0", "start": "earliest" }} }}, {{ "run_for": "2s" }}"#
     );
     let result = result(&cluster, &steps);
-    let anomalies = result.world.checks.accounts().anomalies();
+    let anomalies = anomalies::all(result.world.checks.accounts());
     let why = |kind: &str| {
         let anomaly = anomalies.iter().find(|anomaly| anomaly.kind.name() == kind).expect(kind);
-        (anomaly.about.join(" "), anomaly.because(&[]).expect("no property is violated"))
+        (Vec::from_iter(anomaly.labels()).join(" "), anomaly.because(&[]).expect("no property is violated"))
     };
     assert_eq!(why("unseen"), ("m2".to_owned(), "the record was lost before any consumer read it"));
     let reused = "an earlier record was lost, and its offset was reused";
@@ -392,7 +383,7 @@ fn a_reader_that_misses_a_tombstone_is_reported_but_a_replaced_value_is_not_dama
     );
     assert!(fate_in_words(&result, "x1").starts_with("replaced by offset 3; "));
     assert!(fate_in_words(&result, "tombstone(a)").starts_with("the tombstone expired at "));
-    assert_eq!(result.world.checks.accounts().anomalies(), []);
+    assert!(anomalies::all(result.world.checks.accounts()).is_empty());
 }
 
 #[test]

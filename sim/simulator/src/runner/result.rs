@@ -83,7 +83,7 @@ impl RunResult {
 
     /// Returns one line with the client statistics and the failures of sends, polls and commits.
     pub fn clients_in_words(&self) -> String {
-        self.figures.in_words_with(self.figures.damage_with(self.experience().stuck))
+        self.figures.in_words(self.figures.damage(self.experience().stuck))
     }
 
     /// Returns a warning for each scenario step that had no effect in any of the scenario's Kafka releases. Such a step
@@ -174,7 +174,7 @@ impl From<Box<Aborted>> for Problem {
 /// Returns the figures by which runs are compared, for a run whose [`Experience`] is already computed.
 pub fn numbers(result: &RunResult, experience: &Experience) -> Vec<(&'static str, u64)> {
     let (duplicates, disorder) = result.world.checks.accounts().duplicates_and_disorder();
-    let mut numbers = result.figures.numbers_with(experience.stuck);
+    let mut numbers = result.figures.numbers(experience.stuck);
     numbers.extend(experience.numbers());
     numbers.extend([("duplicates", duplicates), ("records out of order", disorder)]);
     numbers

@@ -105,9 +105,9 @@ pub struct World {
     /// `None` unless topics are watched.
     log_changes: Option<Box<log_changes::LogChanges>>,
     halts: SortedMap<NodeId, halts::Halt>,
-    /// The simplifications that have affected the run.
     /// The nodes that had not exited when their grace period ended.
     pub killed_after_grace_period: Vec<NodeId>,
+    /// The simplifications that have affected the run.
     pub(crate) simplified: Simplified,
     /// The places at which nodes have performed known flaws.
     pub(crate) marks: Marks,
@@ -440,7 +440,7 @@ fn format(node: NodeId, quorum: &QuorumConfig, spec: &WorldSpec, machine: &mut M
         else {
             unreachable!("a voter is a controller")
         };
-        voters::format_in(&config.log_dirs.metadata, own.id, &first, &mut machine.disk)
+        voters::format(&config.log_dirs.metadata, own.id, &first, &mut machine.disk)
             .expect("formatting a new disk succeeds");
         machine.disk.take_cost();
     }

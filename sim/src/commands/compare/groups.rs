@@ -34,8 +34,8 @@ pub(super) fn members(recording: &Recording) -> Vec<(String, Vec<(String, String
     all
 }
 
-/// Describes a consumer group of the simulated cluster as text. The format is the one that [`recorded`] uses for a
-/// group of a real cluster, so that the two can be compared.
+/// Describes a consumer group of the simulated cluster as text. The format is the one that `recorded_group` uses
+/// for a group of a real cluster, so that the two can be compared.
 pub(super) fn shown(world: &World, name: &str) -> String {
     let look = ClusterView(world);
     let Some((node, group)) = look.group(name) else { return "no coordinator".to_owned() };

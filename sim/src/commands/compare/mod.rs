@@ -8,7 +8,7 @@
 //!    can be compared: see [`facts`].
 //! 2. The module `play` runs the same operations on a simulated cluster of the same Kafka release. It waits as the
 //!    recording script did.
-//! 3. The module `look` reads the same state values from the simulated cluster.
+//! 3. The module `observe` reads the same state values from the simulated cluster.
 //! 4. The module [`comparison`] compares the values.
 //!
 //! Some values depend on races in the real cluster, such as which fetch arrives first: see the module `race`. The

@@ -4,7 +4,7 @@
 use super::causes::Removal;
 use super::record::{Append, Event, Target};
 use super::replica::{Observation, Replica, locate};
-use crate::commands::inspect::segment_file::{describe, offsets, records};
+use crate::commands::inspect::segment_file::{describe, records};
 use crate::commands::inspect::snapshot::fault_time;
 use kafka::broker::replica::view::Role;
 use kafka::command::{Delivery, SendId};
@@ -12,7 +12,7 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{Record, TRANSACTIONAL};
 use kafka::time::Time;
-use simulator::base::layout::counted;
+use simulator::base::layout::{counted, offset_range};
 use simulator::engine::kernel::changes::LooksAt;
 use simulator::simulation::World;
 use simulator::story::names::marker;
@@ -191,7 +191,7 @@ impl Tracker {
             };
             let (offset, key_and_value) = (record.offset, describe(batch, &record));
             let segment_file = path.rsplit('/').next().unwrap_or(path);
-            let offset_range = offsets(header.base_offset.0, header.last_offset().0);
+            let offset_range = offset_range(header.base_offset.0, header.last_offset().0);
             let byte_count = counted(batch.size(), "byte", "bytes");
             let text = format!(
                 "appends {which_record} as leader{in_leader_epoch}: {partition} offset {offset} \

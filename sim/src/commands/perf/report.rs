@@ -78,9 +78,9 @@ fn heading(test: &Test) -> String {
             counted(test.producers, "producer", "producers")
         },
         counted(machine.cores.into(), "core", "cores"),
-        Bandwidth::new(machine.disk),
-        Bandwidth::new(machine.network),
-        ByteSize::new(machine.page_cache),
+        Bandwidth(machine.disk),
+        Bandwidth(machine.network),
+        ByteSize(machine.page_cache),
         Span(test.latency),
     )
 }
@@ -212,7 +212,7 @@ impl Measurement {
                  test is limited to {} for each broker.",
                 broker.dirty_bytes / 1_000_000,
                 broker.name,
-                Bandwidth::new(test.machine.disk)
+                Bandwidth(test.machine.disk)
             )
         })
     }

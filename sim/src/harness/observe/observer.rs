@@ -16,7 +16,7 @@ use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::produce::Acks;
-use kafka::messages::{ApiKey, Request, Response};
+use kafka::messages::{ApiKey, Message, Request, Response};
 use kafka::time::{Micros, Time};
 use kafka::wire::{Call, Software};
 use simulator::base::real_programs::instance::InstanceId;

@@ -36,7 +36,7 @@ fn of_clients(result: &RunResult, experience: &Experience) -> String {
     let is_repetition_damage = experience.readers.iter().any(|reader| reader.processed_again_unasked > 0);
     let read_again = if is_repetition_damage { 0 } else { result.figures.read_again };
     let figures = Figures { lost: 0, read_again, ..result.figures.clone() };
-    let mut line = format!("clients: {}", figures.in_words_with(Vec::new()));
+    let mut line = format!("clients: {}", figures.in_words(Vec::new()));
     let sends = &experience.send_latency;
     if sends.count >= ENOUGH_FOR_PERCENTILES
         && let Some(median) = sends.quantile(500)

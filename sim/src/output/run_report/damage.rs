@@ -63,7 +63,7 @@ pub(super) fn phrases(result: &RunResult, experience: &Experience) -> Vec<String
 
 /// Returns the phrases for the damage that needs no reason, such as failed calls and duplicates.
 fn counted_damage(result: &RunResult, experience: &Experience) -> Vec<String> {
-    let mut phrases = result.figures.damage_with(experience.stuck);
+    let mut phrases = result.figures.damage(experience.stuck);
     let (duplicates, disorder) = result.world.checks.accounts().duplicates_and_disorder();
     for (count, what) in [(duplicates, "DUPLICATED"), (disorder, "OUT OF ORDER")] {
         if count > 0 {

@@ -77,7 +77,7 @@ pub fn hash_line(ready: &ValidScenario, result: &RunResult) -> String {
 pub fn summary(result: &RunResult) -> Vec<String> {
     let experience = result.experience();
     let mut lines = damage_lines(result, &experience);
-    lines.push(format!("clients: {}", result.figures.in_words_with(Vec::new())));
+    lines.push(format!("clients: {}", result.figures.in_words(Vec::new())));
     lines.extend(experience.lines());
     lines.extend(noticed_by_clients(result));
     lines.extend(verdict_lines(result, damage_despite(result, &experience).as_deref()));
@@ -130,7 +130,7 @@ pub fn damage_lines(result: &RunResult, experience: &Experience) -> Vec<String> 
 /// Returns the figures of a run's producers and consumers as lines of text, starting with the damage.
 pub fn of_clients(result: &RunResult) -> Vec<String> {
     let experience = result.experience();
-    let counts = result.figures.in_words_with(Vec::new());
+    let counts = result.figures.in_words(Vec::new());
     [damage_lines(result, &experience), vec![counts], experience.lines()].concat()
 }
 
@@ -323,9 +323,9 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "missed": left_the_file(result).map(Unmet::to_string).collect::<Vec<_>>(),
         "violations": violations,
         "clients": result.figures.json(),
-        "clients_see": result.world.checks.accounts().anomalies()
+        "clients_see": anomalies::all(result.world.checks.accounts())
             .into_iter()
-            .map(|anomaly| (anomaly.kind.name().to_owned(), json!(anomaly.about)))
+            .map(|anomaly| (anomaly.kind.name().to_owned(), json!(Vec::from_iter(anomaly.labels()))))
             .collect::<serde_json::Map<_, _>>(),
         "unmet": result.unmet.as_ref().map(in_json),
         "not_reached": result.not_reached.iter().map(in_json).collect::<Vec<_>>(),

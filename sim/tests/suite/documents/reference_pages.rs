@@ -1,9 +1,9 @@
 //! Generates the reference pages about Kafka: rules, unmodelled fixes, properties, APIs and known flaws.
 
 use crate::pages;
-use kafka::era::{RELEASES, Release, ReleaseRange};
+use kafka::era::{Era, RELEASES, Release, ReleaseRange};
+use kafka::fixes::{Fix, Here, Side, WhyNot};
 use kafka::messages::ApiKey;
-use kafka::rules::quorum::left_out::{LEFT_OUT, LeftOut};
 use kafka::rules::{RuleInfo, Rules, Subject, plain_name};
 use simulator::causes::flaws::KNOWN;
 use simulator::causes::known::Known;
@@ -132,13 +132,20 @@ model. This page lists the fixes since 3.3.1 that make no difference in Trial, g
 #[test]
 fn the_left_out_page_lists_every_fix_that_is_not_modelled() {
     let mut body = String::new();
-    for LeftOut { why, fixes } in LEFT_OUT {
-        body += &format!("\n## {why}\n\n| issue | fixed in | bug |\n|---|---|---|\n");
-        body.extend(
-            fixes
-                .iter()
-                .map(|(number, first_in, bug)| format!("| {number} | {first_in} | {} |\n", cell(bug))),
-        );
+    let is_recent = |fix: &Fix| fix.first_in.iter().all(|first| Era::of(*first).has_quorum());
+    for &why in WhyNot::ALL {
+        let is_listed =
+            |fix: &&Fix| fix.side == Side::Broker && fix.here == Here::Left(why) && is_recent(fix);
+        let fixes: Vec<&Fix> = Fix::all().iter().filter(is_listed).collect();
+        if fixes.is_empty() {
+            continue;
+        }
+        let heading = why.text().trim_end_matches('.');
+        body += &format!("\n## {heading}\n\n| issue | fixed in | bug |\n|---|---|---|\n");
+        for fix in fixes {
+            let first_in: Vec<String> = fix.first_in.iter().map(Release::to_string).collect();
+            body += &format!("| {} | {} | {} |\n", fix.number, first_in.join(", "), cell(fix.before));
+        }
     }
     let text = format!("{LEFT_OUT_INTRODUCTION}\n{}", pages::with_contents(&body));
     assert_current(pages::whole("sim/lab/unmodelled-fixes.md", &text, TEST));

@@ -90,7 +90,7 @@ impl Player {
                 let member = sender
                     .member
                     .as_ref()
-                    .map(|member| FetchingMember::new(self.names.member_id(member), sender.epoch));
+                    .map(|member| FetchingMember { id: self.names.member_id(member), epoch: sender.epoch });
                 let request = OffsetFetchRequest { group, partitions: None, require_stable: true, member };
                 self.bench
                     .ask(("", 9), |coordinator, from, env| coordinator.fetch_offsets(from, request, env))

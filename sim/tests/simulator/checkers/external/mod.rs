@@ -569,7 +569,7 @@ fn a_request_permits_unclean_elections_only_until_the_controller_has_finished_it
             [(ErrorCode::ELECTION_NOT_NEEDED, false), (ErrorCode::REQUEST_TIMED_OUT, true)]
         {
             let mut wire = Wire::new();
-            let call = wire.ask(ElectLeadersRequest::new(partitions.clone(), true).into());
+            let call = wire.ask(ElectLeadersRequest { partitions: partitions.clone(), unclean: true }.into());
             assert!(wire.checks.history.is_unclean_election_requested(partition()));
             let mut response = ElectLeadersResponse::default();
             response.partitions.push((partition(), Err(OperatorError { error, message: String::new() })));
