@@ -3,24 +3,15 @@
 
 use kafka::time::Micros;
 
-/// A size limit for scenarios, as the documentation lists it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Limit {
-    /// A description of the quantity that is limited, such as "number of brokers".
-    pub what: &'static str,
-    /// The largest value that this size limit allows in a scenario, formatted for display.
-    pub most: String,
-    /// The reason why the limit exists.
-    pub why: &'static str,
-}
-
 macro_rules! limits {
     ($($name:ident: $type:ty = $value:expr, $what:literal, $why:literal;)*) => {
         $(#[doc = concat!("A limit for scenarios: the maximum ", $what, ".")] pub const $name: $type = $value;)*
 
-        /// Returns the limits that are checked before a scenario runs, and those that stop a run.
-        pub fn all() -> Vec<Limit> {
-            vec![$(Limit { what: $what, most: $name.shown(), why: $why }),*]
+        /// Returns all limits as a Markdown table, with the maximum value and the reason for each.
+        pub fn table() -> String {
+            let mut table = "| limited quantity | maximum | reason for the limit |\n|---|---:|---|\n".to_owned();
+            $(table += &format!("| {} | {} | {} |\n", $what, $name.shown(), $why);)*
+            table
         }
     };
 }
@@ -61,11 +52,11 @@ limits! {
         "the simulator keeps every byte of the partition logs in memory";
     SEND_RECORDS: u64 = 10_000, "number of records in one batch of a scenario's `workload`",
         "a `workload` puts all the records of one send into a single record batch";
-    VALUE_BYTES: u64 = 1_000_000, "size of a record value, in bytes",
+    VALUE_BYTES: u32 = 1_000_000, "size of a record value, in bytes",
         "Kafka's default `max.request.size` is 1 MiB";
     KEYS: u32 = 1_000_000, "number of different keys in a `records` step",
         "a scenario step produces at most a million records, so it cannot use more keys";
-    FACTOR: u64 = 1_000_000, "slowdown factor of a simulated processor or disk",
+    FACTOR: u32 = 1_000_000, "slowdown factor of a simulated processor or disk",
         "a larger slowdown factor would in effect stop the processor or disk";
     LONGEST_SPAN: Micros = Micros(30 * 24 * 3600 * 1_000_000), "length of a duration in a scenario",
         "a duration above this limit was probably written with the wrong unit";
@@ -98,12 +89,3 @@ macro_rules! numbers {
 }
 
 numbers!(u64, u32, usize, i32);
-
-/// Returns all limits on scenarios and their runs as a Markdown table, with the maximum value and the reason for each.
-pub fn table() -> String {
-    let mut table = "| limited quantity | maximum | reason for the limit |\n|---|---:|---|\n".to_owned();
-    for Limit { what: limited_quantity, most: maximum, why: reason } in all() {
-        table += &format!("| {limited_quantity} | {maximum} | {reason} |\n");
-    }
-    table
-}

@@ -3,7 +3,6 @@
 #[test]
 fn the_table_lists_every_limit_with_readable_numbers() {
     let table = simulator::language::limits::table();
-    assert_eq!(table.lines().count(), 2 + simulator::language::limits::all().len());
     for row in [
         "| size of a scenario file, in bytes | 1,000,000 | hand-written scenario files are far smaller than this limit |",
         "| number of brokers | 300 | real Kafka clusters rarely have more brokers than this limit |",

@@ -6,6 +6,7 @@ use crate::base::nodes::is_external_name;
 use crate::language::grammar::step::Sentence;
 use crate::language::grammar::step::transactions::RESULT;
 use crate::language::grammar::words::{Destination, Many, Partition, Role};
+use crate::language::limits::FACTOR;
 use crate::language::syntax::problem::{Found, Problem, list, near};
 use crate::language::syntax::source::Path;
 use kafka::ids::{Topic, TopicPartition};
@@ -245,12 +246,15 @@ pub fn era_or_else(era: &str, path: &Path) -> Result<(), Found> {
     Ok(())
 }
 
-/// Checks that the factor by which a scenario step slows down a CPU or a disk is between 1 and 1,000,000.
+/// Checks that the factor by which a scenario step slows down a CPU or a disk is within its limits.
 pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
-    if (1..=1_000_000).contains(&factor) {
+    if (1..=FACTOR).contains(&factor) {
         return Ok(());
     }
-    Err((path.clone(), Problem::new("the slowdown factor must be between 1 (normal speed) and 1000000")))
+    Err((
+        path.clone(),
+        Problem::new(format!("the slowdown factor must be between 1 (normal speed) and {FACTOR}")),
+    ))
 }
 
 /// Validates the node that a network fault names as sender or receiver. Real clients of `trial serve` are allowed.

@@ -9,15 +9,18 @@ use crate::language::check::size::Size;
 use crate::language::grammar::step::applications::{Consume, Produce, SIZE, Workload};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Many, Role};
-use crate::language::limits::{STEP_BYTES, STEP_RECORDS};
+use crate::language::limits::{SEND_RECORDS, STEP_BYTES, STEP_RECORDS, VALUE_BYTES};
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 
 fn size_of_value(size: u32, path: &Path) -> Result<(), Found> {
-    if (1..=1_000_000).contains(&size) {
+    if (1..=VALUE_BYTES).contains(&size) {
         return Ok(());
     }
-    Err((path.clone(), Problem::new(format!("a record value must have 1 to 1000000 bytes, not {size}"))))
+    Err((
+        path.clone(),
+        Problem::new(format!("a record value must have 1 to {VALUE_BYTES} bytes, not {size}")),
+    ))
 }
 
 fn amount(records: u64, size: u64, path: &Path) -> Result<(), Found> {
@@ -139,13 +142,9 @@ impl Verb<Workload> for verb::Workload {
             ));
         }
         let (records, each) = (workload.records(), workload.size.unwrap_or(SIZE));
-        if !(1..=10_000).contains(&records) {
-            return Err((
-                path.key("records"),
-                Problem::new(
-                    "`records`, the number of records that the workload sends in each interval, must be 1 to 10000",
-                ),
-            ));
+        if !(1..=SEND_RECORDS).contains(&records) {
+            let what = "`records`, the number of records that the workload sends in each interval,";
+            return Err((path.key("records"), Problem::new(format!("{what} must be 1 to {SEND_RECORDS}"))));
         }
         size_of_value(each, &path.key("size"))?;
         let (sends, key) = workload.sends();
