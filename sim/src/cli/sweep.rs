@@ -101,18 +101,17 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
         given::belongs_to_somebody(&first.names, name, first_era(first))?;
     }
     let seed = seed_of(first, arguments.which.seed);
+    let place = place(arguments)?;
     if let Some(seeds) = &arguments.seeds {
         return from_seeds(arguments, &all, &points, seeds.start..=seeds.end - 1, out);
     }
     if arguments.format == Format::Csv {
-        place(arguments)?;
         return from_seeds(arguments, &all, &points, seed..=seed, out);
     }
     if arguments.format == Format::Text {
         heading(first, &identity(first, first_era(first), seed), out);
     }
     let mut rows = Vec::new();
-    let place = place(arguments)?;
     Variants::new(&Vec::from_iter(all.iter().zip(&points)), arguments.workers.jobs).each(
         |&(ready, point)| {
             let run = run_measured(ready, first_era(ready), seed, false);
