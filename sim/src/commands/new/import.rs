@@ -151,22 +151,23 @@ impl Importer {
         (kind, era): (ConfigKind, &Era),
         error: ConfigError,
     ) -> Result<(), Problem> {
-        let own = copied.iter().position(|it| it.name == error.name);
-        match (&error.problem, own) {
-            (ConfigProblem::NotSimulated { .. }, Some(index)) if error.name == "auto.offset.reset" => {
+        let index = copied.iter().position(|it| it.name == error.name);
+        let index = index.expect("an error names a setting that was given");
+        match &error.problem {
+            ConfigProblem::NotSimulated { .. } if error.name == "auto.offset.reset" => {
                 // The simulated topics are new, so all their records are within the duration of `by_duration`.
                 copied[index].value = "earliest".to_owned();
                 let note =
                     "Trial does not simulate auto.offset.reset=by_duration, and uses `earliest` instead";
                 self.notes.at(&copied[index].place, note);
             }
-            (ConfigProblem::NotSimulated { expected, .. }, Some(index)) => {
+            ConfigProblem::NotSimulated { expected, .. } => {
                 let dropped = copied.remove(index);
                 let name = dropped.written_name();
                 self.notes
                     .at(&dropped.place, format!("{name} is not copied: Trial simulates only {expected}"));
             }
-            (ConfigProblem::BadValue { expected, .. }, Some(index)) => {
+            ConfigProblem::BadValue { expected, .. } => {
                 let problem = rejected(&copied[index], &format!("Kafka {era}"), expected);
                 let alone = [(error.name.clone(), copied[index].value.clone())];
                 let is_valid = |era: &Era| check(kind, era, &alone).is_ok();
@@ -177,14 +178,8 @@ impl Importer {
                     false => problem,
                 });
             }
-            // The user's setting does not fit the default of another one, which the error is about.
-            _ => {
-                let text = error.to_string();
-                let cause =
-                    copied.iter().find(|it| text.contains(&format!("`{}`", it.name))).or(copied.first());
-                let cause = cause.expect("the defaults of a release are valid");
-                let what = format!("`{}` does not fit a default of Kafka {era}", cause.written_name());
-                return Err(cause.place.problem(what).help(text));
+            ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => {
+                return Err(copied[index].place.problem(error.to_string()));
             }
         }
         Ok(())
