@@ -85,7 +85,7 @@ pub fn main() -> ExitCode {
     {
         return bad_input(&out, &Problem::new(format!("`--log {filter}`: {error}")));
     }
-    max_zoom(&arguments.command).is_closest();
+    max_zoom(&arguments.command).set_as_closest();
     let outcome = match &arguments.command {
         Command::Run(run) => run::run(run, &mut out),
         Command::Serve(serve) => serve::serve(serve, &mut out),

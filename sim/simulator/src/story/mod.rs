@@ -75,7 +75,7 @@ pub enum Zoom {
 impl Zoom {
     /// Sets the highest level of detail that this process will print. More detailed lines are then not recorded, which
     /// saves most of the memory of a long run.
-    pub fn is_closest(self) {
+    pub fn set_as_closest(self) {
         // The level of detail is set once per process, so later calls of this function have no effect.
         let _ = CLOSEST.set(self);
     }

@@ -56,8 +56,7 @@ fn a_real_coordinators_records_round_trip() {
                     read.offset.0,
                     read.leader_epoch.map(|e| e.0)
                 ]));
-                // The simulator reads version 4 of the offset commit value in `__consumer_offsets`, but does not write
-                // it. Write the value in version 3 instead, and check that reading it back gives the same fields.
+                // The recorded value has version 4. Version 3 must keep the same fields.
                 let older =
                     OffsetAndMetadata::read(&read.write_version(3, None)).expect("a committed offset");
                 assert_eq!(older, read);
