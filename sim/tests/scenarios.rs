@@ -22,6 +22,7 @@ use kafka::era::RELEASES;
 use libtest_mimic::Failed;
 use simulator::language::check::eras;
 use simulator::language::check::validate::ValidScenario;
+use simulator::language::syntax::problem::Problem;
 use simulator::runner::compare::differences;
 use simulator::runner::{Budget, RunResult, run, run_prepared, seed_of};
 use simulator::simulation::World;
@@ -107,11 +108,11 @@ fn one_era(ready: &ValidScenario, index: usize, seeds: RangeInclusive<u64>) -> R
     let own = ready.scenario().seed;
     for seed in own.map_or(seeds, |seed| seed..=seed) {
         let result = run_prepared(ready, era, seed, false, Budget::default(), &prepare);
-        let mut result = result.map_err(|problem| problem.render(false))?;
+        let mut result = result.map_err(rendered)?;
         if !differences(ready.verdict(era), &result).is_empty() {
             // A step that has no effect counts as an unexpected result, unless the step has an effect in another Kafka
             // release. `run_prepared` does not check the other releases, so repeat the run with `run`, which does.
-            result = run(ready, era, seed, false).map_err(|problem| problem.render(false))?;
+            result = run(ready, era, seed, false).map_err(rendered)?;
         }
         as_written(ready, &result)?;
         // The scenarios of the repository are examples, so they must have no warnings.
@@ -194,7 +195,7 @@ const CONSUMERS_TIME_OUT: &str = "consumers wait 30 s for a response from 2.0 on
 fn table(ready: &ValidScenario, name: &str) -> Result<(), Failed> {
     let mut results = Vec::new();
     for (index, era) in ready.eras.iter().enumerate() {
-        let result = run(ready, era, seed_of(ready, None), true).map_err(|problem| problem.render(false))?;
+        let result = run(ready, era, seed_of(ready, None), true).map_err(rendered)?;
         as_written(ready, &result)?;
         if let Some(snapshot) = story_snapshot(ready, index, name) {
             compare(ready, &snapshot, &story(ready, &result, Zoom::Story, false));
@@ -266,4 +267,9 @@ fn in_the_museum(
 /// Compares a text about a scenario with its snapshot.
 fn compare(ready: &ValidScenario, path: &Path, text: &str) {
     snapshot::at(path, Path::new(&ready.parsed.source.name), |name| insta::assert_snapshot!(name, text));
+}
+
+/// Returns the error of an aborted run, with the line of its scenario.
+fn rendered(aborted: impl Into<Problem>) -> String {
+    aborted.into().render(false)
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// The most fields and array elements in one request. A decoded value needs about 50 bytes, however short it is on the
 /// wire, so this number limits the memory that decoding needs.
-pub const MOST_VALUES: usize = 1_000_000;
+const MOST_VALUES: usize = 1_000_000;
 
 /// The fields that every request header begins with.
 pub(crate) struct Header {

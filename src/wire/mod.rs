@@ -29,7 +29,6 @@ mod translator;
 mod unsupported;
 
 pub use context::{Address, MOST_TOPIC_NAMES, Software};
-pub use decode::MOST_VALUES;
 pub use translator::{Call, MOST_REQUESTS, Pending, Translator};
 
 use std::fmt;

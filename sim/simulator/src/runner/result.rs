@@ -136,11 +136,6 @@ pub struct Aborted {
 }
 
 impl Aborted {
-    /// Formats the error that aborted the run for display in a terminal.
-    pub fn render(&self, color: bool) -> String {
-        self.in_full().render(color)
-    }
-
     /// Returns the error that aborted the run, with an added line that gives the virtual time, Kafka release and seed.
     fn in_full(&self) -> Problem {
         let Aborted { problem, era: release, seed, world } = self;

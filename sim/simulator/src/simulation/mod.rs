@@ -366,11 +366,6 @@ impl World {
         })
     }
 
-    /// Returns the number of entries in the event queue: packets, commands and timeouts.
-    pub fn pending(&self) -> usize {
-        self.kernel.scheduler.queue.len()
-    }
-
     /// Gives a node a command, such as to produce records or to shut down, at the current time. The command is dropped
     /// if the node's process is down.
     pub fn submit(&mut self, node: NodeId, command: NodeCommand) {

@@ -10,7 +10,6 @@
 //! more machines are damaged, lost records are reported as an allowed loss caused by power loss.
 
 use super::shape::Shape;
-use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::{Fault as DiskFault, Step};
 use crate::language::grammar::words::Role;
 use kafka::collections::SortedSet;
@@ -65,14 +64,9 @@ impl Budget {
     }
 }
 
-/// Returns the names of the machines that lose their page cache or have their disk damaged in a generated scenario.
-pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
-    let mut damaged = BTreeSet::new();
-    collect_damaged(&scenario.steps, &mut damaged);
-    damaged
-}
-
-pub(super) fn collect_damaged(steps: &[Step], damaged: &mut BTreeSet<String>) {
+/// Returns the names of the machines that lose their page cache or have their disk damaged in these steps.
+pub fn damaged<'a>(steps: impl IntoIterator<Item = &'a Step>) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
     for step in steps {
         let role = match step {
             Step::PowerOff(off) => &off.node,
@@ -81,14 +75,15 @@ pub(super) fn collect_damaged(steps: &[Step], damaged: &mut BTreeSet<String>) {
                 _ => continue,
             },
             Step::When(when) => {
-                collect_damaged(&when.steps, damaged);
+                names.extend(damaged(&when.steps));
                 continue;
             }
             _ => continue,
         };
         match role {
-            Role::Node(name) => damaged.insert(name.clone()),
-            cluster_role => damaged.insert(format!("the node that is {cluster_role}")),
+            Role::Node(name) => names.insert(name.clone()),
+            cluster_role => names.insert(format!("the node that is {cluster_role}")),
         };
     }
+    names
 }

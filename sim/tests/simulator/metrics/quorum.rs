@@ -55,7 +55,7 @@ fn kraft_metrics_have_kafkas_names() {
     let ready = parse(Source::of("measured.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
     let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
     for era in &ready.eras {
-        let result = run(&ready, era, 0, false).unwrap_or_else(|problem| panic!("{}", problem.render(false)));
+        let result = run(&ready, era, 0, false).unwrap_or_else(|aborted| panic!("{aborted}"));
         assert!(result.unmet.is_none(), "{era}: {:?}", result.unmet);
     }
 }

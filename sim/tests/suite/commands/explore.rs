@@ -81,7 +81,7 @@ proptest! {
         let smallest: usize =
             of_workload.map(|(_, spec)| minimum(&spec.settings)).min().expect("there is a topic");
         let may = profile.beyond_the_contract().is_some();
-        prop_assert!(may || damaged(&drawn).len() < smallest, "{:?}", damaged(&drawn));
+        prop_assert!(may || damaged(&drawn.steps).len() < smallest, "{:?}", damaged(&drawn.steps));
         prop_assert!(drawn.steps.iter().all(|step| !matches!(step, Step::PowerOff(off) if off.node.to_string().contains(" of "))));
     }
 }
@@ -178,7 +178,7 @@ fn most_election_plans_have_leader_changes_and_delayed_messages() {
 
 #[test]
 fn the_durability_profile_has_plans_with_and_without_damaged_machines() {
-    let of = |seed| damaged(&question("3.9", Profile::Durability).plan(seed).0.scenario).len();
+    let of = |seed| damaged(&question("3.9", Profile::Durability).plan(seed).0.scenario.steps).len();
     let counts: Vec<usize> = (0..300).map(of).collect();
     assert!(counts.iter().filter(|count| **count == 0).count() > 50, "{counts:?}");
     assert!(counts.iter().filter(|count| **count > 1).count() > 10, "{counts:?}");
@@ -622,7 +622,8 @@ fn log_plans_damage_fewer_machines_than_min_insync_replicas_and_use_every_fault_
     // Fewer than half of the plans have the general faults.
     for seed in 0..1_000 {
         let drawn = question.plan(seed).0;
-        let brokers = damaged(&drawn.scenario).iter().filter(|name| name.starts_with("broker-")).count();
+        let brokers =
+            damaged(&drawn.scenario.steps).iter().filter(|name| name.starts_with("broker-")).count();
         for (_, spec) in drawn.scenario.cluster.topics.0.iter().filter(|(name, _)| !name.starts_with("__")) {
             let minimum =
                 spec.settings.get("min.insync.replicas").map_or(1, |set| set.0.parse().expect("a number"));

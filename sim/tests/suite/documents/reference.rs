@@ -349,7 +349,7 @@ fn every_example_has_its_verdicts() {
             .unwrap_or_else(|problem| panic!("{}", problem.render(false)));
         for era in &ready.eras {
             let result = run(&ready, era, 0, false);
-            let result = result.unwrap_or_else(|aborted| panic!("{}", aborted.render(false)));
+            let result = result.unwrap_or_else(|aborted| panic!("{aborted}"));
             assert_eq!(result.unmet, None, "{name} in {era}");
             assert_eq!(Some(&result.verdict), ready.verdict(era), "{name} in {era}");
         }

@@ -33,7 +33,7 @@ fn a_moved_deadline_leaves_no_stale_event() {
     }
     order(&mut world, 0, "alarm 5000");
     order(&mut world, 0, "clear");
-    assert_eq!(world.pending(), 0, "deadlines must not be in the event queue");
+    assert_eq!(world.kernel.scheduler.queue.len(), 0, "deadlines must not be in the event queue");
     pass(&mut world, 200_000);
     assert_eq!((probe(&world, 1).wakes, when(&world, 1, "wake")), (1, 60_000));
     assert_eq!(probe(&world, 0).wakes, 0, "a cleared deadline must not wake the node");

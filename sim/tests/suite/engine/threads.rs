@@ -31,8 +31,7 @@ fn told(release: &str, partitions: u32, settings: &Value, steps: &[Value]) -> St
         .and_then(|parsed| validate(parsed, None, &[]))
         .unwrap_or_else(|problem| panic!("{}", problem.render(false)));
     let [recorded, silent] = [true, false].map(|record| {
-        run(&ready, first_era(&ready), 0, record)
-            .unwrap_or_else(|aborted| panic!("{}", aborted.render(false)))
+        run(&ready, first_era(&ready), 0, record).unwrap_or_else(|aborted| panic!("{aborted}"))
     });
     let text = story(&ready, &recorded, Zoom::Story, false);
     assert!(recorded.unmet.is_none() && recorded.verdict.holds(), "{release}: {text}");

@@ -61,8 +61,7 @@ fn ready(brokers: &str, clients: &str, topic: &str) -> ValidScenario {
 /// run.
 fn told(brokers: &str, clients: &str, topic: &str) -> String {
     let ready = ready(brokers, clients, topic);
-    let result =
-        run(&ready, &ready.eras[0], 0, true).unwrap_or_else(|aborted| panic!("{}", aborted.render(false)));
+    let result = run(&ready, &ready.eras[0], 0, true).unwrap_or_else(|aborted| panic!("{aborted}"));
     let story = story(&ready, &result, Zoom::Story, false);
     let unmet = result.unmet.as_ref().map(ToString::to_string);
     assert_eq!(unmet, None, "{brokers} with clients of {clients}\n{story}");

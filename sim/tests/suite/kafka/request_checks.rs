@@ -28,8 +28,7 @@ pub fn holds(releases: &[&str], cluster: &Value, steps: &Value) -> String {
     let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
     let mut told = String::new();
     for era in &ready.eras {
-        let result =
-            run(&ready, era, 0, true).unwrap_or_else(|aborted| panic!("{era}: {}", aborted.render(false)));
+        let result = run(&ready, era, 0, true).unwrap_or_else(|aborted| panic!("{era}: {aborted}"));
         told = story(&ready, &result, Zoom::Story, false);
         assert_eq!(result.unmet.as_ref().map(ToString::to_string), None, "{era} {cluster}\n{told}");
         assert!(result.violations.is_empty(), "{era} {cluster}\n{told}");

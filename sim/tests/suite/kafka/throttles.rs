@@ -44,7 +44,7 @@ fn scenario(release: &str, mut settings: Value, steps: &[Value]) -> Result<Valid
 fn result(release: &str, steps: &[Value]) -> RunResult {
     let ready =
         scenario(release, json!({}), steps).unwrap_or_else(|problem| panic!("{}", problem.render(false)));
-    run(&ready, first_era(&ready), 0, true).unwrap_or_else(|aborted| panic!("{}", aborted.render(false)))
+    run(&ready, first_era(&ready), 0, true).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
 /// Runs the steps, and asserts that all of them succeed and that no property is violated.

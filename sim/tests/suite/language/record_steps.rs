@@ -23,7 +23,7 @@ fn scenario(steps: &str) -> Result<ValidScenario, Problem> {
 
 fn result(steps: &str) -> RunResult {
     let ready = scenario(steps).unwrap_or_else(|problem| panic!("{}", problem.render(false)));
-    run(&ready, first_era(&ready), 0, false).unwrap_or_else(|aborted| panic!("{}", aborted.render(false)))
+    run(&ready, first_era(&ready), 0, false).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
 /// Runs scenario steps, and asserts that all of them succeed and that no correctness property is violated.

@@ -15,8 +15,6 @@
 //! - The journal's own commit interval, which on ext4 is shorter than the write-back delay. In the simulator, file
 //!   names and lengths are written back with the same delay as file data.
 
-pub use crate::base::spec::EXPIRES_AFTER;
-
 use kafka::time::{Micros, Time};
 
 /// The interval at which the operating system checks for data to write back.

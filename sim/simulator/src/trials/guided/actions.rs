@@ -3,12 +3,12 @@
 //! An action is a write, a fault or the end of a fault. It injects only the kinds of fault that the profile allows.
 //! Many waits end after a few protocol events, so that the next action falls between two steps of a protocol.
 
-use super::run::{Action, Run, Timed};
+use super::run::{Action, Run};
 use crate::base::nodes::{Process, Status};
 use crate::engine::signals::Message;
 use crate::language::grammar::step::{Messages, Step, SurvivesWord};
 use crate::language::grammar::words::Role;
-use crate::trials::budget::{Budget, collect_damaged};
+use crate::trials::budget::{Budget, damaged};
 use crate::trials::draw::{Draws, Random};
 use crate::trials::episodes::Script;
 use crate::trials::quorum;
@@ -25,7 +25,6 @@ use kafka::collections::SharedSort;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 
 /// The delay after which a fault ends, unless it stays open.
 const DURATIONS: [u64; 6] = [5, 100, 600, 2_000, 5_000, 12_000];
@@ -249,10 +248,8 @@ impl Run<'_> {
 
     /// Returns the limit on further machines that may lose data, given the run's past and future steps.
     fn budget(&self) -> Budget {
-        let mut damaged = BTreeSet::new();
-        for Timed { step, .. } in self.done.iter().chain(&self.due).chain(self.open.iter().flatten()) {
-            collect_damaged(std::slice::from_ref(step), &mut damaged);
-        }
+        let all = self.done.iter().chain(&self.due).chain(self.open.iter().flatten());
+        let damaged = damaged(all.map(|timed| &*timed.step));
         let mut budget = Budget::of(&self.root.shape, self.root.may_exceed_guarantee);
         budget.spend(&damaged, &self.root.shape, &self.controller_names());
         budget

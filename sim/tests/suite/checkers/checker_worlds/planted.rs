@@ -42,7 +42,7 @@ pub fn run(era: &str, topic: &str, in_force: &str, steps: &str) -> Outcome {
     let era = eras::read(era).expect("a known release");
     let prepare = |world: &mut World| world.checks.compare_with_full();
     let result = run_prepared(&ready, &era, 0, false, Budget::default(), &prepare);
-    let result = result.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
+    let result = result.unwrap_or_else(|aborted| panic!("{aborted}"));
     assert!(result.unmet.is_none(), "era {era}: {:?}", result.unmet);
     let loses = result.audit.losses().map(|(record, declared)| (record.name.to_string(), declared)).collect();
     Outcome { violates: result.verdict.violates, loses }

@@ -257,7 +257,7 @@ fn cluster(era: &Era, plan: &Plan, record: bool) -> World {
     let ready = validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{}", problem.render(false)));
     let prepare = |world: &mut World| world.checks.compare_with_full();
     let result = run_prepared(&ready, era, plan.seed, record, Budget::default(), &prepare);
-    let result = result.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
+    let result = result.unwrap_or_else(|aborted| panic!("{aborted}"));
     assert!(result.unmet.is_none(), "the cluster did not come up: {:?}", result.unmet);
     result.world
 }

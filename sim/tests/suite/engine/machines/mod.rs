@@ -31,7 +31,7 @@ fn validated(release: &str, settings: &Value, steps: &[Value]) -> Result<ValidSc
 /// Runs a scenario with two brokers. Returns the reason if the run does not complete its steps.
 fn played(release: &str, settings: &Value, steps: &[Value]) -> Result<RunResult, String> {
     let ready = validated(release, settings, steps)?;
-    let result = run(&ready, &ready.eras[0], 0, false).map_err(|aborted| aborted.render(false))?;
+    let result = run(&ready, &ready.eras[0], 0, false).map_err(|aborted| aborted.to_string())?;
     result.unmet.as_ref().map(|unmet| unmet.what.clone()).map_or(Ok(result), Err)
 }
 
