@@ -218,26 +218,13 @@ struct Occurrences {
 #[derive(Clone, Default, Debug)]
 pub struct ClientErrors(Arc<SortedMap<ClientError, Occurrences>>);
 
-/// Returns the error in the response of a group coordinator or a transaction coordinator.
-fn coordinator_error(response: &Response) -> Option<ErrorCode> {
-    let first =
-        |partitions: &[(TopicPartition, Option<ErrorCode>)]| partitions.iter().find_map(|(_, error)| *error);
+/// Returns the error of a response, if it is one that is collected: those of lookups of offsets, of a member that
+/// leaves and of share groups are not.
+fn collected_error(response: &Response) -> Option<ErrorCode> {
     match response {
-        Response::FindCoordinator(it) => it.coordinator.err(),
-        Response::JoinGroup(it) => it.error,
-        Response::SyncGroup(it) => it.error,
-        Response::Heartbeat(it) => it.error,
-        Response::ConsumerGroupHeartbeat(it) => it.error,
-        Response::OffsetCommit(it) => first(&it.partitions),
-        Response::OffsetFetch(it) => {
-            it.error.or_else(|| it.partitions.iter().find_map(|(_, offset)| offset.as_ref().err().copied()))
-        }
-        Response::InitProducerId(it) => it.producer.err(),
-        Response::AddPartitionsToTxn(it) => first(&it.partitions),
-        Response::AddOffsetsToTxn(it) => it.error,
-        Response::TxnOffsetCommit(it) => first(&it.partitions),
-        Response::EndTxn(it) => it.result.err(),
-        _ => None,
+        Response::ListOffsets(_) | Response::OffsetsForLeaderEpoch(_) | Response::LeaveGroup(_) => None,
+        Response::ShareGroupHeartbeat(_) | Response::ShareFetch(_) | Response::ShareAcknowledge(_) => None,
+        other => other.first_error(None),
     }
 }
 
@@ -288,7 +275,7 @@ impl ClientErrors {
                     }
                 }
             }
-            other => coordinator_error(other).into_iter().for_each(|error| add(None, error)),
+            other => collected_error(other).into_iter().for_each(|error| add(None, error)),
         }
     }
 
