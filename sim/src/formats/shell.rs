@@ -22,11 +22,13 @@ pub const UNFINISHED: &str = "a quote is not closed, or the text ends with a bac
 
 /// Splits a command at the spaces that have neither quotes nor a backslash. Returns `None` if it is [`UNFINISHED`].
 pub fn words_of(command: &str) -> Option<Vec<String>> {
-    // The library would take a continued line's backslash for an empty word.
-    let line = command.replace("\\\n", "");
+    // The library would take a backslash that continues a line for an empty word. This mark tells the two apart.
+    const CONTINUED: &str = "\u{1}";
+    let marked = command.replace("\\\n", &format!("\\\n{CONTINUED}"));
     // Compose and Dockerfiles have no comments within a command. NUL stands in for `#`, because no argument has one.
-    let words = shlex::split(&line.replace('#', "\0"))?;
-    Some(words.iter().map(|word| word.replace('\0', "#")).collect())
+    let mut words = shlex::split(&marked.replace('#', "\0"))?;
+    words.retain(|word| word.is_empty() || !word.replace(CONTINUED, "").is_empty());
+    Some(words.iter().map(|word| word.replace(CONTINUED, "").replace('\0', "#")).collect())
 }
 
 /// Splits a part of a command, whose last word may lack its closing quote.
@@ -70,7 +72,13 @@ mod tests {
         let words = ["echo", "", "it's $HOME", r#"a\"b"#, "#fff"].map(str::to_owned);
         assert_eq!(words_of(&command_of(&words)), Some(words.to_vec()));
         assert_eq!(words_of("paint #fff all"), Some(["paint", "#fff", "all"].map(str::to_owned).to_vec()));
-        assert_eq!(words_of("serve \\\n  --fast"), Some(["serve", "--fast"].map(str::to_owned).to_vec()));
         assert_eq!(words_of("echo 'a b"), None);
+    }
+
+    #[test]
+    fn a_backslash_continues_a_line_as_in_a_shell() {
+        assert_eq!(words_of("serve \\\n  --fa\\\nst").unwrap(), ["serve", "--fast"]);
+        assert_eq!(words_of("printf 'a \\\nb'").unwrap(), ["printf", "a \\\nb"]);
+        assert_eq!(words_of("a\\\\\nb").unwrap(), ["a\\", "b"]);
     }
 }
