@@ -176,7 +176,7 @@ impl Controllers {
     pub fn id(name: &str) -> Option<i32> {
         let digits = name.strip_prefix("controller-")?;
         let id: i32 = digits.parse().ok()?;
-        (id.to_string() == digits && (0..=BROKER_ID).contains(&id)).then_some(id)
+        (id.to_string() == digits && id <= BROKER_ID).then_some(id)
     }
 
     fn checked(names: Vec<String>) -> Result<Controllers, String> {
@@ -269,7 +269,7 @@ pub struct Brokers(pub Table<Table<Setting>>);
 pub fn broker_id(name: &str) -> Option<i32> {
     let digits = name.strip_prefix("broker-")?;
     let id: i32 = digits.parse().ok()?;
-    (id.to_string() == digits && (0..=BROKER_ID).contains(&id)).then_some(id)
+    (id.to_string() == digits && id <= BROKER_ID).then_some(id)
 }
 
 fn check_broker(name: &str) -> Result<(), String> {
