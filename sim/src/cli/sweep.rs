@@ -172,13 +172,6 @@ fn from_seeds(
     seeds: RangeInclusive<u64>,
     out: &mut Out,
 ) -> Result<CommandOutcome, Problem> {
-    if arguments.format == Format::Html {
-        return Err(Problem::new(
-            "`--format html` cannot be combined with several seeds: the page shows one run for each \
-             value of the setting",
-        )
-        .help("remove `--seeds`, or choose one seed with `--seed`"));
-    }
     let many = (seeds.end() - seeds.start()) as usize + 1;
     let range = format!("{}..{}", seeds.start(), u128::from(*seeds.end()) + 1);
     let runs = many.saturating_mul(all.len());
@@ -242,8 +235,13 @@ fn from_seeds(
 
 /// Returns the path to which `trial sweep` writes its HTML page, or `None` if the output goes to standard output.
 fn place(arguments: &SweepArguments) -> Result<Option<PathBuf>, Problem> {
-    let SweepArguments { file, format, output, .. } = arguments;
+    let SweepArguments { file, format, output, seeds, .. } = arguments;
     match (format, output) {
+        (Format::Html, _) if seeds.is_some() => Err(Problem::new(
+            "`--format html` cannot be combined with several seeds: the page shows one run for each \
+             value of the setting",
+        )
+        .help("remove `--seeds`, or choose one seed with `--seed`")),
         (Format::Html, output) => {
             let stem = file.file_stem().map_or("run".into(), |stem| stem.to_string_lossy());
             let place = output.clone().unwrap_or_else(|| PathBuf::from(format!("{stem}-sweep.html")));
@@ -252,7 +250,7 @@ fn place(arguments: &SweepArguments) -> Result<Option<PathBuf>, Problem> {
         (_, None) => Ok(None),
         (_, Some(_)) => {
             Err(Problem::new("`trial sweep` accepts `--output` only together with `--format html`")
-                .help("add `--format html`, or redirect the output"))
+                .help("redirect the output, or add `--format html` for a page of one seed"))
         }
     }
 }
