@@ -10,6 +10,7 @@ use crate::commands::inspect::log_dirs::{LogDirectory, log_directories};
 use crate::commands::inspect::lookup;
 use crate::commands::inspect::snapshot::Snapshot;
 use clap::Args;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::time::Time;
 use serde_json::json;
@@ -18,7 +19,6 @@ use simulator::base::nodes::Status;
 use simulator::language::grammar::words::Span;
 use simulator::language::syntax::problem::{Problem, list};
 use simulator::simulation::World;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// List the files on the brokers' disks.
 #[derive(Args, Debug)]
@@ -180,7 +180,7 @@ fn keep_partition(
     now: Time,
 ) -> Result<(), Problem> {
     let directories = all.iter().flat_map(|listed| &listed.directories);
-    let known: BTreeSet<TopicPartition> = directories.filter_map(|directory| directory.partition).collect();
+    let known: SortedSet<TopicPartition> = directories.filter_map(|directory| directory.partition).collect();
     let is_lookup = arguments.offset.or(arguments.timestamp).is_some();
     let wanted = TopicPartition::parse(name);
     for listed in all.iter_mut() {
@@ -221,8 +221,8 @@ fn listing(directories: &[Directory], folds: bool) -> String {
     };
     let mut rows = vec![["", "   size", "flushed", " cached", "deleted", ""].map(str::to_owned).to_vec()];
     // The heading of each directory in the table of files, keyed by the number of the row above which it is printed.
-    let mut headings = BTreeMap::new();
-    let mut folded: BTreeMap<&str, Vec<&Directory>> = BTreeMap::new();
+    let mut headings = SortedMap::new();
+    let mut folded: SortedMap<&str, Vec<&Directory>> = SortedMap::new();
     for directory in directories {
         match directory.partition {
             Some(partition)

@@ -6,11 +6,11 @@
 //! file.
 
 use super::out::Out;
+use kafka::collections::SortedSet;
 use kafka::era::Era;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
 use simulator::simulation::World;
-use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -46,9 +46,9 @@ impl Disks {
             return Err(Problem::new(format!("`--disks`: {} is not a directory", folder.display()))
                 .help("expected a directory that is empty or does not exist yet"));
         }
-        let (mut files, mut folders) = (BTreeSet::new(), Vec::new());
+        let (mut files, mut folders) = (SortedSet::new(), Vec::new());
         walk(folder, &mut files, &mut folders).map_err(|error| cannot("read", folder, &error))?;
-        let mut listed = BTreeSet::new();
+        let mut listed = SortedSet::new();
         for list in files.iter().filter(|file| file.ends_with(LIST)) {
             let text = fs::read_to_string(list).map_err(|error| cannot("read", list, &error))?;
             let beside = list.parent().unwrap_or(folder);
@@ -110,7 +110,7 @@ fn name_of(ready: &ValidScenario) -> PathBuf {
 }
 
 /// Collects all files and directories below `folder`. Outer directories come before inner ones.
-fn walk(folder: &Path, files: &mut BTreeSet<PathBuf>, folders: &mut Vec<PathBuf>) -> io::Result<()> {
+fn walk(folder: &Path, files: &mut SortedSet<PathBuf>, folders: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {

@@ -18,6 +18,7 @@ use crate::commands::search::found::is_stream;
 use crate::commands::shrink::order::{Order, Progress};
 use crate::commands::shrink::shrink;
 use clap::{Args, ValueEnum};
+use kafka::collections::SortedMap;
 use kafka::era::{Era, Release};
 use simulator::causes::case::Case;
 use simulator::causes::failure::Failure;
@@ -25,7 +26,6 @@ use simulator::causes::fixing_changes::FixingChanges;
 use simulator::language::check::eras;
 use simulator::language::grammar::file::executed_steps;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -134,7 +134,7 @@ pub fn museum(arguments: &MuseumArguments, out: &mut Out) -> Result<CommandOutco
         _ => ResultsFile::read(file)?,
     };
     let mut session =
-        Session { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
+        Session { arguments, file, stop: interrupt::flag()?, fingerprints: SortedMap::new(), done: 0 };
     if works {
         let is_asked = |category: BugCategory, tested: Release| {
             asked.is_empty()
@@ -226,7 +226,7 @@ struct Session<'a> {
     /// The path of the file that stores the results of the trials.
     file: &'a Path,
     stop: &'static AtomicBool,
-    fingerprints: BTreeMap<(BugCategory, Release), String>,
+    fingerprints: SortedMap<(BugCategory, Release), String>,
     /// The number of trials that this command has run.
     done: u64,
 }

@@ -9,6 +9,7 @@ use crate::commands::variants::Variants;
 use crate::formats::numbers::whole;
 use crate::input::parse;
 use clap::Args;
+use kafka::collections::SortedSet;
 use kafka::config::{self, ConfigKind, Definition};
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -23,7 +24,6 @@ use simulator::language::limits;
 use simulator::language::syntax::problem::{Problem, near};
 use simulator::language::syntax::source::Source;
 use simulator::runner::validation::validate;
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -410,7 +410,7 @@ impl PerfArguments {
     }
 
     /// Returns a sentence for each option or setting that has no effect.
-    fn warnings(&self, tests: &[ValidTest]) -> BTreeSet<String> {
+    fn warnings(&self, tests: &[ValidTest]) -> SortedSet<String> {
         let has_quota = |name: &str| self.quota.iter().any(|(given, _)| given == name);
         let has_broker_setting = |name: &str| {
             tests.iter().flat_map(|valid| &valid.test.broker_settings).any(|(given, _)| given == name)

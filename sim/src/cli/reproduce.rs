@@ -9,6 +9,7 @@ use crate::commands::search::line_reading;
 use crate::commands::search::line_reading::Asked;
 use crate::commands::variants::Variants;
 use crate::formats::shell::quoted;
+use kafka::collections::SortedMap;
 use simulator::base::layout::{PAGE, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::Scenario;
@@ -16,7 +17,6 @@ use simulator::language::syntax::problem::Problem;
 use simulator::runner::{RunResult, first_era, seed_of};
 use simulator::simulation::World;
 use simulator::trials::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
-use std::collections::BTreeMap;
 
 /// If a replay does not reproduce the expected failure, the scenario is run with each seed from 1 to this number.
 const SEEDS: usize = 100;
@@ -109,8 +109,8 @@ impl Recorded {
 
     /// Reruns the scenario with other random seeds, to find some that reproduce the expected failure. Returns the last
     /// seed that was tried and, for each violated property, the seeds that violate it.
-    fn other_seeds(&self, ready: &ValidScenario) -> (u64, BTreeMap<String, Vec<u64>>) {
-        let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+    fn other_seeds(&self, ready: &ValidScenario) -> (u64, SortedMap<String, Vec<u64>>) {
+        let mut failing: SortedMap<String, Vec<u64>> = SortedMap::new();
         let (mut tried, mut count) = (0, 0);
         let found = |seed: u64| match seed {
             seed if seed == seed_of(ready, None) => Vec::new(),

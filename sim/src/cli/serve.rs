@@ -20,13 +20,13 @@ use crate::harness::system_file::read_schema;
 use crate::host::Clock;
 use crate::host::real_time::since_1970;
 use clap::Args;
+use kafka::collections::SortedSet;
 use simulator::base::real_programs::instance::MOST_INSTANCES;
 use simulator::history::accounts::external::{FailOn, RecordId};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::step::Service;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::seed_of;
-use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -170,7 +170,7 @@ pub fn serve(arguments: &ServeArguments, out: &mut Out) -> Result<CommandOutcome
     let has_command = !arguments.command.is_empty();
     let profile = arguments.chaos.unwrap_or(Profile::None);
     let chaos =
-        Chaos { profile, with: BTreeSet::new(), without: arguments.without.iter().copied().collect() };
+        Chaos { profile, with: SortedSet::new(), without: arguments.without.iter().copied().collect() };
     chaos.check(&[])?;
     out.warnings(&chaos.warnings(false));
     out.warnings(&never_injected(&chaos));
@@ -325,7 +325,7 @@ impl ServeArguments {
         words.extend(self.record_id.iter().map(|id| format!("--record-id {}", quoted(&id.to_string()))));
         if !self.fail_on.is_empty() {
             let names: Vec<&str> =
-                BTreeSet::from_iter(&self.fail_on).into_iter().map(|it| it.name()).collect();
+                SortedSet::from_iter(&self.fail_on).into_iter().map(|it| it.name()).collect();
             words.push(format!("--fail-on {}", names.join(",")));
         }
         words.extend(self.security.as_arguments());

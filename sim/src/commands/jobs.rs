@@ -6,8 +6,8 @@
 use super::processors::Threads;
 use super::shrink::order::Progress;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use kafka::collections::SortedMap;
 use rayon::iter::{ParallelBridge, ParallelIterator};
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::time::Duration;
@@ -51,7 +51,7 @@ pub fn in_parallel<T: Send>(
             scope.spawn(move |_| {
                 start_in_order(&mut indexes, &|index| sender.send((index, job(index))).is_ok())
             });
-            let mut waiting = BTreeMap::new();
+            let mut waiting = SortedMap::new();
             let mut wanted = 0;
             for (index, result) in receiver {
                 show_if_due(&bar);

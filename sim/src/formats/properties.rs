@@ -2,10 +2,10 @@
 //! passwords, so no message quotes a line.
 
 use super::structure::check_flat;
+use kafka::collections::SortedSet;
 use simulator::language::check::given::Given;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
-use std::collections::BTreeSet;
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ impl Property {
 
 /// Removes each property that a later one of the same name overrides.
 pub fn last_of_each_name(mut all: Vec<Property>) -> Vec<Property> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     all.reverse();
     all.retain(|property| seen.insert(property.name.clone()));
     all.reverse();

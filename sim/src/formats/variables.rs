@@ -2,8 +2,8 @@
 //! `env_file`, it skips what it does not understand. The environment of this process is never read.
 
 use super::properties::{Place, Property, last_of_each_name, plain_text};
+use kafka::collections::SortedMap;
 use simulator::language::syntax::source::Source;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What can precede an assignment: in a shell script, a Dockerfile, a YAML list, `docker run` and a systemd unit.
@@ -15,7 +15,7 @@ const LONGEST: usize = 10_000;
 const DEEPEST: usize = 16;
 
 /// The values of variables, by name.
-pub type Values = BTreeMap<String, String>;
+pub type Values = SortedMap<String, String>;
 
 /// What a reader of variables may have to tell the user.
 #[derive(Default)]

@@ -5,7 +5,8 @@ use super::connection::Connection;
 use super::message::Message;
 use crate::host::{Clock, ConnectionId, Date, Host};
 use bytes::Bytes;
-use std::collections::{BTreeMap, VecDeque};
+use kafka::collections::SortedMap;
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 use tracing::{debug, trace};
@@ -26,11 +27,11 @@ const HALF_CLOSED_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct Brokers {
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     /// The connections that the client has closed, each with the time until which it still gets its responses.
-    half_closed: BTreeMap<ConnectionId, Duration>,
+    half_closed: SortedMap<ConnectionId, Duration>,
     /// The connections that wait for the rest of a frame or a handshake, each with the time when that was noticed.
-    incomplete: BTreeMap<ConnectionId, Duration>,
+    incomplete: SortedMap<ConnectionId, Duration>,
     /// The connections whose next frame has waited for a response that was just sent.
     resumed: Vec<ConnectionId>,
     /// The sum of [`Connection::large_bytes`].

@@ -1,10 +1,10 @@
 //! The ports of the brokers and of the control API, and the addresses under which clients know them.
 
 use crate::host::{Clock, Host};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::BrokerId;
 use kafka::wire::Address;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// The ports in virtual time, where a run has a network of its own: that of the first broker, and of the control API.
@@ -88,9 +88,9 @@ pub(super) struct Ports {
     /// The addresses for all clients that have none of their own.
     pub public: Addresses,
     /// The broker of each port, except for that of the control API.
-    brokers: BTreeMap<SocketAddr, BrokerId>,
+    brokers: SortedMap<SocketAddr, BrokerId>,
     /// The brokers that refuse connections.
-    refusing: BTreeSet<BrokerId>,
+    refusing: SortedSet<BrokerId>,
     /// The host in the URLs of the HTTP servers.
     own_host: String,
 }
@@ -109,7 +109,7 @@ impl Ports {
                 .map_err(|problem| problem.help("choose another `--port` or `--listen`"))
         };
         let mut advertised = Vec::new();
-        let mut by_address = BTreeMap::new();
+        let mut by_address = SortedMap::new();
         for (index, broker) in brokers.iter().enumerate() {
             let address = open(index)?;
             let port = listen.advertised_port.map_or(Ok(address.port()), |first| nth_port(first, index))?;
@@ -119,7 +119,7 @@ impl Ports {
         let own_host = if listen.ip.is_unspecified() { listen.host() } else { listen.ip.to_string() };
         let control = format!("http://{}", with_port(&own_host, open(brokers.len())?.port()));
         let public = Addresses { brokers: advertised, control, token: listen.token.clone(), registry: None };
-        Ok(Ports { public, brokers: by_address, refusing: BTreeSet::new(), own_host })
+        Ok(Ports { public, brokers: by_address, refusing: SortedSet::new(), own_host })
     }
 
     pub fn url_of(&self, port: u16) -> String {

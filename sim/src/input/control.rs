@@ -2,6 +2,7 @@
 //! expects the opposite of the last `expect` step of the original.
 
 use super::parse::{read_text, to_run};
+use kafka::collections::SortedMap;
 use simulator::base::layout::counted;
 use simulator::language::check::eras::Override;
 use simulator::language::check::given::{CAUSED_BY_SET, Given};
@@ -14,7 +15,6 @@ use simulator::language::grammar::words::{Many, Setting, Table};
 use simulator::language::grammar::write::write;
 use simulator::language::syntax::problem::{Found, Problem};
 use simulator::language::syntax::source::{Path, Source};
-use std::collections::BTreeMap;
 
 /// The control of a scenario, ready to run.
 pub(crate) struct ValidControl {
@@ -99,7 +99,7 @@ fn steps_of(scenario: &Scenario, control: &Control) -> Result<(Vec<Step>, Vec<Co
         return Err((path, problem.help("add one whose condition is true only if the flaw has occurred")));
     };
     let earlier = &scenario.steps[..end];
-    let mut replaced = BTreeMap::new();
+    let mut replaced = SortedMap::new();
     for (index, replacement) in control.replace.iter().enumerate() {
         let path = Path::default().key("control").key("replace").index(index);
         let position = position_in(earlier, replacement).map_err(|problem| (path.clone(), problem))?;

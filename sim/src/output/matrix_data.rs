@@ -2,11 +2,10 @@
 //! abbreviated to a letter.
 
 use super::matrix::{Cell, OVERRIDDEN, Row};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::era::Release;
 use serde_json::{Value, json};
 use simulator::checkers::PROPERTIES;
-use std::collections::BTreeMap;
 
 /// Returns the table of results by scenario and Kafka release as JSON. The JSON lists the releases, a one-letter
 /// abbreviation for each violated correctness property, and the outcomes of each scenario. An outcome refers to its
@@ -14,7 +13,7 @@ use std::collections::BTreeMap;
 pub fn matrix_json(rows: &[Row]) -> Value {
     let letters = letters(rows);
     let cells = rows.iter().flat_map(|(_, cells)| cells);
-    let releases: Vec<Release> = cells.map(|(release, _)| *release).collect_btree_set().into_iter().collect();
+    let releases: Vec<Release> = cells.map(|(release, _)| *release).collect_set().into_iter().collect();
     let story = |(path, cells): &Row| {
         let cells = cells.iter().map(|(release, cell)| {
             let place = releases.iter().position(|known| known == release);
@@ -31,7 +30,7 @@ pub fn matrix_json(rows: &[Row]) -> Value {
 
 /// Assigns a one-letter abbreviation to each correctness property that any scenario in the table of results violates.
 /// Letters are assigned in the order in which [`PROPERTIES`] lists the properties.
-fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
+fn letters(rows: &[Row]) -> SortedMap<&'static str, char> {
     let is_violated = |name: &str| {
         let cells = rows.iter().flat_map(|(_, cells)| cells);
         cells.into_iter().any(|(_, cell)| match cell {
@@ -40,12 +39,12 @@ fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
         })
     };
     let names = PROPERTIES.iter().map(|property| property.name).filter(|name| is_violated(name));
-    names.zip(('A'..='Z').chain('a'..='z')).collect_btree_map()
+    names.zip(('A'..='Z').chain('a'..='z')).collect_map()
 }
 
 /// Abbreviates the outcome of a scenario in one Kafka release. Each violated property is shown as one letter. If more
 /// than two properties are violated, the result is the first property's letter followed by `+`.
-fn sign(cell: &Cell, letters: &BTreeMap<&str, char>) -> String {
+fn sign(cell: &Cell, letters: &SortedMap<&str, char>) -> String {
     let Cell::Came(verdict) = cell else { return "?".to_owned() };
     let violated: Vec<char> =
         verdict.violates.iter().filter_map(|name| letters.get(name.as_str())).copied().collect();

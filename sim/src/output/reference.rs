@@ -5,7 +5,7 @@
 //! settings and defaults from Kafka's configuration definitions.
 
 use crate::input::suggestions;
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
 use serde_json::{Map, Value, json};
 use simulator::base::layout::{PAGE, table, wrapped};
@@ -16,7 +16,6 @@ use simulator::language::grammar::write::inline;
 use simulator::language::syntax::ordered::Ordered;
 use simulator::language::syntax::problem::near;
 use simulator::language::syntax::slips;
-use std::collections::BTreeMap;
 
 /// The maximum length of an example in the help for scenario files. Longer examples are omitted.
 const LONGEST_EXAMPLE: usize = 100;
@@ -129,7 +128,7 @@ impl Scope {
 
 /// A map from each action (such as `kill`) or condition of scenario files to its shortest example. The map key is a
 /// pair: the kind of keyword ([`Scope`]), and the keyword's name in the help text.
-type Examples = BTreeMap<(Scope, String), String>;
+type Examples = SortedMap<(Scope, String), String>;
 
 /// A section of the help for scenario files: its heading and its entries.
 struct Part {
@@ -175,7 +174,7 @@ pub fn of_word(word: &str) -> Option<String> {
     let has_word = |entry: &Entry| in_words(&entry.name).contains(&word);
     let Some(mut text) = selected(&parts, is_called) else { return selected(&parts, has_word) };
     let others = parts.iter().flat_map(|part| &part.entries).filter(|it| has_word(it) && !is_called(it));
-    let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_btree_set());
+    let others = Vec::from_iter(others.map(|entry| entry.name.as_str()).collect_set());
     if !others.is_empty() {
         text += &format!("\n{}\n", wrapped(&format!("See also: {}", others.join(", ")), PAGE).join("\n"));
     }
@@ -356,7 +355,7 @@ fn default_of(known: &Definition) -> String {
 /// For every action (such as `kill`) and condition of the scenario file format, returns its shortest example in the
 /// built-in scenarios.
 fn examples() -> Examples {
-    let mut found = BTreeMap::new();
+    let mut found = SortedMap::new();
     for (_, text) in builtin::scenarios() {
         let value: Value = serde_json::from_str(text).expect("scenarios are JSON");
         steps(&value["steps"], &mut found);

@@ -17,6 +17,7 @@ use crate::commands::search::found::Found;
 use crate::commands::search::parts::{Finished, SplitSearch, finished_before};
 use crate::commands::search::report;
 use crate::input::parse::parse;
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
 use simulator::runner::first_era;
@@ -26,7 +27,6 @@ use simulator::trials::part::Part;
 use simulator::trials::progress;
 use simulator::trials::search::{Summary, twice};
 use simulator::trials::trial::{self, Question};
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
@@ -218,12 +218,12 @@ struct Files {
     /// explore` ends.
     shortest: Vec<trial::Outcome>,
     /// The errors that occurred while saving failing trials as scenario files, keyed by the seed of the run.
-    refused: BTreeMap<u64, Problem>,
+    refused: SortedMap<u64, Problem>,
 }
 
 impl Files {
     fn open(directory: &Path) -> Result<Files, Problem> {
-        Ok(Files { found: Found::open(directory)?, shortest: Vec::new(), refused: BTreeMap::new() })
+        Ok(Files { found: Found::open(directory)?, shortest: Vec::new(), refused: SortedMap::new() })
     }
 
     /// Writes the scenario file of a failing trial, and returns the file's name.

@@ -18,13 +18,13 @@ use crate::output::range::{Cells, Range};
 use crate::output::run_report;
 use crate::output::simplifications::Notes;
 use crate::output::tally::{Alike, Tally};
+use kafka::collections::SortedSet;
 use kafka::era::Era;
 use simulator::base::layout::{PAGE, table, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::run as run_trial;
 use simulator::simulation::figures::{GAINS, RECORDS_READ};
-use std::collections::BTreeSet;
 
 /// A range of seeds that excludes its upper bound.
 type Seeds = std::ops::Range<u64>;
@@ -45,7 +45,7 @@ struct Summary {
 #[derive(Default)]
 struct Count {
     verdicts: Tally,
-    hashes: BTreeSet<u64>,
+    hashes: SortedSet<u64>,
     events: u64,
     differing: u64,
     /// The seed and the client statistics of each run.

@@ -15,14 +15,14 @@ use super::cluster::QUIET;
 use super::facts::About;
 use super::file::Recording;
 use super::observe::checkpointed_high_watermarks;
+use kafka::collections::SortedMap;
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Offset, TopicPartition};
 use simulator::runner::observe::ClusterView;
 use simulator::simulation::World;
-use std::collections::BTreeMap;
 
 /// Checkpointed high watermarks, by partition and broker id.
-type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
+type Checkpoints = SortedMap<(TopicPartition, i32), Offset>;
 
 /// The current and the previous high watermarks in the simulated brokers' checkpoint files. A recording of a real
 /// cluster may show a previous value, if the file was read just before an update.

@@ -5,6 +5,7 @@ use super::file::Recording;
 use super::groups;
 use super::operation::Operation;
 use super::operation_transactions::TransactionOperation;
+use kafka::collections::SortedMap;
 use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, NodeId};
@@ -12,7 +13,6 @@ use kafka::metadata::features::{self, Levels};
 use kafka::metadata::version::MetadataVersion;
 use kafka::time::{Micros, Time};
 use simulator::base::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
-use std::collections::BTreeMap;
 
 /// The simulated network latency for replaying the recording of a real ZooKeeper cluster. The real clusters ran on the
 /// loopback interface.
@@ -113,7 +113,7 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
     let reader = NodeId(nodes.len() as u16);
     let config = ConsumerConfig::new(clients, &[]).expect(CHECKED);
     nodes.push(node("reader".to_owned(), clients, NodeKind::Consumer(config), OTHERS_START));
-    let mut producers = BTreeMap::new();
+    let mut producers = SortedMap::new();
     for done in recording.operations() {
         let (name, settings) = match &done.operation {
             Operation::Produce { settings, .. } => (producer_name(settings), settings),

@@ -18,12 +18,12 @@ use super::play_transactions::first_controllers;
 use super::race::Race;
 use super::seen::{Kind, Seen, Whole};
 use super::{answers, missing, observe, race_candidates};
+use kafka::collections::SortedSet;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
 use simulator::runner::observe::ClusterView;
 use simulator::simulation::World;
 use simulator::story::recorder::Recorder;
-use std::collections::BTreeSet;
 
 /// The maximum number of steps to replay, including repeats, for one recording of a real ZooKeeper cluster. Steps are
 /// repeated with different timings until the simulator matches the recording.
@@ -96,7 +96,7 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
                 budget: half,
                 work: work / 2,
                 deepest,
-                unmatched_steps: Some(BTreeSet::new()),
+                unmatched_steps: Some(SortedSet::new()),
             };
             let player = Player::new(recording, *first);
             let found = search.all_steps(&player).or_else(|| {
@@ -193,7 +193,7 @@ struct TimingSearch<'a> {
     deepest: Option<(Found, Difference)>,
     /// The indexes of the recorded steps for which the search has tried every timing without matching the real cluster.
     /// To save time, later attempts replay these steps only with the default timing. `None` turns this shortcut off.
-    unmatched_steps: Option<BTreeSet<usize>>,
+    unmatched_steps: Option<SortedSet<usize>>,
 }
 
 /// The summary of a replay that matched the recording of a real cluster:

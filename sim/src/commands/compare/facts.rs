@@ -1,8 +1,8 @@
 //! The observable state of a cluster, as a set of text values called [`Facts`]. The recorded real cluster and the
 //! simulated cluster use the same format.
 
+use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
-use std::collections::BTreeMap;
 use std::fmt;
 
 /// Identifies one item of cluster state, such as a partition's leader or a replica's log. The real and the simulated
@@ -124,7 +124,7 @@ impl fmt::Display for About {
 
 /// The observed state of a cluster: a text value for each part of the state, such as a partition's leader or a
 /// replica's log.
-pub type Facts = BTreeMap<About, String>;
+pub type Facts = SortedMap<About, String>;
 
 /// The text that is shown for an item of cluster state, such as a replica's log, if the item is absent or empty.
 pub const NOTHING: &str = "nothing";

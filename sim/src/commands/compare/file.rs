@@ -10,6 +10,7 @@ use super::seen::Seen;
 use super::transaction_facts::Baselines;
 use super::{then, then_transactions};
 use crate::input::parse::not_json;
+use kafka::collections::SortedMap;
 use kafka::config::BrokerConfig;
 use kafka::era::{Era, Release};
 use kafka::ids::BrokerId;
@@ -20,7 +21,6 @@ use simulator::language::check::eras;
 use simulator::language::syntax::problem::{Found, Problem};
 use simulator::language::syntax::source::{Path, Positions, Source};
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::path::Path as FilePath;
 use std::sync::Arc;
 
@@ -46,7 +46,7 @@ pub struct Recording {
     /// The ids of the KRaft controllers. Empty with ZooKeeper.
     pub controllers: Vec<i32>,
     /// The finalized feature levels of a KRaft cluster.
-    pub features: BTreeMap<String, i16>,
+    pub features: SortedMap<String, i16>,
     /// The active controller and the fenced brokers of a real KRaft cluster before the first step, if the recording
     /// gives them.
     pub start: Option<Start>,
@@ -215,7 +215,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     Ok(Recording {
         source: source.clone(),
         positions: positions.clone(),
-        features: at.get("features").map_or(Ok(BTreeMap::new()), |features| self::features(&features))?,
+        features: at.get("features").map_or(Ok(SortedMap::new()), |features| self::features(&features))?,
         start: start.map_or(Ok(None), |start| self::start(&start))?,
         coordinators,
         client_era: client_era.clone(),
@@ -273,7 +273,7 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
 
 /// Parses feature levels as `describeFeatures` prints them: `{NAME=FinalizedVersionRange[min_version_level:1,
 /// max_version_level:1], …}`.
-fn features(at: &At<'_>) -> Result<BTreeMap<String, i16>, Found> {
+fn features(at: &At<'_>) -> Result<SortedMap<String, i16>, Found> {
     let text = at.text()?.trim_start_matches('{').trim_end_matches('}');
     let one = |text: &str| {
         let (name, range) = text.split_once('=')?;

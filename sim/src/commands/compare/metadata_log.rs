@@ -8,6 +8,7 @@
 //! log, and the real cluster's log is older than the recording.
 
 use super::facts::{About, Facts};
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::metadata::image::MetadataImage;
@@ -15,7 +16,6 @@ use kafka::metadata::records::MetadataRecord;
 use kafka::quorum::decode;
 use kafka::raft::control_record::ControlRecord;
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
 
 /// The fields of metadata records that are ignored when the simulated cluster is compared with a real cluster. These
 /// fields either vary between runs, or only identify the broker or controller that the record is about.
@@ -27,7 +27,7 @@ const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
 
 /// Formatted metadata records, grouped by the partition, broker or topic that they are about.
 #[derive(Default)]
-pub(super) struct Appended(BTreeMap<String, Vec<String>>);
+pub(super) struct Appended(SortedMap<String, Vec<String>>);
 
 impl Appended {
     /// Adds one KRaft metadata record to the records that will be compared. `record` has the same format as in a
@@ -92,7 +92,7 @@ impl Appended {
 /// formatted for comparison.
 pub(super) fn read(batches: &[RecordBatch], committed_to: Offset, since: Offset) -> (MetadataImage, Facts) {
     let mut image = MetadataImage::default();
-    let mut names = BTreeMap::new();
+    let mut names = SortedMap::new();
     let mut appended = Appended::default();
     for batch in batches.iter().take_while(|batch| batch.header.last_offset() <= committed_to) {
         let is_new = batch.header.base_offset >= since;
@@ -121,7 +121,7 @@ fn new_leader(batch: &RecordBatch) -> Option<BrokerId> {
 }
 
 /// Converts a simulated metadata record to the JSON form that recordings of real clusters use.
-fn as_recorded(record: &MetadataRecord, names: &BTreeMap<TopicId, Topic>) -> Value {
+fn as_recorded(record: &MetadataRecord, names: &SortedMap<TopicId, Topic>) -> Value {
     let ids = |ids: &[BrokerId]| json!(ids.iter().map(|id| id.0).collect::<Vec<_>>());
     let name = |id: &TopicId| names.get(id).map_or_else(|| "?".to_owned(), |topic| topic.name().to_owned());
     let of = |id: &TopicId, partition: i32| match names.get(id) {

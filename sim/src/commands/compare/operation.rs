@@ -5,10 +5,10 @@
 //! definitions before anything is replayed.
 
 use super::operation_transactions::TransactionOperation;
+use kafka::collections::SortedMap;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
 use simulator::language::syntax::source::Path;
-use std::collections::BTreeMap;
 
 /// A recorded operation and its result.
 #[derive(Clone, Debug)]
@@ -87,7 +87,7 @@ pub enum Operation {
     /// epochs.
     EpochEnds(TopicPartition, Vec<i32>),
     /// Partitions are reassigned to other replicas. `None` cancels a reassignment.
-    Reassign(BTreeMap<TopicPartition, Option<Vec<i32>>>),
+    Reassign(SortedMap<TopicPartition, Option<Vec<i32>>>),
     /// The script that records the real cluster lists the ongoing partition reassignments.
     ListReassignments,
     /// A new consumer reads a partition from the beginning. The `bool` is true if the recording of the real cluster

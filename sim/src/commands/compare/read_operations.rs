@@ -4,6 +4,7 @@ use super::facts::NOTHING;
 use super::operation::{Done, Operation};
 use super::reader::{At, setting};
 use super::{operation_transactions, read_answers};
+use kafka::collections::SortedSet;
 use kafka::config::ProducerConfig;
 use kafka::era::Era;
 use kafka::ids::{Topic, TopicPartition};
@@ -11,7 +12,6 @@ use kafka::time::Micros;
 use serde_json::Value;
 use simulator::language::syntax::problem::{Found, Problem};
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 
 /// The names of the operations that a recording file can contain, such as `kill`. Each name is paired with the extra
 /// JSON keys that this operation accepts. The keys in [`ALWAYS`] are accepted by every operation.
@@ -61,7 +61,7 @@ pub(super) struct Reader<'a> {
     /// group id of its own, and refers to this group.
     pub group: RefCell<String>,
     /// The names of the producers created so far.
-    pub producers: RefCell<BTreeSet<String>>,
+    pub producers: RefCell<SortedSet<String>>,
     /// The results of asynchronous producer calls, kept until the next step of the recording file is parsed. On the
     /// real cluster, each call started in one step and returned in the next.
     pub late: RefCell<Vec<Done>>,

@@ -4,11 +4,11 @@
 use super::operation::Operation;
 use super::read_operations::Reader;
 use super::reader::{At, setting};
+use kafka::collections::SortedMap;
 use kafka::config::BrokerConfig;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use simulator::language::syntax::problem::Found;
 use simulator::language::syntax::source::Path;
-use std::collections::BTreeMap;
 
 impl Reader<'_> {
     /// Parses `create_topic`: the name, the assignment or the partition and replica counts, and the settings.
@@ -62,7 +62,7 @@ impl Reader<'_> {
     /// Parses a `reassign` operation. Its JSON is either a map such as `{"t-0": [2, 3]}`, or one partition with its
     /// target replicas under `to` or `replicas`. A null target cancels the reassignment.
     pub(super) fn reassign(&self, of: &At<'_>, beside: &At<'_>) -> Result<Operation, Found> {
-        let mut targets = BTreeMap::new();
+        let mut targets = SortedMap::new();
         let mut add = |partition: TopicPartition, to: &At<'_>| {
             let replicas = (!to.value.is_null()).then(|| to.ids()).transpose()?;
             self.all_known(replicas.as_deref().unwrap_or_default(), to)?;

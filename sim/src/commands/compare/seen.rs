@@ -2,10 +2,10 @@
 
 use super::facts::{self, About, Facts, NOTHING};
 use super::reader::At;
+use kafka::collections::SortedMap;
 use kafka::ids::Topic;
 use simulator::language::syntax::problem::Found;
 use simulator::language::syntax::source::Path;
-use std::collections::BTreeMap;
 
 /// The state of a real cluster at one observation, and the location of each value in the recording file.
 #[derive(Clone, Debug, Default)]
@@ -13,7 +13,7 @@ pub struct Seen {
     /// The state values that were recorded on the real cluster, such as leaders, ISRs and logs.
     pub facts: Facts,
     /// The JSON path of each value of `facts` in the file that holds the recording of the real cluster.
-    pub places: BTreeMap<About, Path>,
+    pub places: SortedMap<About, Path>,
     /// The parts of the real cluster's state that were recorded completely, such as all replica logs of a topic. If the
     /// recording lacks an item in one of these parts, the real cluster lacked it too.
     pub whole: Vec<Whole>,

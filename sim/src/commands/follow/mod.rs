@@ -18,6 +18,7 @@ mod replica;
 mod tracker;
 
 use super::follow::record::{Event, Target};
+use kafka::collections::SortedSet;
 use kafka::command::SendId;
 use kafka::era::Era;
 use kafka::ids::{Offset, TopicPartition};
@@ -29,7 +30,6 @@ use simulator::language::syntax::problem::{Problem, near};
 use simulator::runner::{RunResult, run_watched};
 use simulator::simulation::World;
 use simulator::story::share_lines;
-use std::collections::BTreeSet;
 use tracker::Tracker;
 
 /// The history of a record, and where it is at the end of the run.
@@ -113,7 +113,7 @@ fn value_lists(ready: &ValidScenario) -> Vec<Vec<String>> {
 ///
 /// `list` is the scenario's list of values that includes the record. The simulator remembers only the first value of
 /// each call. A call that sent the whole list is therefore recognized by its first value and its record count.
-fn sends_of(tracker: &Tracker, list: Option<&Vec<String>>, world: &World) -> BTreeSet<SendId> {
+fn sends_of(tracker: &Tracker, list: Option<&Vec<String>>, world: &World) -> SortedSet<SendId> {
     let mut sends = tracker.acknowledged.clone();
     let name = match &tracker.target {
         Target::Value(value) => value,
@@ -158,7 +158,7 @@ fn unknown(name: &str, tracker: &Tracker, lists: &[Vec<String>], world: &World) 
         };
     }
     let sent = world.checks.ledger.sends().filter_map(|send| world.checks.ledger.own_name(send.id));
-    let known: BTreeSet<String> = sent.map(|name| name.to_string()).chain(lists.concat()).collect();
+    let known: SortedSet<String> = sent.map(|name| name.to_string()).chain(lists.concat()).collect();
     let problem = Problem::new(format!("no record with the value `{}` is sent in this run", harmless(name)));
     let problem = match near(name, known.iter().map(String::as_str)) {
         Some(near) if near == name => {

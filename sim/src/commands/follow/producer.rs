@@ -3,6 +3,7 @@
 use super::record::{Event, Target};
 use super::tracker::Tracker;
 use crate::commands::inspect::segment_file::records;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::SendId;
 use kafka::ids::{CallId, ConnectionId, NodeId, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -15,7 +16,6 @@ use simulator::engine::schedule::scheduler::Pending;
 use simulator::history::accounts::ledger::{Outcome, acks_name};
 use simulator::simulation::World;
 use simulator::story::entry::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// After each event, the latest entries of the story are searched for a retry or a duplicate of the traced record. This
 /// is the number of entries to search.
@@ -23,7 +23,7 @@ const RECENT: usize = 32;
 
 /// Returns two lists of events for the traced record's history: the producer's `send()` calls, and the results of those
 /// calls.
-pub(super) fn calls(sends: &BTreeSet<SendId>, world: &World) -> (Vec<Event>, Vec<Event>) {
+pub(super) fn calls(sends: &SortedSet<SendId>, world: &World) -> (Vec<Event>, Vec<Event>) {
     let (mut calls, mut results) = (Vec::new(), Vec::new());
     for send in sends.iter().filter_map(|send| world.checks.ledger.get(*send)) {
         let event = |at, kind, text| Event { at, node: send.producer, kind, offset: None, text };
@@ -74,24 +74,24 @@ pub(super) fn calls(sends: &BTreeSet<SendId>, world: &World) -> (Vec<Event>, Vec
 /// Observes the network for the Produce requests that contain the record, and for their responses.
 pub(super) struct Requests<'a> {
     tracker: &'a Tracker,
-    sends: &'a BTreeSet<SendId>,
+    sends: &'a SortedSet<SendId>,
     /// The start of the period in which the network is searched for Produce requests with the traced record, and for
     /// their responses. `until` is the end of that period.
     from: Time,
     until: Time,
     /// The Produce requests seen on the network so far, by connection and request. The value is the traced record's
     /// partition while a request with that record awaits its response, and `None` otherwise.
-    seen: BTreeMap<(ConnectionId, CallId), Option<TopicPartition>>,
+    seen: SortedMap<(ConnectionId, CallId), Option<TopicPartition>>,
     /// The retries and duplicates that are already in the traced record's history, so that none is added twice. Each
     /// comes from a line of the story. An entry holds that line's event id and an index into the line's `facts`.
-    reported: BTreeSet<(u64, usize)>,
+    reported: SortedSet<(u64, usize)>,
     pub events: Vec<Event>,
 }
 
 impl<'a> Requests<'a> {
     /// Creates an observer that finds the Produce requests with the traced record while the scenario runs a second
     /// time. `end` is the final state of the first run, from which the times of the `send()` calls are read.
-    pub fn new(tracker: &'a Tracker, sends: &'a BTreeSet<SendId>, end: &World) -> Requests<'a> {
+    pub fn new(tracker: &'a Tracker, sends: &'a SortedSet<SendId>, end: &World) -> Requests<'a> {
         let calls = || sends.iter().filter_map(|send| end.checks.ledger.get(*send));
         let appends = tracker.events.iter().filter(|event| matches!(event.kind, "append" | "duplicate"));
         let results = calls().map(|send| send.at + send.waited(end.now()));
@@ -100,8 +100,8 @@ impl<'a> Requests<'a> {
             sends,
             from: calls().map(|send| send.at).min().unwrap_or(Time::ZERO),
             until: results.chain(appends.map(|event| event.at)).max().unwrap_or(Time::ZERO),
-            seen: BTreeMap::new(),
-            reported: BTreeSet::new(),
+            seen: SortedMap::new(),
+            reported: SortedSet::new(),
             events: Vec::new(),
         }
     }

@@ -7,6 +7,7 @@ use super::replica::{Observation, Replica, locate};
 use crate::commands::inspect::segment_file::{describe, records};
 use crate::commands::inspect::snapshot::fault_time;
 use kafka::broker::replica::view::Role;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{Delivery, SendId};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -16,7 +17,6 @@ use simulator::base::layout::{counted, offset_range};
 use simulator::engine::kernel::changes::LooksAt;
 use simulator::simulation::World;
 use simulator::story::names::marker;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// `trial follow` traces the records that have a given value. If leaders append more records with that value than this
 /// limit, the further ones are only counted.
@@ -34,15 +34,15 @@ pub(super) struct Tracker {
     /// scenario is run a second time to find the reasons.
     pub removals: Vec<Removal>,
     /// The `send()` calls that were acknowledged with the offset of the traced record.
-    pub acknowledged: BTreeSet<SendId>,
+    pub acknowledged: SortedSet<SendId>,
     /// The highest log end offset seen while searching for the traced record. If the user asks for an offset that does
     /// not exist, the error message uses this to state the valid range.
     pub highest_end: Option<Offset>,
     /// The state of the traced record on each broker, separately for each time that a leader appended the record. The
     /// key is (index in `appends`, broker).
-    replicas: BTreeMap<(usize, NodeId), Replica>,
+    replicas: SortedMap<(usize, NodeId), Replica>,
     /// The log end offset of each replica at the previous search for the traced record. The next search starts there.
-    ends: BTreeMap<(NodeId, TopicPartition), Offset>,
+    ends: SortedMap<(NodeId, TopicPartition), Offset>,
     /// The cluster's change counter (`World::version`) when the traced record's history was last updated. The logs are
     /// searched for new batches only if the counter has increased since then.
     version: u64,
@@ -60,10 +60,10 @@ impl Tracker {
             untraced: 0,
             events: Vec::new(),
             removals: Vec::new(),
-            acknowledged: BTreeSet::new(),
+            acknowledged: SortedSet::new(),
             highest_end: None,
-            replicas: BTreeMap::new(),
-            ends: BTreeMap::new(),
+            replicas: SortedMap::new(),
+            ends: SortedMap::new(),
             version: 0,
             seen_events: 0,
             seen_entries: 0,

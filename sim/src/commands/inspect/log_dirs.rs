@@ -1,9 +1,9 @@
 //! Describes the log directories of a broker (`log.dirs`): how much space each uses, and whether it works.
 
+use kafka::collections::SortedSet;
 use kafka::ids::NodeId;
 use serde::Serialize;
 use simulator::simulation::World;
-use std::collections::BTreeSet;
 
 /// One log directory of a broker.
 #[derive(Serialize)]
@@ -24,8 +24,8 @@ pub(crate) struct LogDirectory {
 /// Lists the log directories of a broker, sorted by path.
 pub(crate) fn log_directories(world: &World, node: NodeId) -> Vec<LogDirectory> {
     let (disk, broker) = (world.disk(node), world.nodes.broker(node));
-    let offline: BTreeSet<&str> = broker.iter().flat_map(|broker| broker.offline_directories()).collect();
-    let mut paths = BTreeSet::from_iter(disk.log_directories());
+    let offline: SortedSet<&str> = broker.iter().flat_map(|broker| broker.offline_directories()).collect();
+    let mut paths = SortedSet::from_iter(disk.log_directories());
     paths.extend(offline.iter().map(|path| (*path).to_owned()));
     let describe = |path: String| {
         let volume = disk.volume_state(&path);

@@ -7,9 +7,9 @@
 
 use super::category::BugCategory;
 use super::work::question;
+use kafka::collections::SortedSet;
 use kafka::era::Release;
 use kafka::rules::{RuleInfo, Rules};
-use std::collections::BTreeSet;
 use xxhash_rust::xxh3::Xxh3;
 
 /// How many sample trials are run for each profile to detect changes to the simulator. If the hash of their outcomes
@@ -34,7 +34,7 @@ pub fn fingerprint(category: BugCategory, release: Release) -> String {
     // identified as the cause of a failing trial.
     let differs = |rule: &RuleInfo| rule.values.iter().filter(|value| !value.ranges.is_empty()).count() > 1;
     let asked = Rules::list().into_iter().filter(|rule| differs(rule) && category.can_ask(rule));
-    let rules: BTreeSet<&str> = asked.map(|rule| rule.name).collect();
+    let rules: SortedSet<&str> = asked.map(|rule| rule.name).collect();
     for release in category.releases() {
         // Choose which of the release's rules go into the hash. Trials for client bugs depend on both clients and
         // brokers, so include the rules of both. For the other bug categories, include only the rules that belong to

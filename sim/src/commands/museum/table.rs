@@ -6,11 +6,10 @@ use super::flaws::{FLAWS, Flaw};
 use super::planted::mutations;
 use super::results_file::{BASES, Found, ReleaseResults, ResultsFile};
 use super::work::round;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedSet};
 use kafka::era::Release;
 use serde_json::{Value, json};
 use simulator::base::layout::{PAGE, markdown_table, table, wrapped};
-use std::collections::BTreeSet;
 
 /// How quickly the trials of one profile find a bug.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,7 +71,7 @@ pub struct Museum<'a> {
     pub book: &'a ResultsFile,
     /// The Kafka releases whose stored counts of trials are outdated. A change to the simulator, the scenario generator
     /// or the modelled release differences makes the counts outdated.
-    pub stale: BTreeSet<(BugCategory, Release)>,
+    pub stale: SortedSet<(BugCategory, Release)>,
 }
 
 /// A table row: one Kafka bug, and the results of the trials that looked for it.

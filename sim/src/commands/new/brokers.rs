@@ -9,11 +9,11 @@ use super::options::Options;
 use super::servers::{DescribedNode, Quorum, Roles, Servers};
 use super::sources::found::{Input, Origin, Placement};
 use crate::formats::properties::Place;
+use kafka::collections::SortedSet;
 use kafka::config::ConfigKind;
 use simulator::base::layout::counted;
 use simulator::language::limits::BROKERS;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 
 const RACK: &str = "broker.rack";
 /// The usual number of brokers, of racks and of controllers.
@@ -147,9 +147,9 @@ fn named<'a>(input: &Input, servers: &'a Servers<'a>, notes: &mut Notes) -> Resu
     let has_combined = servers.with(Roles::Combined).next().is_some();
     let has_separate = servers.with(Roles::Controller).next().is_some();
     let (combined, mut separate) = match has_combined {
-        true => (servers.voters(), BTreeSet::new()),
+        true => (servers.voters(), SortedSet::new()),
         false if has_separate || servers.with(Roles::Broker).next().is_some() => {
-            (BTreeSet::new(), servers.voters())
+            (SortedSet::new(), servers.voters())
         }
         false => Default::default(),
     };
@@ -159,7 +159,8 @@ fn named<'a>(input: &Input, servers: &'a Servers<'a>, notes: &mut Notes) -> Resu
             place.problem(format!("node {id} holds a replica, but in your other files it is not a broker"));
         return Err(problem.help("give the files of one cluster"));
     }
-    let mut unclaimed: BTreeSet<i32> = input.brokers_with_replicas.keys().chain(&combined).copied().collect();
+    let mut unclaimed: SortedSet<i32> =
+        input.brokers_with_replicas.keys().chain(&combined).copied().collect();
     unclaimed.retain(|id| !separate.contains(id) && servers.brokers().all(|server| server.id != Some(*id)));
     let (mut all, mut guessed) = (Vec::new(), Vec::new());
     for server in servers.brokers() {

@@ -1,7 +1,7 @@
 //! The notes in which `trial new` says what it has assumed, and which parts of the user's files it has not used.
 
 use crate::formats::properties::Place;
-use std::collections::{BTreeMap, BTreeSet};
+use kafka::collections::{SortedMap, SortedSet};
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use std::sync::Arc;
 pub(super) struct Notes {
     sentences: Vec<String>,
     /// For each remark about a list of names: the files that the names are from, and the names.
-    lists: BTreeMap<String, (BTreeSet<Arc<str>>, BTreeSet<String>)>,
+    lists: SortedMap<String, (SortedSet<Arc<str>>, SortedSet<String>)>,
     /// The numbers of the lines that were not understood, by file. Their text may be part of a password.
-    skipped: BTreeMap<Arc<str>, BTreeSet<usize>>,
+    skipped: SortedMap<Arc<str>, SortedSet<usize>>,
     /// Each risk that a scenario cannot hold, with the lines that have it.
-    risks: BTreeMap<&'static str, BTreeSet<String>>,
+    risks: SortedMap<&'static str, SortedSet<String>>,
 }
 
 impl Notes {
@@ -76,7 +76,7 @@ impl Notes {
                 [line] => format!("{file}:{line}: this line is not understood, and is skipped"),
                 lines => format!("{file}: lines {} are not understood, and are skipped", ranges(lines)),
             });
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         self.sentences.retain(|sentence| seen.insert(sentence.clone()));
         lists.chain(skipped).chain(self.sentences).collect()
     }

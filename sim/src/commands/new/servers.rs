@@ -5,8 +5,8 @@ use super::notes::{Notes, joined};
 use super::options::ControlPlane;
 use super::sources::found::{Node, Origin};
 use crate::formats::properties::{Place, Property};
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet};
 
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
@@ -34,7 +34,7 @@ pub(super) struct DescribedNode<'a> {
 pub(super) enum Quorum {
     NotStated,
     /// The ids in `controller.quorum.voters`.
-    Static(BTreeSet<i32>, Place),
+    Static(SortedSet<i32>, Place),
     /// The number of addresses in `controller.quorum.bootstrap.servers`.
     Dynamic(usize, Place),
 }
@@ -86,7 +86,7 @@ fn roles(node: &Node, notes: &mut Notes) -> Result<Roles, Problem> {
             Roles::NotStated
         });
     };
-    match Vec::from_iter(BTreeSet::from_iter(entries(&property.value)))[..] {
+    match Vec::from_iter(SortedSet::from_iter(entries(&property.value)))[..] {
         ["broker"] => Ok(Roles::Broker),
         ["controller"] => Ok(Roles::Controller),
         ["broker", "controller"] => Ok(Roles::Combined),
@@ -95,8 +95,8 @@ fn roles(node: &Node, notes: &mut Notes) -> Result<Roles, Problem> {
 }
 
 /// Returns the ids in a list of voters, or `None` if a placeholder hides one. A placeholder for a host does not.
-fn voters(property: &Property, notes: &mut Notes) -> Result<Option<BTreeSet<i32>>, Problem> {
-    let mut ids = BTreeSet::new();
+fn voters(property: &Property, notes: &mut Notes) -> Result<Option<SortedSet<i32>>, Problem> {
+    let mut ids = SortedSet::new();
     for entry in entries(&property.value) {
         match entry.split_once('@').and_then(|(id, _)| id.parse().ok()).filter(|id| *id >= 0) {
             Some(id) if ids.insert(id) => {}
@@ -181,7 +181,7 @@ impl<'a> Servers<'a> {
     }
 
     fn check_ids(&self) -> Result<(), Problem> {
-        let mut places = BTreeMap::new();
+        let mut places = SortedMap::new();
         for DescribedNode { node, id, roles } in &self.all {
             let given = node.get("node.id").or(node.get("broker.id"));
             if let Some((id, given)) = id.zip(given)
@@ -211,8 +211,8 @@ impl<'a> Servers<'a> {
         let mut all =
             self.with(Roles::ZooKeeperBroker).filter_map(|server| server.node.get("zookeeper.connect"));
         let Some(first) = all.next() else { return };
-        let hosts = BTreeSet::from_iter(entries(&first.value));
-        if let Some(other) = all.find(|other| BTreeSet::from_iter(entries(&other.value)) != hosts) {
+        let hosts = SortedSet::from_iter(entries(&first.value));
+        if let Some(other) = all.find(|other| SortedSet::from_iter(entries(&other.value)) != hosts) {
             let note = format!(
                 "zookeeper.connect differs from {}, but the brokers are taken for one cluster",
                 first.place
@@ -230,8 +230,8 @@ impl<'a> Servers<'a> {
     }
 
     /// Returns the ids of a static quorum.
-    pub fn voters(&self) -> BTreeSet<i32> {
-        if let Quorum::Static(ids, _) = &self.quorum { ids.clone() } else { BTreeSet::new() }
+    pub fn voters(&self) -> SortedSet<i32> {
+        if let Quorum::Static(ids, _) = &self.quorum { ids.clone() } else { SortedSet::new() }
     }
 
     /// Returns the control plane of the files, with a line that shows it.

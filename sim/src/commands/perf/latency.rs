@@ -1,13 +1,13 @@
 //! The latencies of acknowledged records, as a histogram of whole milliseconds.
 
+use kafka::collections::SortedMap;
 use kafka::time::Micros;
-use std::collections::BTreeMap;
 
 /// A histogram of latencies. Its size depends on the longest latency, not on the number of records.
 #[derive(Clone, Default, Debug)]
 pub struct Latencies {
     /// The number of records for each latency, rounded to milliseconds.
-    counts: BTreeMap<u64, u64>,
+    counts: SortedMap<u64, u64>,
     /// The sum of the latencies of all records, in microseconds.
     sum: u128,
 }

@@ -5,6 +5,7 @@
 
 use super::costs::ClientCosts;
 use super::cpu::{Cpu, Thread};
+use kafka::collections::SortedMap;
 use kafka::command::{Delivery, NodeCommand};
 use kafka::error::ErrorCode;
 use kafka::ids::{CallId, NodeId};
@@ -15,7 +16,7 @@ use kafka::node::{Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
 use simulator::engine::disk::blank;
 use simulator::engine::load::{Size, request_size};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The bytes that a connection holds before a write blocks: Kafka's default `send.buffer.bytes` and
 /// `socket.receive.buffer.bytes`. Only a producer with `acks=0` is limited by them.
@@ -110,8 +111,8 @@ pub(super) struct NetworkThread {
     /// The effects of the Kafka client that are not yet carried out.
     effects: VecDeque<Effect>,
     task: Option<Task>,
-    in_flight: BTreeMap<CallId, InFlight>,
-    pub connections: BTreeMap<NodeId, Connection>,
+    in_flight: SortedMap<CallId, InFlight>,
+    pub connections: SortedMap<NodeId, Connection>,
     /// The bytes of the simulator's memory that the batches written so far take in one replica.
     pub log_memory: u64,
 }
@@ -124,8 +125,8 @@ impl NetworkThread {
             inputs: VecDeque::new(),
             effects: VecDeque::new(),
             task: None,
-            in_flight: BTreeMap::new(),
-            connections: BTreeMap::new(),
+            in_flight: SortedMap::new(),
+            connections: SortedMap::new(),
             log_memory: 0,
         }
     }

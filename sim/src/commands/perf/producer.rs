@@ -9,6 +9,7 @@ use super::cpu::{Cpu, Thread};
 use super::latency::Latencies;
 use super::network_thread::{Event, NetworkThread};
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId};
 use kafka::ids::Topic;
 use kafka::node::{Effect, Env, Input, Node};
@@ -16,7 +17,6 @@ use kafka::producer::Producer;
 use kafka::time::{Micros, Time};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
-use std::collections::BTreeMap;
 
 /// The CPU time for which the application generates records before it passes them on, in nanoseconds.
 const SLICE: u64 = 50_000;
@@ -68,10 +68,10 @@ pub(super) struct ProducerTool {
     /// The records that are generated, and that the producer has not received yet.
     waiting: Option<Generated>,
     /// The records that the producer has received but not yet reported as accepted, by the id of the first.
-    passed: BTreeMap<u64, Generated>,
+    passed: SortedMap<u64, Generated>,
     next_id: u64,
     /// The number of records and the time of each `send()` call that has no result yet.
-    unfinished: BTreeMap<SendId, (u64, Time)>,
+    unfinished: SortedMap<SendId, (u64, Time)>,
     sleeps_until: Time,
     is_closing: bool,
     is_finished: bool,
@@ -80,7 +80,7 @@ pub(super) struct ProducerTool {
     /// The time for which `send()` has blocked.
     pub blocked: Micros,
     pub acknowledged: u64,
-    pub failed: BTreeMap<ClientError, u64>,
+    pub failed: SortedMap<ClientError, u64>,
     pub latencies: Latencies,
 }
 
@@ -103,16 +103,16 @@ impl ProducerTool {
             generated: 0,
             generating: None,
             waiting: None,
-            passed: BTreeMap::new(),
+            passed: SortedMap::new(),
             next_id: 0,
-            unfinished: BTreeMap::new(),
+            unfinished: SortedMap::new(),
             sleeps_until: now,
             is_closing: false,
             is_finished: false,
             slept: Micros::ZERO,
             blocked: Micros::ZERO,
             acknowledged: 0,
-            failed: BTreeMap::new(),
+            failed: SortedMap::new(),
             latencies: Latencies::default(),
         }
     }

@@ -1,5 +1,6 @@
 //! The records that a session has lost, repeated or skipped, each with the time at which that happened.
 
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
@@ -12,7 +13,6 @@ use simulator::history::consumption::ReaderFigures;
 use simulator::language::grammar::file::DeclaredLoss;
 use simulator::runner::RunResult;
 use simulator::story::timeline::{Cell, Replica, ReplicaRole, Series, Timeline};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Consecutive records to which the same thing has happened.
 pub(super) struct RecordCost {
@@ -50,11 +50,11 @@ impl RecordCost {
 type BatchKey = (TopicPartition, Offset, u32);
 
 /// The copies of each batch in the logs, each with its broker, oldest first.
-struct Copies<'a>(BTreeMap<BatchKey, Vec<(NodeId, &'a Cell)>>);
+struct Copies<'a>(SortedMap<BatchKey, Vec<(NodeId, &'a Cell)>>);
 
 impl<'a> Copies<'a> {
     fn new(timeline: &'a Timeline) -> Copies<'a> {
-        let mut copies: BTreeMap<_, Vec<(NodeId, &Cell)>> = BTreeMap::new();
+        let mut copies: SortedMap<_, Vec<(NodeId, &Cell)>> = SortedMap::new();
         for ((partition, node), replica) in &timeline.replicas {
             for cell in &replica.log.cells {
                 copies
@@ -206,7 +206,7 @@ fn repetitions(reader: &ReaderFigures) -> impl Iterator<Item = RecordCost> {
 fn redeliveries(timeline: &Timeline) -> Vec<RecordCost> {
     let mut costs = Vec::new();
     for ((_, group, partition), windows) in &timeline.details.shares.windows {
-        let mut known = BTreeSet::new();
+        let mut known = SortedSet::new();
         for (event, window) in &windows.0 {
             let ranges = window.iter().flat_map(|window| &window.ranges);
             for range in ranges.filter(|range| range.holder.is_some() && range.count > 1) {

@@ -6,12 +6,12 @@
 
 use super::incidents::StandardIncident;
 use super::subject::Subject;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use simulator::runner::observe::ClusterView;
 use simulator::runner::{Budget, first_era, run_within};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// A role that an incident can be aimed at.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -78,14 +78,14 @@ impl Roles {
         let world = result.map_err(|aborted| aborted.problem.what)?.world;
         let (cluster, mut roles) = (ClusterView(&world), Roles::default());
         let leader = |partition: TopicPartition| Some(cluster.name(cluster.leader(partition)?));
-        let mut led: BTreeMap<String, Vec<TopicPartition>> = BTreeMap::new();
+        let mut led: SortedMap<String, Vec<TopicPartition>> = SortedMap::new();
         for partition in subject.written_partitions() {
             leader(partition).into_iter().for_each(|node| led.entry(node).or_default().push(partition));
         }
         // The busiest leader comes first. Further leaders follow until each topic has lost a leader in some run.
         let mut led = Vec::from_iter(led);
         led.sort_by_key(|(_, partitions)| std::cmp::Reverse(partitions.len()));
-        let mut covered = BTreeSet::new();
+        let mut covered = SortedSet::new();
         for (node, partitions) in led {
             if let Some(partition) = partitions.iter().find(|it| !covered.contains(&it.topic)) {
                 let in_words = match covered.is_empty() {
@@ -110,7 +110,7 @@ impl Roles {
         let controller = cluster.controller().0.map(|id| cluster.name(id));
         roles.add(Role::ActiveController, controller, "", "the active controller".to_owned());
         // For each group, the first of its members that own the most partitions.
-        let mut busiest = BTreeMap::new();
+        let mut busiest = SortedMap::new();
         for client in &ready.names.clients {
             let Some(group) = setting(&client.name, "group.id") else { continue };
             let owned = world.nodes.find(&client.name).map_or(0, |node| cluster.owned(node).len());

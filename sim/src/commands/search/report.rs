@@ -1,7 +1,7 @@
 //! The output of `trial explore`: its header, its summary and its coverage.
 
 use super::failing::{cause_json, failing_json};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedSet};
 use kafka::rules::Rules;
 use kafka::safety::SafetyCheck;
 use serde_json::{Value, json};
@@ -14,7 +14,6 @@ use simulator::trials::progress::{number, trials};
 use simulator::trials::random_faults::table::FaultKind;
 use simulator::trials::search::Summary;
 use simulator::trials::trial::{Outcome, Question};
-use std::collections::BTreeSet;
 
 /// Formats the header that `trial explore` prints: the Kafka release, the profile, `which_trials`, and any cluster file
 /// or settings that the user supplied.
@@ -214,7 +213,7 @@ fn paragraph(title: &str, parts: &[String]) -> String {
 /// Formats what occurred in the trials and what never did. That helps to tune the weights of the `enabled` kinds of
 /// fault.
 fn occurrences(enabled: &[FaultKind], coverage: &Coverage) -> String {
-    let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect_btree_set();
+    let decided: SortedSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect_set();
     let all_rules = Rules::list().len();
     let silent = coverage.silent();
     let mut text = format!(

@@ -2,10 +2,10 @@
 
 use super::model::ViewModel;
 use super::story::Kind;
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::base::facts::EventId;
 use simulator::base::layout::{abbreviated, harmless};
 use simulator::story::timeline::{Fate, Message};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 /// The first line of the Mermaid diagram: a comment that says which program wrote the diagram.
@@ -29,12 +29,12 @@ pub(crate) fn size_warning(diagram: &str) -> Option<String> {
 /// Renders a run as a Mermaid sequence diagram.
 pub fn mermaid(model: &ViewModel<'_>) -> String {
     let ViewModel { head, world, moments, story, .. } = model;
-    let facts: BTreeSet<EventId> = story
+    let facts: SortedSet<EventId> = story
         .iter()
         .filter(|story_line| story_line.node.is_some())
         .map(|story_line| story_line.event)
         .collect();
-    let mut arrows: BTreeMap<EventId, Vec<&Message>> = BTreeMap::new();
+    let mut arrows: SortedMap<EventId, Vec<&Message>> = SortedMap::new();
     for message in &moments.messages.all {
         match message.fate {
             Fate::Arrived(event) if facts.contains(&event) && message.from != message.to => {
@@ -44,7 +44,7 @@ pub fn mermaid(model: &ViewModel<'_>) -> String {
             _ => {}
         }
     }
-    let mut seen: BTreeSet<usize> = story.iter().filter_map(|story_line| story_line.node).collect();
+    let mut seen: SortedSet<usize> = story.iter().filter_map(|story_line| story_line.node).collect();
     let ends = arrows.values().flatten().flat_map(|message| [message.from, message.to]);
     seen.extend(ends.map(|node| usize::from(node.0)));
     let mut text = format!("{MARK}\nsequenceDiagram\n");

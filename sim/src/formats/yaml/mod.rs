@@ -8,11 +8,11 @@ mod typed;
 use super::budget::Budget;
 use super::properties::{Place, plain_text};
 use super::yaml::tree::{BYTES_PER_MAP, Value, Yaml};
+use kafka::collections::SortedMap;
 use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The deepest nesting of lists and maps, including what aliases add.
@@ -30,7 +30,7 @@ pub enum Repeated {
 
 /// Builds a map from its keys and values, which alternate in `children`.
 fn map(children: Vec<Yaml>, repeated: Repeated) -> Result<Value, Problem> {
-    let (mut entries, mut merged) = (BTreeMap::new(), Vec::new());
+    let (mut entries, mut merged) = (SortedMap::new(), Vec::new());
     let mut children = children.into_iter();
     while let Some((key, value)) = children.next().zip(children.next()) {
         let name = key.text().unwrap_or_default().to_owned();
@@ -89,7 +89,7 @@ pub fn parse(source: &Source, repeated: Repeated, budget: &Budget) -> Result<Vec
     let (text, file) = (plain_text(source), Arc::from(source.name.as_str()));
     let line = |line| Place { file: Arc::clone(&file), line };
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
-    let mut anchors = BTreeMap::<usize, Yaml>::new();
+    let mut anchors = SortedMap::<usize, Yaml>::new();
     for event in Parser::new_from_str(&with_loose_lines_indented(&text, budget)) {
         let (event, span) = event.map_err(|error| {
             line(error.marker().line()).problem(format!("this is not valid YAML: {}", error.info()))

@@ -1,8 +1,8 @@
 //! A YAML document as a tree whose nodes know their lines.
 
 use crate::formats::properties::Place;
+use kafka::collections::SortedMap;
 use saphyr_parser::Tag;
-use std::collections::BTreeMap;
 
 /// About the bytes that a map takes even if it has few entries.
 pub(super) const BYTES_PER_MAP: usize = 1000;
@@ -25,7 +25,7 @@ pub enum Value {
     Null,
     Text(String),
     List(Vec<Yaml>),
-    Map(BTreeMap<String, Yaml>),
+    Map(SortedMap<String, Yaml>),
 }
 
 impl Yaml {

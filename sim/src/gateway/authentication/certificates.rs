@@ -1,6 +1,7 @@
 //! The directory of `--tls`: reads its certificates, or creates them with a certificate authority of its own.
 
 use super::der::{self, Validity};
+use kafka::collections::SortedSet;
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer,
     KeyPair, KeyUsagePurpose,
@@ -10,7 +11,6 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
 use simulator::language::syntax::encoding::decode;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -163,7 +163,7 @@ fn generate(host: &str) -> Result<Vec<(&'static str, Vec<u8>)>, rcgen::Error> {
     let authority = params.self_signed(&key)?;
     let authority_key = key.serialize_pem();
     let issuer = Issuer::new(params, key);
-    let issue = |name: &str, hosts: BTreeSet<&str>, purpose: ExtendedKeyUsagePurpose| {
+    let issue = |name: &str, hosts: SortedSet<&str>, purpose: ExtendedKeyUsagePurpose| {
         let mut params =
             named(name, CertificateParams::new(Vec::from_iter(hosts.into_iter().map(str::to_owned)))?);
         params.is_ca = IsCa::ExplicitNoCa;
@@ -175,7 +175,7 @@ fn generate(host: &str) -> Result<Vec<(&'static str, Vec<u8>)>, rcgen::Error> {
     };
     let hosts = LOCAL_HOSTS.into_iter().chain([host]).collect();
     let (server, server_key) = issue("broker", hosts, ExtendedKeyUsagePurpose::ServerAuth)?;
-    let (client, client_key) = issue("client", BTreeSet::new(), ExtendedKeyUsagePurpose::ClientAuth)?;
+    let (client, client_key) = issue("client", SortedSet::new(), ExtendedKeyUsagePurpose::ClientAuth)?;
     Ok(vec![
         (AUTHORITY, authority.pem().into()),
         ("ca.key", authority_key.into()),

@@ -6,12 +6,13 @@ use super::scram::{Challenge, ClientFirst, Keys};
 use super::tokens::{self, refused};
 use super::users::Users;
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::messages::ApiKey;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::sasl_authenticate::{Claim, Progress};
 use kafka::security::Mechanism;
 use kafka::wire::secrets::{self, Inspected, TokenRequest};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The most bytes that the SCRAM credentials of AlterUserScramCredentials requests may take in one cluster.
@@ -32,8 +33,8 @@ pub(crate) struct Gate<'a> {
     added: Vec<Keys>,
     added_bytes: usize,
     /// The credentials that follow from the passwords of `users`, as far as they were needed.
-    initial: BTreeMap<(Arc<str>, Mechanism), Keys>,
-    connections: BTreeMap<u64, Connection>,
+    initial: SortedMap<(Arc<str>, Mechanism), Keys>,
+    connections: SortedMap<u64, Connection>,
 }
 
 #[derive(Default)]
@@ -65,8 +66,8 @@ impl<'a> Gate<'a> {
             users,
             added: Vec::new(),
             added_bytes: 0,
-            initial: BTreeMap::new(),
-            connections: BTreeMap::new(),
+            initial: SortedMap::new(),
+            connections: SortedMap::new(),
         }
     }
 

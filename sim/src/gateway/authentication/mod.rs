@@ -37,7 +37,6 @@ use kafka::config::SecurityConfig;
 use kafka::ids::BrokerId;
 use kafka::security::Mechanism;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Arc;
@@ -45,7 +44,7 @@ use std::sync::Arc;
 /// How real clients connect to the brokers of one server.
 pub(crate) struct Security {
     pub users: Users,
-    listeners: BTreeMap<BrokerId, Arc<Listener>>,
+    listeners: SortedMap<BrokerId, Arc<Listener>>,
     /// The variables that tell the user's command how to connect.
     pub environment: Vec<(&'static str, OsString)>,
     /// When the certificates of `--tls` are valid.

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::{Request, Response};
+use kafka::collections::SortedMap;
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -24,7 +24,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 
 pub(in crate::gateway) struct Control {
     api: Rc<Api>,
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     alarm: Arc<Alarm>,
 }
 
@@ -37,7 +37,7 @@ struct Connection {
 impl Control {
     pub fn new(access: Access, host: &dyn Host) -> Control {
         let alarm = Alarm::new(host.waker());
-        Control { api: Rc::new(Api::new(access)), connections: BTreeMap::new(), alarm }
+        Control { api: Rc::new(Api::new(access)), connections: SortedMap::new(), alarm }
     }
 
     pub fn open(&mut self, id: ConnectionId, host: &mut dyn Host) {

@@ -5,9 +5,9 @@
 //! or only equal entries. No format is parsed for that: brackets, commas and lines divide a text into elements, and the
 //! words of an element and of those around it name its field.
 
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::base::markers::{feed_of, occurrences};
 use simulator::base::numeric_markers::{NumericMarkers, is_printable};
-use std::collections::{BTreeMap, BTreeSet};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Brackets within more than this many others count as plain text.
@@ -23,7 +23,7 @@ type Use<'a> = (&'a str, u64);
 /// in any one field.
 pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<str>> {
     let mut ids = Vec::new();
-    let mut copies: BTreeMap<Box<str>, usize> = BTreeMap::new();
+    let mut copies: SortedMap<Box<str>, usize> = SortedMap::new();
     for (number, piece) in (0..).zip(pieces) {
         let mut found = occurrences(piece, numeric);
         found.sort_unstable();
@@ -32,7 +32,7 @@ pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<s
         } else {
             uses_in_bytes(number, &found)
         };
-        let mut in_field: BTreeMap<Use<'_>, usize> = BTreeMap::new();
+        let mut in_field: SortedMap<Use<'_>, usize> = SortedMap::new();
         for (id, field) in uses {
             let count = in_field.entry((id, field)).or_default();
             *count += 1;
@@ -48,7 +48,7 @@ pub(crate) fn listed_ids(pieces: &[&[u8]], numeric: NumericMarkers) -> Vec<Box<s
 
 /// Returns whether one feed has several different ids among these.
 fn is_batch<'a>(mut ids: impl Iterator<Item = &'a str>) -> bool {
-    let mut first_of_feed = BTreeMap::new();
+    let mut first_of_feed = SortedMap::new();
     ids.any(|id| *first_of_feed.entry(feed_of(id)).or_insert(id) != id)
 }
 
@@ -62,12 +62,12 @@ fn field_of(parent: u64, element: &[u8]) -> u64 {
 /// A binary format does not name its fields. So an id is repeated if it is in a batch more often than the rarest.
 fn uses_in_bytes(piece: u64, found: &[Occurrence]) -> Vec<Use<'_>> {
     let ids = || found.iter().map(|(_, id)| id.as_str());
-    let mut totals: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut totals: SortedMap<&str, usize> = SortedMap::new();
     for id in ids() {
         *totals.entry(id).or_default() += 1;
     }
     let per_entry = totals.values().copied().min().filter(|_| is_batch(ids())).unwrap_or(usize::MAX);
-    let mut seen: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut seen: SortedMap<&str, usize> = SortedMap::new();
     let mut uses = Vec::new();
     for id in ids() {
         let earlier = seen.entry(id).or_default();
@@ -143,7 +143,7 @@ impl<'a> Text<'a> {
     /// Removes the repeats from the uses in a part of the text, if that part is about one id.
     fn merged(&self, mut uses: Vec<Use<'a>>) -> Vec<Use<'a>> {
         if uses.len() > 1 && !self.has_only_copies && !is_batch(uses.iter().map(|(id, _)| *id)) {
-            let mut seen = BTreeSet::new();
+            let mut seen = SortedSet::new();
             uses.retain(|one| seen.insert(*one));
         }
         uses

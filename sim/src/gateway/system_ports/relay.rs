@@ -6,10 +6,11 @@ use super::served::{Served, Shared};
 use crate::gateway::http::HttpConnection;
 use crate::host::{ConnectionId, Host, ProcessId};
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use simulator::base::numeric_markers::NumericMarkers;
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::system::{Direction, ExchangeFault};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use tracing::debug;
@@ -19,11 +20,11 @@ const UNAVAILABLE: &[u8] =
 
 #[derive(Default)]
 pub(crate) struct Relay {
-    ports: BTreeMap<SocketAddr, Port>,
+    ports: SortedMap<SocketAddr, Port>,
     /// The links, by the connections of their callers.
-    links: BTreeMap<ConnectionId, Link>,
+    links: SortedMap<ConnectionId, Link>,
     /// The caller's connection for each connection with a server.
-    callers: BTreeMap<ConnectionId, ConnectionId>,
+    callers: SortedMap<ConnectionId, ConnectionId>,
     pub(in crate::gateway) notices: VecDeque<Notice>,
     /// The numbers that are ids. This must be set before the first port is added.
     pub numeric: NumericMarkers,

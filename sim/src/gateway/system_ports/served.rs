@@ -8,9 +8,9 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response, StatusCode};
+use kafka::collections::SortedSet;
 use simulator::base::part_name::PartName;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 /// The largest body of a request, in bytes.
@@ -30,7 +30,7 @@ pub(super) struct Shared {
     name: PartName,
     served: RefCell<Served>,
     notices: RefCell<Vec<Notice>>,
-    warnings: RefCell<BTreeSet<String>>,
+    warnings: RefCell<SortedSet<String>>,
 }
 
 impl Shared {

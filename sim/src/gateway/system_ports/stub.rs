@@ -6,10 +6,10 @@ use crate::gateway::http::response;
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
+use kafka::collections::SortedSet;
 use simulator::base::layout::abbreviated;
 use simulator::base::numeric_markers::NumericMarkers;
 use simulator::history::accounts::external::field_of;
-use std::collections::BTreeSet;
 use std::str::FromStr;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -70,9 +70,9 @@ pub(crate) struct Stub {
     idempotency_key: IdempotencyKey,
     pub(super) numeric: NumericMarkers,
     /// The method, the path and the key of each effect so far that had a key.
-    keys: BTreeSet<(String, String, Vec<u8>)>,
+    keys: SortedSet<(String, String, Vec<u8>)>,
     /// The method, the target, the ids and the hash of the body of each PUT and DELETE so far.
-    replacements: BTreeSet<(String, String, Vec<Box<str>>, u128)>,
+    replacements: SortedSet<(String, String, Vec<Box<str>>, u128)>,
 }
 
 impl FixedAnswer {
@@ -105,8 +105,8 @@ impl Stub {
             answers,
             idempotency_key,
             numeric: NumericMarkers::default(),
-            keys: BTreeSet::new(),
-            replacements: BTreeSet::new(),
+            keys: SortedSet::new(),
+            replacements: SortedSet::new(),
         }
     }
 

@@ -2,10 +2,10 @@
 
 use crate::harness::plan::ServicePlan;
 use crate::harness::run_history::{Ending, Observations, Positions, ServiceHistory};
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
 use simulator::base::nodes::Status;
 use simulator::programs::Programs;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A client may ask once or twice whether an optional topic exists, so only this many requests make one missing.
@@ -78,7 +78,7 @@ pub(crate) struct Leading<'a> {
 #[derive(Clone)]
 pub(crate) struct GroupOffsets {
     pub name: Arc<str>,
-    pub offsets: BTreeMap<TopicPartition, Offset>,
+    pub offsets: SortedMap<TopicPartition, Offset>,
     pub is_rebalancing: bool,
 }
 
@@ -243,7 +243,7 @@ impl dyn ClusterState + '_ {
             }
         }
         // Only the next leader of a partition shows what is lost.
-        let mut unavailable = BTreeMap::new();
+        let mut unavailable = SortedMap::new();
         for partition in plan.inputs().into_iter().chain(plan.outputs()).flat_map(|it| self.partitions_of(it))
         {
             if self.leading(partition).is_none() {

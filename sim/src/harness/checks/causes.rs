@@ -8,13 +8,13 @@ use crate::gateway::Peer;
 use crate::harness::run_history::conduct::Trouble;
 use crate::harness::run_history::system::ServerExchange;
 use crate::harness::run_history::{ClusterHistory, ServiceHistory, State, entries_of};
+use kafka::collections::SortedSet;
 use kafka::ids::BrokerId;
 use kafka::time::Time;
 use simulator::base::layout::few;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::Caller;
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::BTreeSet;
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.
 pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
@@ -140,7 +140,7 @@ fn other_topics(flow: &Flow, service: &ServiceHistory) -> Option<String> {
 fn last_sign(flow: &Flow, service: &ServiceHistory) -> Option<String> {
     let input = flow.expectation.input;
     let entries = Vec::from_iter(entries_of(input, &service.observed.logs));
-    let ids = BTreeSet::from_iter(entries.iter().filter_map(|entry| entry.id.as_ref()));
+    let ids = SortedSet::from_iter(entries.iter().filter_map(|entry| entry.id.as_ref()));
     let mut exchanges = service.observed.system.exchanges.iter().rev();
     let last_send = exchanges
         .find(|one| matches!(one.caller, Caller::Instance(_)) && one.sent.iter().any(|id| ids.contains(id)));

@@ -3,10 +3,10 @@
 use super::clues::store_error;
 use super::flow::Flow;
 use crate::harness::run_history::{Check, ServiceHistory};
+use kafka::collections::SortedMap;
 use serde::{Serialize, Serializer};
 use simulator::base::layout::{counted, few};
 use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
-use std::collections::BTreeMap;
 
 /// Why an expectation says nothing about the services, if it does not need them.
 pub(super) const KEPT_WITHOUT_SERVICES: &str =
@@ -19,7 +19,7 @@ pub(super) struct Checked {
     /// The number of committed input records, and of those with a committed output: in all, and in each topic.
     pub records: u64,
     pub arrived: u64,
-    pub arrived_in: BTreeMap<Dataset, u64>,
+    pub arrived_in: SortedMap<Dataset, u64>,
     /// The number of records that the result is about.
     pub judged: u64,
     /// The number of records whose output is wrong, possibly because Kafka has broken a guarantee.

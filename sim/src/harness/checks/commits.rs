@@ -2,11 +2,11 @@
 
 use super::baseline::named;
 use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Offset, Topic, TopicPartition};
 use simulator::base::layout::counted;
 use simulator::base::part_name::PartName;
 use simulator::language::grammar::step::expectation::{Dataset, Guarantee};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The records of one partition that a service has handled and not committed. A restart would repeat them.
@@ -26,7 +26,7 @@ impl Lag {
         let mut lags = Vec::new();
         for topic in service.plan.inputs() {
             // A service may take a new group at each start, so only its furthest group counts.
-            let mut groups: BTreeMap<Option<PartName>, BTreeSet<&Arc<str>>> = BTreeMap::new();
+            let mut groups: SortedMap<Option<PartName>, SortedSet<&Arc<str>>> = SortedMap::new();
             for (instance, work) in &service.observed.conduct.work {
                 groups.entry(instance.service).or_default().extend(work.groups_of(topic));
             }
@@ -48,7 +48,7 @@ impl Lag {
 }
 
 /// Returns the ids that have an output in an expectation for this input.
-fn answered(topic: Topic, service: &ServiceHistory) -> BTreeSet<&str> {
+fn answered(topic: Topic, service: &ServiceHistory) -> SortedSet<&str> {
     let own = service.plan.expectations.iter().filter(|expectation| {
         expectation.input.topic() == Some(topic) && expectation.guarantee != Guarantee::Never
     });
@@ -60,14 +60,14 @@ fn answered(topic: Topic, service: &ServiceHistory) -> BTreeSet<&str> {
         .collect()
 }
 
-fn lags_in(topic: Topic, groups: &BTreeSet<&Arc<str>>, service: &ServiceHistory) -> Vec<Lag> {
+fn lags_in(topic: Topic, groups: &SortedSet<&Arc<str>>, service: &ServiceHistory) -> Vec<Lag> {
     let observed = &service.observed;
     let furthest = |partition| {
         let offsets = groups.iter().map(|group| (service.positions.committed(group, partition), *group));
         offsets.max().expect("the service has a group")
     };
     let input = || entries_of(Dataset::Topic(topic), &observed.logs).filter(|entry| entry.is_committed());
-    let mut uncommitted: BTreeMap<TopicPartition, Vec<&Entry>> = BTreeMap::new();
+    let mut uncommitted: SortedMap<TopicPartition, Vec<&Entry>> = SortedMap::new();
     for entry in input().filter(|entry| entry.removed_early.is_none()) {
         let (partition, offset) = entry.position.place().expect("a topic has records");
         if furthest(partition).0.is_none_or(|committed| committed <= offset) {

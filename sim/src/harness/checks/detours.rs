@@ -4,10 +4,10 @@
 
 use super::records::Records;
 use crate::harness::run_history::{Entry, Place, ServiceHistory, State};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::Topic;
 use simulator::base::part_name::PartName;
 use simulator::language::grammar::step::expectation::Expectation;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A record with an id in one of the service's own topics: one that waits, or else the last.
@@ -26,7 +26,7 @@ pub(crate) struct Detour {
 struct Readers<'a> {
     service: &'a ServiceHistory,
     /// The groups with which each service reads the topic.
-    groups: BTreeMap<Option<PartName>, BTreeSet<&'a Arc<str>>>,
+    groups: SortedMap<Option<PartName>, SortedSet<&'a Arc<str>>>,
     is_shared: bool,
     has_commits: bool,
 }
@@ -36,7 +36,7 @@ impl<'a> Readers<'a> {
     fn of(topic: Topic, service: &'a ServiceHistory) -> Option<Readers<'a>> {
         let conduct = &service.observed.conduct;
         let usage = conduct.topics.get(&topic).filter(|usage| usage.is_written)?;
-        let mut groups: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        let mut groups: SortedMap<_, SortedSet<_>> = SortedMap::new();
         // A program may ask for the offsets of a group only to compute its lag.
         for (instance, work) in conduct.work.iter().filter(|(_, work)| usage.is_fetched && work.has_fetched) {
             for group in work.groups_of(topic).chain(work.asked_groups.get(&topic).into_iter().flatten()) {
@@ -52,7 +52,7 @@ impl<'a> Readers<'a> {
         let place @ (partition, offset) = entry.position.place().expect("a topic has records");
         let positions = &self.service.positions;
         // A service may take a new group at each start, so only its furthest group counts.
-        let has_passed = |groups: &BTreeSet<&Arc<str>>| {
+        let has_passed = |groups: &SortedSet<&Arc<str>>| {
             groups.iter().any(|group| positions.committed(group, partition) > Some(offset))
         };
         let waits_in_share = self.is_shared
@@ -69,8 +69,8 @@ pub(super) fn of<'a>(
     expectation: &Expectation,
     records: &Records<'_>,
     service: &'a ServiceHistory,
-) -> BTreeMap<&'a str, Detour> {
-    let mut detours: BTreeMap<&str, (Detour, &Entry)> = BTreeMap::new();
+) -> SortedMap<&'a str, Detour> {
+    let mut detours: SortedMap<&str, (Detour, &Entry)> = SortedMap::new();
     for (dataset, log) in service.observed.logs.iter().chain(&service.observed.further_logs) {
         if expectation.datasets().any(|own| own.whole() == *dataset) {
             continue;

@@ -4,24 +4,24 @@ use super::finding::{Breach, Finding};
 use super::records::Records;
 use crate::harness::run_history::audit::{Audit, LostRecord, ViolationEntry};
 use crate::harness::run_history::{ClusterHistory, Entry, State};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::time::Time;
 use simulator::causes::failure::Failure;
 use simulator::checkers::findings::PropertyClass;
 use simulator::checkers::properties::list::class_of;
 use simulator::language::grammar::file::DeclaredLoss;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The places of something, by topic and partition.
-type Offsets<'a> = BTreeMap<(&'a str, i32), BTreeSet<i64>>;
+type Offsets<'a> = SortedMap<(&'a str, i32), SortedSet<i64>>;
 
 /// The records that Kafka's own failures have affected.
 #[derive(Default)]
 pub(super) struct Damage<'a> {
     /// The topic and the id of each acknowledged record that Kafka has lost by its own fault.
-    lost_ids: BTreeSet<(&'a str, &'a str)>,
+    lost_ids: SortedSet<(&'a str, &'a str)>,
     /// In a system, an id may pass through topics that no expectation names, so its loss in any topic counts.
-    lost_anywhere: BTreeSet<&'a str>,
+    lost_anywhere: SortedSet<&'a str>,
     /// The places of those records. A consumer that has read one skips the record that gets its offset next.
     lost: Offsets<'a>,
     misread: Offsets<'a>,

@@ -7,13 +7,12 @@ use super::failure::{Kind, ServiceFailure};
 use super::flow::{arrival, why_unreadable};
 use super::records::{Records, committed};
 use crate::harness::run_history::{Entry, Lane, ServiceHistory, entries_of};
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use kafka::time::{Micros, Time};
 use simulator::base::layout::few;
 use simulator::base::real_programs::incident::Incident;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
 use simulator::language::grammar::words::Span;
-use std::collections::BTreeMap;
 
 /// An output has failed only if it would get no id by chance in less than one of this many runs.
 const ODDS: u128 = 1000;
@@ -135,7 +134,7 @@ pub(crate) fn silences(service: &ServiceHistory, incidents: &[Incident]) -> Vec<
 
 /// Returns a partition of the input whose ids have mostly reached the first output, and now reach only others.
 fn silence_of_partition(expectation: &Expectation, all: &[Fed<'_>], last_round: Time) -> Option<Silence> {
-    let mut by_lane: BTreeMap<Lane, Vec<Fed<'_>>> = BTreeMap::new();
+    let mut by_lane: SortedMap<Lane, Vec<Fed<'_>>> = SortedMap::new();
     for fed in all {
         by_lane.entry(fed.lane).or_default().push(fed.clone());
     }

@@ -10,12 +10,11 @@ use crate::harness::run_history::baseline::Baseline;
 use crate::harness::run_history::system::Arrival;
 use crate::harness::run_history::{Entry, ServiceHistory, State, entries_of};
 use bytes::Bytes;
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap, SortedSet};
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The most ids that are kept to show what an output topic has instead of the ids of its input.
 const MOST_OTHER_IDS: usize = 3;
@@ -37,7 +36,7 @@ pub(crate) struct Flow {
     /// The number of those ids that have a committed output.
     pub arrived: u64,
     /// For each output, the number of those ids that have an output in it.
-    pub arrived_in: BTreeMap<Dataset, u64>,
+    pub arrived_in: SortedMap<Dataset, u64>,
     /// The number of ids that compaction has removed from the input before the service had finished them.
     pub superseded: u64,
     /// The number of ids that were never fed, and that are compared with a run without faults.
@@ -53,13 +52,13 @@ pub(crate) struct Flow {
     /// The ids with more outputs than they need.
     pub repeated: Vec<Box<str>>,
     /// The missing ids that a store had at an earlier reading, with that store and the time of the reading.
-    pub vanished: BTreeMap<Box<str>, (PartName, Time)>,
+    pub vanished: SortedMap<Box<str>, (PartName, Time)>,
     /// The ids that have been in an own topic of the service, and that wait there or have no output.
-    pub detours: BTreeMap<Box<str>, Detour>,
+    pub detours: SortedMap<Box<str>, Detour>,
     /// Whether some id has an output, and has been in no such topic.
     pub has_direct_records: bool,
     /// Under `in-order`: the keys whose outputs are in several partitions of one topic.
-    pub split_keys: BTreeSet<Bytes>,
+    pub split_keys: SortedSet<Bytes>,
     /// Under `in-order`: what was compared.
     pub(super) order: Option<Order>,
     /// In a system: the journey of each id whose times are known.
@@ -104,8 +103,8 @@ pub(super) fn why_unreadable(expectation: &Expectation, service: &ServiceHistory
 
 /// Returns the entry with which a feed has brought each id into a system, if the input of an expectation is a store. A
 /// line of a store shows neither when it was written nor whether the service is finished with it.
-fn origins<'a>(expectation: &Expectation, service: &'a ServiceHistory) -> BTreeMap<&'a str, &'a Entry> {
-    let mut origins = BTreeMap::new();
+fn origins<'a>(expectation: &Expectation, service: &'a ServiceHistory) -> SortedMap<&'a str, &'a Entry> {
+    let mut origins = SortedMap::new();
     if service.plan.is_printed(expectation.input) {
         for entry in
             service.plan.feeds().into_iter().flat_map(|feed| entries_of(feed, &service.observed.logs))
@@ -145,10 +144,10 @@ impl Flow {
             unfed: 0,
             other_ids: Vec::new(),
             repeated: Vec::new(),
-            vanished: BTreeMap::new(),
-            detours: BTreeMap::new(),
+            vanished: SortedMap::new(),
+            detours: SortedMap::new(),
             has_direct_records: false,
-            split_keys: BTreeSet::new(),
+            split_keys: SortedSet::new(),
             order: (expectation.guarantee == Guarantee::InOrder).then(Order::default),
             journeys: Vec::new(),
             longest_delay: None,
@@ -398,7 +397,7 @@ impl Flow {
         }
         let is_finished = unfinished(records.input.iter().copied(), &service.positions).is_none()
             && !self.detours.values().any(|detour| detour.is_waiting && !detour.has_output);
-        let ids: BTreeSet<&str> =
+        let ids: SortedSet<&str> =
             baseline.by_id.keys().map(|id| &**id).chain(records.outputs.keys().copied()).collect();
         for id in ids.into_iter().filter(|id| is_derived(id)) {
             self.derived += 1;
@@ -419,7 +418,7 @@ impl Flow {
     }
 
     fn find_split_keys(&mut self, records: &Records<'_>) {
-        let mut lanes = BTreeMap::new();
+        let mut lanes = SortedMap::new();
         for entry in records.output.iter().filter(|entry| entry.is_committed()) {
             let lane = entry.position.lane;
             if let Some(key) = &entry.key

@@ -3,10 +3,10 @@
 use super::clues::{store_error, unnamed_topics};
 use super::records::Records;
 use crate::harness::run_history::{ServiceHistory, entries_of};
+use kafka::collections::SortedSet;
 use simulator::base::real_programs::system::Caller;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation};
 use simulator::language::syntax::problem::near;
-use std::collections::BTreeSet;
 
 /// Returns why the absence of ids from the outputs shows nothing, if it does not.
 pub(super) fn why_blind(
@@ -96,7 +96,7 @@ fn why_misspelt(output: Dataset, service: &ServiceHistory) -> Option<String> {
 fn sees_ids(service: &ServiceHistory) -> bool {
     let logs = &service.observed.logs;
     let sources = service.plan.sources();
-    let fed: BTreeSet<&str> = sources
+    let fed: SortedSet<&str> = sources
         .iter()
         .flat_map(|feed| entries_of(*feed, logs))
         .filter_map(|entry| entry.id.as_deref())

@@ -1,13 +1,13 @@
 //! Checks the guarantee `in-order`, and decides whether Trial could have seen a violation of it.
 
 use crate::harness::run_history::{Entry, Lane, Position, ServiceHistory};
+use kafka::collections::SortedMap;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation};
-use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Order {
     /// For each pair of an input and an output lane: the latest first output so far.
-    latest: BTreeMap<(Lane, Lane), Latest>,
+    latest: SortedMap<(Lane, Lane), Latest>,
     /// The number of ids whose output was compared with that of an earlier one.
     compared: u64,
 }

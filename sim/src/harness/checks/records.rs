@@ -1,21 +1,21 @@
 //! The input and the output records of one expectation, by their ids.
 
 use crate::harness::run_history::{Entry, Logs, Positions, Removal, State, entries_of};
+use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
-use std::collections::BTreeMap;
 
 pub(super) struct Records<'a> {
     pub input: Vec<&'a Entry>,
     /// The entries of each output in turn.
     pub output: Vec<&'a Entry>,
     /// The entries with each id, in any state.
-    pub inputs: BTreeMap<&'a str, Vec<&'a Entry>>,
-    pub outputs: BTreeMap<&'a str, Vec<&'a Entry>>,
+    pub inputs: SortedMap<&'a str, Vec<&'a Entry>>,
+    pub outputs: SortedMap<&'a str, Vec<&'a Entry>>,
 }
 
-fn by_id<'a>(entries: impl Iterator<Item = &'a Entry>) -> BTreeMap<&'a str, Vec<&'a Entry>> {
-    let mut all: BTreeMap<&str, Vec<&Entry>> = BTreeMap::new();
+fn by_id<'a>(entries: impl Iterator<Item = &'a Entry>) -> SortedMap<&'a str, Vec<&'a Entry>> {
+    let mut all: SortedMap<&str, Vec<&Entry>> = SortedMap::new();
     for entry in entries {
         if let Some(id) = &entry.id {
             all.entry(id).or_default().push(entry);

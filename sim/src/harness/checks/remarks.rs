@@ -10,6 +10,7 @@ use super::stalls::{Stall, in_seconds, refusals};
 use crate::harness::plan::{RemarkKind, WrittenFaults};
 use crate::harness::run_history::conduct::{Conduct, Series, Trouble};
 use crate::harness::run_history::{ClusterHistory, ServiceHistory};
+use kafka::collections::SortedSet;
 use kafka::messages::produce::Acks;
 use kafka::time::{Micros, Time};
 use serde::Serialize;
@@ -17,7 +18,6 @@ use simulator::base::layout::{counted, few};
 use simulator::base::real_programs::incident::{Incident, What};
 use simulator::base::real_programs::instance::{Exit, InstanceId};
 use simulator::language::grammar::step::expectation::Guarantee;
-use std::collections::BTreeSet;
 
 /// How long before an exit a fatal error or an outage may have happened, to explain that exit. It is Java's default
 /// `delivery.timeout.ms`.
@@ -207,7 +207,7 @@ impl Remarks<'_> {
     fn of_exits(&mut self) {
         let mut unprovoked = Vec::new();
         let mut after_retriable = Vec::new();
-        let mut errors = BTreeSet::new();
+        let mut errors = SortedSet::new();
         for (index, incident) in self.cluster.incidents.iter().enumerate() {
             let (What::Exited(exit), Some(instance)) = (&incident.what, incident.instance) else { continue };
             let earlier = &self.cluster.incidents[..index];
@@ -275,7 +275,7 @@ impl Remarks<'_> {
     fn of_work(&mut self) {
         let work = &self.service.observed.conduct.work;
         let has_commits = work.values().any(|one| one.has_committed);
-        let instances: BTreeSet<InstanceId> =
+        let instances: SortedSet<InstanceId> =
             self.cluster.incidents.iter().filter_map(|incident| incident.instance).collect();
         for instance in instances {
             let own = work.get(&instance);
@@ -372,14 +372,14 @@ impl Remarks<'_> {
 enum Provocation {
     Nothing,
     /// Only these errors, which a client should survive.
-    Retriable(BTreeSet<&'static str>),
+    Retriable(SortedSet<&'static str>),
     /// An error, a pause or an outage after which an exit is a correct reaction.
     Serious,
 }
 
 /// Returns whether a server was unavailable at some time from `since` on, or a paused instance may have held a lock.
 fn lacked_a_server(since: Time, incidents: &[Incident]) -> bool {
-    let mut paused = BTreeSet::new();
+    let mut paused = SortedSet::new();
     for incident in incidents {
         match incident.what {
             What::Unavailable { span, .. } if incident.at + span + RETRY_WINDOW >= since => return true,
@@ -411,7 +411,7 @@ fn provocation(instance: InstanceId, at: Time, earlier: &[Incident], conduct: &C
     if instance.service.is_some() && lacked_a_server(since, earlier) {
         return Provocation::Serious;
     }
-    let mut retriable = BTreeSet::new();
+    let mut retriable = SortedSet::new();
     let is_own =
         |series: &&Series| series.instance == instance && series.began <= at && series.ended >= since;
     for series in conduct.troubles.iter().filter(is_own) {

@@ -15,12 +15,11 @@ use super::system::{SystemVerdict, reused_id};
 use super::{after, causes, clues, fallbacks, never, pace};
 use crate::harness::plan::RemarkKind;
 use crate::harness::run_history::{Check, ClusterHistory, Ending, ServiceHistory};
-use kafka::collections::SharedSort;
+use kafka::collections::{SharedSort, SortedMap};
 use serde::Serialize;
 use simulator::base::layout::{counted, few};
 use simulator::base::real_programs::incident::What;
 use simulator::language::grammar::step::expectation::Guarantee;
-use std::collections::BTreeMap;
 
 /// The kinds of failures that records can show.
 const OF_RECORDS: [Kind; 7] = [
@@ -295,7 +294,7 @@ impl ServiceVerdict {
 
     fn add(&mut self, flow: &Flow, history: &ServiceHistory, damage: &Damage<'_>) {
         let guarantee = flow.expectation.guarantee;
-        let mut by_kind: BTreeMap<Option<Kind>, Vec<&Finding>> = BTreeMap::new();
+        let mut by_kind: SortedMap<Option<Kind>, Vec<&Finding>> = SortedMap::new();
         let mut excused = Vec::new();
         let mut records = None;
         for finding in &flow.findings {

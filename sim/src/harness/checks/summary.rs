@@ -4,10 +4,10 @@ use super::remarks::Remark;
 use super::service::ServiceVerdict;
 use crate::harness::run_history::Check;
 use crate::harness::run_history::audit::{Application, Audit, LostRecord, Records, Transactions};
+use kafka::collections::SortedSet;
 use simulator::base::layout::{abbreviated, counted, harmless, offset_range};
 use simulator::history::accounts::external::FailOn;
 use simulator::story::share_lines;
-use std::collections::BTreeSet;
 
 /// The most entries of one list that the text shows.
 const MOST_SHOWN: usize = 5;
@@ -86,7 +86,7 @@ fn lost_records(all: &Records) -> Vec<String> {
         lines.extend(listed(&of_clients));
     }
     if all.lost_count > all.dropped_as_duplicates {
-        let allowed: Option<BTreeSet<&str>> = of_kafka.iter().map(|lost| lost.allowed_by).collect();
+        let allowed: Option<SortedSet<&str>> = of_kafka.iter().map(|lost| lost.allowed_by).collect();
         let allowed = allowed
             .map_or_else(String::new, |by| format!(", as allowed by {}", Vec::from_iter(by).join(" and ")));
         lines.push(format!(
@@ -147,7 +147,7 @@ fn application_losses(application: &Application) -> Vec<String> {
 
 /// Returns a line for each violated property, with its first violation.
 fn violations(audit: &Audit) -> Vec<String> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let first = audit.violations.iter().filter(|violation| seen.insert(violation.property));
     let lines = first.map(|first| {
         let property = first.property;
@@ -168,7 +168,7 @@ fn unavailable(all: &Records) -> Option<String> {
 
 /// Returns a line for the transactions that have timed out, and one for the refused commits.
 fn failed_transactions(all: &Transactions) -> Vec<String> {
-    let owners = |all: BTreeSet<&str>| ids(all.iter().copied(), all.len() as u64);
+    let owners = |all: SortedSet<&str>| ids(all.iter().copied(), all.len() as u64);
     let mut lines = Vec::new();
     if all.timed_out_count > 0 {
         lines.push(format!(
@@ -178,7 +178,7 @@ fn failed_transactions(all: &Transactions) -> Vec<String> {
         ));
     }
     if all.refused_commit_count > 0 {
-        let errors: BTreeSet<&str> = all.refused_commits.iter().map(|one| one.error).collect();
+        let errors: SortedSet<&str> = all.refused_commits.iter().map(|one| one.error).collect();
         lines.push(format!(
             "{} refused with {}: transactional.id {}",
             counted(all.refused_commit_count, "commit of a transaction was", "commits of transactions were"),

@@ -7,11 +7,11 @@ use super::failure::{Kind, ServiceFailure};
 use super::stalls::in_seconds;
 use crate::harness::plan::ServicePlan;
 use crate::harness::run_history::{Check, Ending, Entry, Logs, ServiceHistory, entries_of};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::Time;
 use serde::Serialize;
 use simulator::base::real_programs::system::Caller;
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct SystemVerdict {
@@ -30,7 +30,7 @@ struct FeedTotals {
     is_command: bool,
 }
 
-fn ids_of(feed: Dataset, logs: &Logs, counts: fn(&Entry) -> bool) -> BTreeSet<&str> {
+fn ids_of(feed: Dataset, logs: &Logs, counts: fn(&Entry) -> bool) -> SortedSet<&str> {
     entries_of(feed, logs).filter(|entry| counts(entry)).filter_map(|entry| entry.id.as_deref()).collect()
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn sent<'a>(plan: &ServicePlan, logs: &'a Logs) -> Vec<&'a str> {
 /// Returns the failure of a service that has answered two different calls with one id. A lost record would not show.
 pub(super) fn reused_id(history: &ServiceHistory) -> Option<ServiceFailure> {
     for feed in history.plan.system.as_ref()?.feeds_with_given_ids() {
-        let mut first_calls = BTreeMap::new();
+        let mut first_calls = SortedMap::new();
         for call in
             entries_of(Dataset::Calls(feed), &history.observed.logs).filter(|call| call.is_committed())
         {

@@ -2,9 +2,9 @@
 
 use super::records::Records;
 use crate::harness::run_history::{Entry, ServiceHistory, entries_of};
+use kafka::collections::SortedSet;
 use simulator::base::markers::feed_of;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation};
-use std::collections::BTreeSet;
 
 fn ids_in(dataset: Dataset, service: &ServiceHistory) -> impl Iterator<Item = &str> {
     entries_of(dataset, &service.observed.logs).filter_map(|entry| entry.id.as_deref())
@@ -15,9 +15,9 @@ fn of_other_inputs<'a>(
     own: &Expectation,
     records: &Records<'_>,
     service: &'a ServiceHistory,
-) -> BTreeSet<&'a str> {
+) -> SortedSet<&'a str> {
     let plan = &service.plan;
-    let mut ids = BTreeSet::new();
+    let mut ids = SortedSet::new();
     if !plan.is_system() {
         let inputs = plan.inputs().into_iter().map(Dataset::Topic);
         for other in inputs.filter(|other| own.datasets().all(|own| own != *other)) {
@@ -26,7 +26,7 @@ fn of_other_inputs<'a>(
         return ids;
     }
     // An id of a feed whose other ids pass through this input has bypassed it.
-    let own_feeds: BTreeSet<usize> = records.inputs.keys().filter_map(|id| feed_of(id)).collect();
+    let own_feeds: SortedSet<usize> = records.inputs.keys().filter_map(|id| feed_of(id)).collect();
     let feeds = plan.feeds();
     for feed in &feeds {
         ids.extend(
@@ -66,7 +66,7 @@ pub(super) fn outputs<'a>(
     let failed_calls = calls.filter(|call| !call.is_committed()).count();
     let unknown =
         unfed.iter().filter_map(|entry| entry.id.as_deref()).filter(|id| !service.plan.is_marker(id));
-    let excused = BTreeSet::from_iter(BTreeSet::from_iter(unknown).into_iter().take(failed_calls));
+    let excused = SortedSet::from_iter(SortedSet::from_iter(unknown).into_iter().take(failed_calls));
     unfed.retain(|entry| entry.id.as_deref().is_none_or(|id| !excused.contains(id)));
     unfed
 }

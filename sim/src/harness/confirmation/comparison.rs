@@ -6,13 +6,13 @@
 use crate::harness::real::layout::{all_steps, only_prints};
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, RecordKind, Tally};
 use crate::harness::run_history::processing::{Reader, at_least, duplicates};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::Micros;
 use serde::Serialize;
 use simulator::base::layout::counted;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::Destination;
-use std::collections::{BTreeMap, BTreeSet};
 
 const NOTHING: &str = "-";
 
@@ -53,12 +53,12 @@ impl Cell {
     }
 }
 
-type Column = BTreeMap<(Section, String), Cell>;
+type Column = SortedMap<(Section, String), Cell>;
 
 pub(super) fn compare(ready: &ValidScenario, trial: &Facts, kafka: &Facts) -> Vec<Row> {
     let terms = Terms::of(ready, trial);
     let mut columns = [trial, kafka].map(|facts| terms.column(facts));
-    let keys = BTreeSet::from_iter(columns.iter().flat_map(Column::keys).cloned());
+    let keys = SortedSet::from_iter(columns.iter().flat_map(Column::keys).cloned());
     let shown = |text: String| if text.is_empty() { NOTHING.to_owned() } else { text };
     let mut rows = Vec::new();
     for key in keys {
@@ -91,7 +91,7 @@ struct Terms<'a> {
     ready: &'a ValidScenario,
     has_workload: bool,
     /// The topics in which a producer chooses partitions at random.
-    scattered: BTreeSet<&'static str>,
+    scattered: SortedSet<&'static str>,
     /// How long the scenario only waits at its end.
     rest: Micros,
     /// Whether Trial has violated a property. Its effect may then be only in a leader or an ISR.
@@ -172,7 +172,7 @@ impl Terms<'_> {
         // Without idempotence, a log does not tell producers apart.
         let has_one_producer =
             names.clients.iter().filter(|client| names.is_producer(&client.name)).count() == 1;
-        let mut seen: BTreeMap<i64, BTreeSet<i64>> = BTreeMap::new();
+        let mut seen: SortedMap<i64, SortedSet<i64>> = SortedMap::new();
         for record in log.iter().filter(|record| has_one_producer || record.producer >= 0) {
             let Some(number) = record.number() else { continue };
             let own = seen.entry(record.producer).or_default();
@@ -217,7 +217,7 @@ impl Terms<'_> {
     }
 
     fn add_logs(&self, facts: &Facts, column: &mut Column) {
-        let mut of_topics: BTreeMap<&str, Tally> = BTreeMap::new();
+        let mut of_topics: SortedMap<&str, Tally> = SortedMap::new();
         for (partition, logs) in &facts.partitions {
             if self.has_violation {
                 let state = format!("{}, ISR {:?}", logs.leader.as_deref().unwrap_or("none"), logs.isr);
@@ -240,7 +240,7 @@ impl Terms<'_> {
     }
 
     fn replicas_in_words(&self, logs: &FinalLogs) -> String {
-        let mut by_content: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        let mut by_content: SortedMap<String, Vec<&str>> = SortedMap::new();
         for (broker, log) in &logs.replicas {
             let content = match self.has_workload {
                 true => Vec::from_iter(log.iter().filter_map(LogRecord::name)).join(" "),
@@ -265,7 +265,7 @@ impl Terms<'_> {
 
     fn add_assignments(&self, facts: &Facts, column: &mut Column) {
         let names = &self.ready.names;
-        for group in BTreeSet::from_iter(facts.consumers.keys().filter_map(|name| names.group_of(name))) {
+        for group in SortedSet::from_iter(facts.consumers.keys().filter_map(|name| names.group_of(name))) {
             let members = Vec::from_iter(
                 facts.consumers.iter().filter(|(name, _)| names.group_of(name) == Some(group)),
             );
@@ -287,8 +287,9 @@ impl Terms<'_> {
             let mut sizes = Vec::new();
             let mut owned = Vec::new();
             for (name, consumed) in members.into_iter().filter(|(_, consumed)| !consumed.owned.is_empty()) {
-                let own =
-                    Vec::from_iter(BTreeSet::from_iter(&consumed.owned).into_iter().map(ToString::to_string));
+                let own = Vec::from_iter(
+                    SortedSet::from_iter(&consumed.owned).into_iter().map(ToString::to_string),
+                );
                 parts.push(format!("{name}: {}", own.join(" ")));
                 sizes.push(own.len());
                 owned.extend(own);
@@ -310,7 +311,7 @@ fn partitions_where(facts: &Facts, is_damaged: impl Fn(&FinalLogs) -> bool) -> C
 
 /// Returns whether two replicas have different records at one offset.
 fn have_diverged(logs: &FinalLogs) -> bool {
-    let mut values = BTreeMap::new();
+    let mut values = SortedMap::new();
     logs.replicas
         .values()
         .flatten()

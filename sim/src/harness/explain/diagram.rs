@@ -3,10 +3,10 @@
 use super::explanation::Explanation;
 use super::shape::{Answer, Party, Shape};
 use super::wording::Event;
+use kafka::collections::SortedSet;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::BTreeSet;
 
 /// How long before the first event, and after the last one, a line may have been printed to be shown.
 const MARGIN: Micros = Micros(2_000_000);
@@ -39,7 +39,7 @@ impl Diagram<'_> {
     /// `event_at` returns the number of the trace's last event at a time.
     pub fn json(&self, event_at: &dyn Fn(Time) -> usize) -> Value {
         let events = &self.explanation.events;
-        let mut parties: BTreeSet<Party> =
+        let mut parties: SortedSet<Party> =
             events.iter().flat_map(|event| event.shape.parties()).cloned().collect();
         // An empty lane shows that the record has never reached Kafka.
         if !parties.iter().any(|party| matches!(party, Party::Broker(_))) {

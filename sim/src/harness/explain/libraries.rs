@@ -7,12 +7,12 @@ use crate::gateway::Peer;
 use crate::harness::checks::named;
 use crate::harness::run_history::ClusterHistory;
 use crate::harness::run_history::waiting::{Activity, Waiting};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use kafka::wire::Software;
 use simulator::base::layout::few;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::{BTreeMap, BTreeSet};
 
 const BUGS: &str = include_str!("client_bugs.tsv");
 
@@ -166,8 +166,8 @@ fn symptoms(
 /// Returns a line for each library of the described instances, and for each known bug that fits.
 pub(super) fn lines(waiting: &Waiting, cluster: &ClusterHistory) -> Vec<String> {
     let work = &cluster.service.as_ref().expect("a stall is that of a service").observed.conduct.work;
-    let mut users: BTreeMap<&Software, Vec<String>> = BTreeMap::new();
-    let mut seen = BTreeSet::new();
+    let mut users: SortedMap<&Software, Vec<String>> = SortedMap::new();
+    let mut seen = SortedSet::new();
     for (instance, activity) in described(waiting) {
         for software in work.get(&instance).into_iter().flat_map(|work| &work.libraries) {
             users.entry(software).or_default().push(instance.to_string());

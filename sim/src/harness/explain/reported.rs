@@ -37,7 +37,7 @@ fn neighbours(
     reports: &[(Time, ApplicationReport)],
     cluster: &ClusterHistory,
 ) -> Option<[Box<str>; 4]> {
-    let lost = cluster.audit.application.as_ref()?.lost.iter().map(|other| &**other).collect_btree_set();
+    let lost = cluster.audit.application.as_ref()?.lost.iter().map(|other| &**other).collect_set();
     let all = reports.iter().flat_map(|(_, report)| &report.acknowledged).map(|other| &**other);
     let mut all: Vec<&str> = all.filter(|other| *other == id || !lost.contains(other)).collect();
     let around = |all: &[&str]| -> Option<[Box<str>; 2]> {
@@ -176,10 +176,8 @@ impl Selection<'_> {
             own.retain(|send| self.is_output(*send));
             own.extend(self.commits().into_iter().map(|(commit, _)| commit));
         }
-        let ids = own
-            .into_iter()
-            .filter_map(|index| exchanges[index].transactional_id.as_deref())
-            .collect_btree_set();
+        let ids =
+            own.into_iter().filter_map(|index| exchanges[index].transactional_id.as_deref()).collect_set();
         let requests = self.traffic.select(|exchange| {
             matches!(exchange.about, About::Ended { is_commit: false, .. } | About::Initialized)
                 && exchange.transactional_id.as_deref().is_some_and(|id| ids.contains(id))

@@ -7,13 +7,13 @@ use crate::harness::checks::named;
 use crate::harness::checks::stalls::in_seconds;
 use crate::harness::run_history::ClusterHistory;
 use crate::harness::run_history::waiting::{Activity, Outcome, Owner, Release, RequestWait, Sent, Waiting};
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::base::layout::counted;
 use simulator::base::real_programs::instance::InstanceId;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// The most instances that are described.
 const MOST_INSTANCES: usize = 4;
@@ -168,7 +168,7 @@ impl Report<'_> {
 
     /// Describes the longest wait for a response of each API, with the broker's reason.
     fn long_waits(&mut self) {
-        let mut by_api: BTreeMap<ApiKey, Vec<&RequestWait>> = BTreeMap::new();
+        let mut by_api: SortedMap<ApiKey, Vec<&RequestWait>> = SortedMap::new();
         for wait in &self.activity.waits {
             by_api.entry(wait.api).or_default().push(wait);
         }
@@ -196,7 +196,7 @@ impl Report<'_> {
 
     fn refused_connections(&mut self) {
         let service = self.cluster.service.as_ref().expect("a stall is that of a service");
-        let mut by_peer: BTreeMap<Peer, (Time, Time)> = BTreeMap::new();
+        let mut by_peer: SortedMap<Peer, (Time, Time)> = SortedMap::new();
         for (at, instance, peer) in &service.observed.conduct.refused_connections {
             if *instance == self.instance && self.waiting.standstill.period.contains(at) {
                 by_peer.entry(*peer).or_insert((*at, *at)).1 = *at;

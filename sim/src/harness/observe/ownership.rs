@@ -1,12 +1,12 @@
 //! Follows the assignments that the members of groups receive, to find the last owner of one partition.
 
 use crate::harness::run_history::waiting::{Owner, Release};
+use kafka::collections::SortedMap;
 use kafka::consumer::protocol::read_assignment;
 use kafka::ids::{TopicId, TopicPartition};
 use kafka::messages::{Request, Response};
 use kafka::time::Time;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A member of a group, as its request names it.
@@ -31,12 +31,12 @@ impl Member {
 pub(super) struct Ownership {
     partition: TopicPartition,
     /// The last owner in each group, with its member id.
-    owners: BTreeMap<Arc<str>, (Arc<str>, Owner)>,
+    owners: SortedMap<Arc<str>, (Arc<str>, Owner)>,
 }
 
 impl Ownership {
     pub fn new(partition: TopicPartition) -> Ownership {
-        Ownership { partition, owners: BTreeMap::new() }
+        Ownership { partition, owners: SortedMap::new() }
     }
 
     pub fn on_request(&mut self, request: &Request, now: Time) {
@@ -90,7 +90,7 @@ impl Ownership {
         }
     }
 
-    pub fn into_owners(self) -> BTreeMap<Arc<str>, Owner> {
+    pub fn into_owners(self) -> SortedMap<Arc<str>, Owner> {
         self.owners.into_iter().map(|(group, (_, owner))| (group, owner)).collect()
     }
 }

@@ -4,11 +4,11 @@ use crate::harness::backend::SystemEvent;
 use crate::harness::run_history::system::{Arrival, Item, ServerExchange};
 use crate::harness::run_history::{Entry, Lane, Log, Observations, Position, State};
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::time::Time;
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::system::{Caller, Direction, Hit, Transfer};
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The most exchanges after one with an id that are taken to be about that id.
@@ -17,8 +17,8 @@ const MOST_FOLLOWING: u8 = 8;
 #[derive(Default)]
 pub(super) struct SystemObserver {
     /// The current exchange of each connection.
-    current: BTreeMap<u64, Current>,
-    latest_ids: BTreeMap<(Caller, PartName), LatestIds>,
+    current: SortedMap<u64, Current>,
+    latest_ids: SortedMap<(Caller, PartName), LatestIds>,
 }
 
 enum Current {

@@ -5,6 +5,7 @@ use crate::harness::backend::ClusterState;
 use crate::harness::plan::ServicePlan;
 use crate::harness::run_history::{Entry, InKafka, Log, Position, Removal, State};
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{CONTROL, ControlRecord, Record, TRANSACTIONAL};
@@ -13,11 +14,10 @@ use simulator::base::markers::feed_of;
 use simulator::base::real_programs::log_change::LogChange;
 use simulator::history::accounts::external::RecordId;
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::BTreeMap;
 
 pub(super) struct Tail {
     service: ServicePlan,
-    partitions: BTreeMap<TopicPartition, Partition>,
+    partitions: SortedMap<TopicPartition, Partition>,
     /// `None` unless some fed topic is an output too.
     fed: Option<Fed>,
 }
@@ -25,7 +25,7 @@ pub(super) struct Tail {
 /// Tells Trial's records in a fed topic from those of the service, which can write an id only after it has read it.
 struct Fed {
     /// The CRC of the batch in which each id was first seen. A feed without idempotence may repeat that batch.
-    first_batches: BTreeMap<Box<str>, u32>,
+    first_batches: SortedMap<Box<str>, u32>,
 }
 
 impl Fed {
@@ -55,7 +55,7 @@ struct Partition {
     /// The records, in the order of their offsets.
     records: Vec<usize>,
     /// The records of each producer's open transaction.
-    open: BTreeMap<i64, Vec<usize>>,
+    open: SortedMap<i64, Vec<usize>>,
     /// The transactions that have ended, in the order of their markers.
     ended: Vec<Transaction>,
 }
@@ -69,8 +69,8 @@ struct Transaction {
 impl Tail {
     pub fn new(service: ServicePlan) -> Tail {
         let has_fed_output = service.outputs().any(|topic| service.fed.contains(&topic));
-        let fed = has_fed_output.then(|| Fed { first_batches: BTreeMap::new() });
-        Tail { service, partitions: BTreeMap::new(), fed }
+        let fed = has_fed_output.then(|| Fed { first_batches: SortedMap::new() });
+        Tail { service, partitions: SortedMap::new(), fed }
     }
 
     pub fn on_change(

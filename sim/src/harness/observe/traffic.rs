@@ -4,6 +4,7 @@ use super::background::Background;
 use super::waiting::WaitCollector;
 use crate::harness::run_history::Place;
 use crate::harness::run_history::traffic::{About, Exchange, Followed, Produced, StoredOffset, Traffic};
+use kafka::collections::SortedMap;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::log::records::TRANSACTIONAL;
@@ -19,19 +20,19 @@ use simulator::base::real_programs::incident::What;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::Transfer;
 use simulator::history::accounts::external::RecordId;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) struct Collector<'a> {
     record_id: &'a RecordId,
     traffic: Traffic,
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     has_fetched_beyond: bool,
     /// The groups that have asked to commit an offset of the record's partition, each with its last stored offset.
-    groups: BTreeMap<Arc<str>, Option<Offset>>,
+    groups: SortedMap<Arc<str>, Option<Offset>>,
     /// For each instance, the offset up to which it has got the record's partition or has asked for it, and when.
-    expected: BTreeMap<Option<InstanceId>, (Offset, Time)>,
+    expected: SortedMap<Option<InstanceId>, (Offset, Time)>,
     waits: Option<WaitCollector>,
 }
 
@@ -56,10 +57,10 @@ impl<'a> Collector<'a> {
         Collector {
             record_id,
             traffic: Traffic { followed: followed.clone(), ..Traffic::default() },
-            connections: BTreeMap::new(),
+            connections: SortedMap::new(),
             has_fetched_beyond: false,
-            groups: BTreeMap::new(),
-            expected: BTreeMap::new(),
+            groups: SortedMap::new(),
+            expected: SortedMap::new(),
             waits: followed.standstill.clone().map(WaitCollector::new),
         }
     }

@@ -5,6 +5,7 @@ use super::ownership::{Member, Ownership};
 use crate::harness::run_history::waiting::{
     Activity, Calls, LastFetch, Outcome, RequestWait, Sent, Standstill, Tally, Waiting,
 };
+use kafka::collections::SortedMap;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, TopicPartition};
 use kafka::messages::fetch::FetchRequest;
@@ -13,7 +14,7 @@ use kafka::time::{Micros, Time};
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::{Caller, Direction, Transfer};
 use simulator::history::waits::Awaited;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// How much longer than it asks the broker to wait a request must take, for its wait to be noted.
@@ -24,11 +25,11 @@ const SAMPLE_INTERVAL: Micros = Micros(250_000);
 
 pub(super) struct WaitCollector {
     standstill: Standstill,
-    instances: BTreeMap<InstanceId, Activity>,
+    instances: SortedMap<InstanceId, Activity>,
     /// When each instance has last sent a request in the period.
-    last_requests: BTreeMap<InstanceId, Time>,
+    last_requests: SortedMap<InstanceId, Time>,
     /// The connections of instances.
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     ownership: Option<Ownership>,
     next_sample: Time,
 }
@@ -49,7 +50,7 @@ struct Unanswered {
     awaited: Awaited,
     member: Option<Member>,
     /// How often each reason for the wait was found.
-    reasons: BTreeMap<String, u32>,
+    reasons: SortedMap<String, u32>,
 }
 
 /// Returns the offset from which a request fetches a partition. `earlier` is that of the connection's last request.
@@ -66,9 +67,9 @@ impl WaitCollector {
             ownership: standstill.partition.map(Ownership::new),
             next_sample: Time::ZERO,
             standstill,
-            instances: BTreeMap::new(),
-            last_requests: BTreeMap::new(),
-            connections: BTreeMap::new(),
+            instances: SortedMap::new(),
+            last_requests: SortedMap::new(),
+            connections: SortedMap::new(),
         }
     }
 
@@ -98,7 +99,7 @@ impl WaitCollector {
             due: now + asked_wait,
             awaited: Awaited::of(request),
             member: Member::asking_with(request),
-            reasons: BTreeMap::new(),
+            reasons: SortedMap::new(),
         });
         if now >= self.standstill.period.end {
             return;
@@ -232,7 +233,7 @@ impl WaitCollector {
         for instance in Vec::from_iter(self.instances.keys().copied()) {
             self.end_silence(instance, self.standstill.period.end);
         }
-        let owners = self.ownership.map_or(BTreeMap::new(), Ownership::into_owners);
+        let owners = self.ownership.map_or(SortedMap::new(), Ownership::into_owners);
         Waiting { standstill: self.standstill, instances: self.instances, owners }
     }
 }

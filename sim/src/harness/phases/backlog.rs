@@ -9,10 +9,10 @@ use crate::harness::plan::ServicePlan;
 use crate::harness::run_history::baseline::Baseline;
 use crate::harness::run_history::controls::{PartitionStall, Slowness};
 use crate::harness::run_history::{Entry, Observations, Place, Positions};
+use kafka::collections::SortedMap;
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee};
-use std::collections::BTreeMap;
 
 /// The shortest wait that counts as a stall.
 const SHORTEST_STALL: Micros = Micros(2_000_000);
@@ -30,12 +30,12 @@ const QUEUED_FACTOR: u64 = 4;
 #[derive(Default)]
 pub(super) struct Backlog {
     /// The number of each topic's commits that were read.
-    read: BTreeMap<Topic, usize>,
+    read: SortedMap<Topic, usize>,
     /// The number of reported ids that were read.
     reported: usize,
     /// For each input topic, the records that have neither an output nor a report.
-    unanswered: BTreeMap<Topic, BTreeMap<Box<str>, Place>>,
-    partitions: BTreeMap<TopicPartition, Partition>,
+    unanswered: SortedMap<Topic, SortedMap<Box<str>, Place>>,
+    partitions: SortedMap<TopicPartition, Partition>,
     /// When any partition has last advanced.
     pub advanced_at: Time,
     /// The same for the advances towards a record that is judged. A part of a system may write others without end.
@@ -46,9 +46,9 @@ pub(super) struct Backlog {
     pub longest_ended_stall: Option<PartitionStall>,
     /// The unusual waits that have ended, until they are reported.
     pub unusual_waits: Vec<PartitionStall>,
-    capacities: BTreeMap<Topic, Capacity>,
+    capacities: SortedMap<Topic, Capacity>,
     /// What the current update has found in each topic.
-    progress: BTreeMap<Topic, Progress>,
+    progress: SortedMap<Topic, Progress>,
 }
 
 #[derive(Default)]
@@ -58,7 +58,7 @@ struct Partition {
     /// The offset after the last record that is judged.
     end_of_judged: i64,
     /// The offsets from the frontier on that the service must handle, each with the time of its commit.
-    waiting: BTreeMap<Offset, Time>,
+    waiting: SortedMap<Offset, Time>,
     /// The time since the last advance in which records have waited, and the cluster could serve them.
     waited: Micros,
     /// The part of that time in which the service was busy with old records of other partitions.
@@ -179,7 +179,7 @@ impl Backlog {
         positions: &Positions,
         now: Time,
     ) {
-        let new_in = |topic: &Topic, read: &BTreeMap<Topic, usize>| {
+        let new_in = |topic: &Topic, read: &SortedMap<Topic, usize>| {
             let log = &observed.logs[&Dataset::Topic(*topic)];
             log.commits[read.get(topic).copied().unwrap_or(0)..].iter().map(|index| &log.entries[*index])
         };

@@ -4,10 +4,10 @@ use crate::harness::backend::Activity;
 use crate::harness::plan::{Quotas, ServicePlan};
 use crate::harness::run_history::Ending;
 use crate::host::{Clock, Host};
+use kafka::collections::SortedMap;
 use kafka::time::{Micros, Time};
 use simulator::base::real_programs::incident::{Incident, What};
 use simulator::base::real_programs::instance::{Exit, InstanceId};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a test may wait without any timeout, and how long it may run. In virtual time it would otherwise keep a
@@ -43,7 +43,7 @@ pub(super) fn most_exits(
     since: Time,
     counts: fn(Exit) -> bool,
 ) -> Option<(InstanceId, u32)> {
-    let mut exits = BTreeMap::new();
+    let mut exits = SortedMap::new();
     for incident in incidents.iter().rev().take_while(|incident| incident.at >= since) {
         if let (What::Exited(exit), Some(instance)) = (&incident.what, incident.instance) {
             *exits.entry(instance).or_insert(0) += u32::from(counts(*exit));

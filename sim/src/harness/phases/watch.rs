@@ -10,11 +10,12 @@ use crate::harness::run_history::controls::Slowness;
 use crate::harness::run_history::{Ending, Observations};
 use crate::harness::schedules::Service;
 use crate::host::Clock;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::real_programs::system::Round;
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use tracing::debug;
 
 /// How long the service counts as disturbed after a fault has hit one of its messages. It may be backing off.
@@ -47,7 +48,7 @@ pub(super) struct Watch {
     reported_stall: Micros,
     slowness: Option<Slowness>,
     /// For each further topic that the service writes, the number of entries that were read, and their ids.
-    forwarded: BTreeMap<Dataset, (usize, BTreeSet<Box<str>>)>,
+    forwarded: SortedMap<Dataset, (usize, SortedSet<Box<str>>)>,
     forwarded_at: Time,
     /// The record that the debug log has last named as awaited.
     logged_wait: Option<(TopicPartition, Offset)>,
@@ -68,7 +69,7 @@ impl Watch {
             longest_stall: None,
             reported_stall: UNREMARKABLE_STALL,
             slowness: None,
-            forwarded: BTreeMap::new(),
+            forwarded: SortedMap::new(),
             forwarded_at: Time::ZERO,
             logged_wait: None,
             storm: Storm::default(),

@@ -1,6 +1,7 @@
 //! The `service` step of a scenario, with its values parsed and its defaults applied.
 
 use super::strictness::Strictness;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, Topic};
 use kafka::time::Micros;
 use simulator::base::markers::feed_of;
@@ -15,7 +16,6 @@ use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guar
 use simulator::language::grammar::step::id_place::TextPlace;
 use simulator::language::grammar::step::outline::Outline;
 use simulator::language::grammar::step::{Kind, Step};
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How the user's command is run.
@@ -53,7 +53,7 @@ impl Quotas {
         let tables = cluster.brokers.0.0.iter().map(|(_, own)| own).chain([&cluster.settings]);
         let has_setting = tables.flat_map(|table| &table.0).any(|(name, _)| name.starts_with("quota."));
         // Whether each quota that a step has changed is set after the last step.
-        let mut are_set = BTreeMap::new();
+        let mut are_set = SortedMap::new();
         for step in &scenario.steps {
             let Step::SetQuota(set) = step.bare() else { continue };
             // A random quota spares the feed by giving it one of its own, which stays.
@@ -103,7 +103,7 @@ pub(crate) struct ServicePlan {
     /// The instances with which a run begins.
     pub instances: Vec<InstanceId>,
     /// The name of each broker.
-    pub brokers: BTreeMap<BrokerId, String>,
+    pub brokers: SortedMap<BrokerId, String>,
     /// The parts of the system, if there is a system file.
     pub system: Option<Arc<Outline>>,
     /// The topics to which Trial writes records.
@@ -218,7 +218,7 @@ impl ServicePlan {
     }
 
     /// Returns the datasets that have a log.
-    pub fn observed(&self) -> BTreeSet<Dataset> {
+    pub fn observed(&self) -> SortedSet<Dataset> {
         let fed = self.fed.iter().copied().map(Dataset::Topic);
         let of_system = self.system.iter().flat_map(|system| system.datasets());
         let expected = self.expectations.iter().flat_map(Expectation::datasets);

@@ -3,9 +3,9 @@
 use super::names::PartNames;
 use crate::gateway::system_ports::Served;
 use crate::host::images::Contained;
+use kafka::collections::SortedMap;
 use kafka::time::Micros;
 use simulator::base::part_name::PartName;
-use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ pub(crate) struct System {
     pub with: Vec<(PartName, Companion)>,
     pub services: Vec<Service>,
     /// The feeds that have a command.
-    pub feeds: BTreeMap<PartName, Script>,
+    pub feeds: SortedMap<PartName, Script>,
     pub stores: Vec<(PartName, Script)>,
     pub check: Option<Script>,
     pub names: PartNames,

@@ -5,11 +5,11 @@ use super::program::{Launch, LogFile, Particulars, Program};
 use crate::gateway::{Addresses, Gateway, Peer};
 use crate::harness::backend::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
+use kafka::collections::SortedMap;
 use kafka::time::{Micros, Time};
 use simulator::base::real_programs::instance::{Exit, InstanceId, MOST_INSTANCES};
 use simulator::base::spec::EXPIRES_AFTER;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -22,9 +22,9 @@ const REFUSAL_INTERVAL: Micros = Micros(1_000_000);
 /// The instances that were ever started. They outlast a reset of the cluster, because a test does.
 pub(crate) struct Instances<'a> {
     program: Option<&'a Program>,
-    all: BTreeMap<InstanceId, Instance>,
+    all: SortedMap<InstanceId, Instance>,
     /// The instance of each process so far. The last events of a process may be handled after its end.
-    owners: BTreeMap<ProcessId, InstanceId>,
+    owners: SortedMap<ProcessId, InstanceId>,
     output_noted_at: Time,
 }
 
@@ -33,7 +33,7 @@ struct Instance {
     process: Process,
     lines: Lines,
     /// When the next connection that each peer refuses is reported.
-    next_refusals: BTreeMap<Peer, Time>,
+    next_refusals: SortedMap<Peer, Time>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub(super) fn exit_of(exit: host::Exit) -> Exit {
 impl<'a> Instances<'a> {
     /// There must be a `program` if the scenario has a `service` step.
     pub fn new(program: Option<&'a Program>) -> Instances<'a> {
-        Instances { program, all: BTreeMap::new(), owners: BTreeMap::new(), output_noted_at: Time::ZERO }
+        Instances { program, all: SortedMap::new(), owners: SortedMap::new(), output_noted_at: Time::ZERO }
     }
 
     /// Notes how far the logs have come at the cluster's time `now`, unless that was done a moment ago.
@@ -121,7 +121,7 @@ impl<'a> Instances<'a> {
                     addresses,
                     process: Process::None,
                     lines: Lines::default(),
-                    next_refusals: BTreeMap::new(),
+                    next_refusals: SortedMap::new(),
                 })
             }
         };

@@ -6,12 +6,12 @@ use crate::gateway::Gateway;
 use crate::harness::plan::system::Script;
 use crate::harness::run_history::system::CommandFailure;
 use crate::host::{Host, ProcessEvent, ProcessId, Signal};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::Exit;
 use simulator::language::grammar::words::Span;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -72,15 +72,15 @@ impl Job {
 pub(crate) struct Jobs<'a> {
     pub program: &'a Program,
     /// The exits that [`Jobs::result`] has not returned yet.
-    exits: BTreeMap<ProcessId, Exit>,
-    used_containers: BTreeSet<u32>,
+    exits: SortedMap<ProcessId, Exit>,
+    used_containers: SortedSet<u32>,
     /// The feed of each process that one has started.
-    feeds: BTreeMap<ProcessId, PartName>,
+    feeds: SortedMap<ProcessId, PartName>,
 }
 
 impl<'a> Jobs<'a> {
     pub fn new(program: &'a Program) -> Jobs<'a> {
-        Jobs { program, exits: BTreeMap::new(), used_containers: BTreeSet::new(), feeds: BTreeMap::new() }
+        Jobs { program, exits: SortedMap::new(), used_containers: SortedSet::new(), feeds: SortedMap::new() }
     }
 
     /// # Errors

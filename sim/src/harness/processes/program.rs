@@ -9,12 +9,12 @@ use crate::harness::plan::system::{Form, Script, System};
 use crate::harness::run_history::{Mark, Printed};
 use crate::host::images::RUN_DIRECTORY;
 use crate::host::{Capture, Container, InImage, ProcessId};
+use kafka::collections::SortedMap;
 use kafka::time::Time;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::language::syntax::problem::Problem;
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
@@ -78,9 +78,9 @@ pub(crate) struct Program {
     pub is_prepared: bool,
     output: Output,
     /// Who has last run in each container.
-    containers: RefCell<BTreeMap<u32, String>>,
+    containers: RefCell<SortedMap<u32, String>>,
     logs: RefCell<Vec<LogFile>>,
-    counters: RefCell<BTreeMap<InstanceId, Counter>>,
+    counters: RefCell<SortedMap<InstanceId, Counter>>,
 }
 
 impl Program {

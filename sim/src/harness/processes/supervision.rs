@@ -6,10 +6,11 @@
 use crate::harness::backend::{Advanced, Decision, Input, Order, ServiceEvent, Stepped};
 use crate::harness::plan::ServicePlan;
 use crate::host::Signal;
+use kafka::collections::SortedMap;
 use kafka::time::{Micros, Time};
 use simulator::base::real_programs::incident::What;
 use simulator::base::real_programs::instance::{Change, Exit, InstanceFault, InstanceId, RESTART_DELAY};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// The time that an instance has to exit after SIGTERM, which is the default of `docker stop`.
 const GRACE: Micros = Micros(10_000_000);
@@ -59,7 +60,7 @@ pub(crate) struct Supervision {
     /// The time after which an instance that exits by itself is started again. A test never is.
     restart_delay: Option<Micros>,
     /// The instances that are not retired.
-    instances: BTreeMap<InstanceId, Instance>,
+    instances: SortedMap<InstanceId, Instance>,
     decisions: VecDeque<(InstanceId, Decision)>,
     /// The earliest [`Instance::due`]. It is stored, because it is needed in every turn of a run.
     due: Time,
@@ -80,7 +81,7 @@ impl Supervision {
     fn new(restart_delay: Option<Micros>) -> Supervision {
         Supervision {
             restart_delay,
-            instances: BTreeMap::new(),
+            instances: SortedMap::new(),
             decisions: VecDeque::new(),
             due: Time::NEVER,
             faults_end: Time::ZERO,

@@ -1,6 +1,7 @@
 //! The processes of a real run, with their ports.
 
 use crate::host::Container;
+use kafka::collections::SortedSet;
 use kafka::era::{Era, Release};
 use kafka::ids::{BrokerId, NodeId};
 use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
@@ -12,7 +13,6 @@ use simulator::language::grammar::step::program_faults::named_client_ids;
 use simulator::language::grammar::step::{Cut, Kind, SlowLink, Step};
 use simulator::language::grammar::words::Role;
 use simulator::language::syntax::source::Path;
-use std::collections::BTreeSet;
 
 /// A run has a network of its own, so all ports are free.
 pub(super) const DRIVER_PORT: u16 = 7000;
@@ -239,9 +239,9 @@ fn may_concern_controllers(step: &Step) -> bool {
 }
 
 /// Returns every release that a node of a scenario ever runs.
-pub(crate) fn releases_of(ready: &ValidScenario, era: &Era) -> BTreeSet<Release> {
+pub(crate) fn releases_of(ready: &ValidScenario, era: &Era) -> SortedSet<Release> {
     let layout = Layout::of(ready, era);
-    let mut all = BTreeSet::from_iter(layout.all().map(|node| layout.first_release(node, ready, era)));
+    let mut all = SortedSet::from_iter(layout.all().map(|node| layout.first_release(node, ready, era)));
     for (_, step) in all_steps(ready) {
         let release = match step {
             Step::RestartWith(restart) => &restart.release,

@@ -1,6 +1,7 @@
 //! What the instances of a service have done on their connections, and what has gone wrong there.
 
 use crate::gateway::Peer;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
 use kafka::messages::produce::Acks;
@@ -8,7 +9,6 @@ use kafka::time::{Micros, Time};
 use kafka::wire::Software;
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The longest pause within one series of equal troubles.
@@ -29,15 +29,15 @@ const ROUTINE: [&str; 2] = ["MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION"];
 #[derive(Clone, Default)]
 pub(crate) struct Conduct {
     /// The instances that have sent a request.
-    pub work: BTreeMap<InstanceId, Work>,
+    pub work: SortedMap<InstanceId, Work>,
     /// The series of troubles, in the order in which they have begun.
     pub troubles: Vec<Series>,
     /// The number of responses with an error.
     pub errors: u64,
     /// The topics that the instances have named.
-    pub topics: BTreeMap<Topic, TopicUse>,
+    pub topics: SortedMap<Topic, TopicUse>,
     /// The first client ids that the instances have used.
-    pub client_ids: BTreeSet<Arc<str>>,
+    pub client_ids: SortedSet<Arc<str>>,
     /// Why Trial has first refused a request that Kafka would have served.
     pub unserved: Option<String>,
     /// Why a connection was first closed as Kafka would have closed it, such as for an unsupported version.
@@ -47,11 +47,11 @@ pub(crate) struct Conduct {
     /// The connections that were refused, in the order of time. There is at most one a second for each pair.
     pub refused_connections: Vec<(Time, InstanceId, Peer)>,
     /// The highest offset that each group has tried to commit.
-    tried_offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
+    tried_offsets: SortedMap<(Arc<str>, TopicPartition), Offset>,
     /// For each group and topic, how many commits have moved an offset forward by each distance.
-    commit_steps: BTreeMap<(Arc<str>, Topic), BTreeMap<u64, u64>>,
+    commit_steps: SortedMap<(Arc<str>, Topic), SortedMap<u64, u64>>,
     /// The index of the latest series of each instance and trouble.
-    latest: BTreeMap<(InstanceId, Trouble), usize>,
+    latest: SortedMap<(InstanceId, Trouble), usize>,
 }
 
 /// What all processes of one instance have done.
@@ -67,17 +67,17 @@ pub(crate) struct Work {
     /// Whether it has tried to commit an offset.
     pub has_committed: bool,
     /// The groups for which it has tried that in each topic.
-    pub groups: BTreeMap<Topic, BTreeSet<Arc<str>>>,
+    pub groups: SortedMap<Topic, SortedSet<Arc<str>>>,
     /// The groups whose committed offsets in each topic it has asked for, as a consumer does before it reads.
-    pub asked_groups: BTreeMap<Topic, BTreeSet<Arc<str>>>,
+    pub asked_groups: SortedMap<Topic, SortedSet<Arc<str>>>,
     /// Whether its current process has learned the address of a broker from a response.
     pub knows_cluster: bool,
     /// The brokers that its processes have tried before that. Their addresses must be in its settings.
-    pub bootstrap_brokers: BTreeSet<BrokerId>,
+    pub bootstrap_brokers: SortedSet<BrokerId>,
     /// Whether it has connected to one of Kafka's names, and so depends on no single broker.
     pub uses_name_of_cluster: bool,
     /// The client libraries that it has named.
-    pub libraries: BTreeSet<Software>,
+    pub libraries: SortedSet<Software>,
 }
 
 impl Work {
@@ -144,8 +144,8 @@ pub(crate) struct Series {
 
 impl Conduct {
     /// Returns for each service the brokers that its processes have tried before they knew the cluster.
-    pub fn bootstrap_brokers(&self) -> BTreeMap<Option<PartName>, BTreeSet<BrokerId>> {
-        let mut brokers: BTreeMap<_, BTreeSet<BrokerId>> = BTreeMap::new();
+    pub fn bootstrap_brokers(&self) -> SortedMap<Option<PartName>, SortedSet<BrokerId>> {
+        let mut brokers: SortedMap<_, SortedSet<BrokerId>> = SortedMap::new();
         for (instance, work) in self.work.iter().filter(|(_, work)| !work.uses_name_of_cluster) {
             brokers.entry(instance.service).or_default().extend(&work.bootstrap_brokers);
         }

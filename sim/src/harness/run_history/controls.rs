@@ -2,10 +2,10 @@
 //! can fail.
 
 use super::calm::Calm;
+use kafka::collections::SortedMap;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::BTreeMap;
 
 #[derive(Clone, Default)]
 pub(crate) struct Controls {
@@ -30,7 +30,7 @@ pub(crate) struct LastRound {
     /// When each repetition has begun.
     pub repetitions: Vec<Time>,
     /// For each feed that is a command, the number of its calls before the round.
-    pub earlier_calls: BTreeMap<Dataset, usize>,
+    pub earlier_calls: SortedMap<Dataset, usize>,
 }
 
 /// What has passed in a run of a system without its services.

@@ -1,6 +1,7 @@
 //! What one run of a scenario has led to, in the same form for the simulated cluster and for real Kafka.
 
 use bytes::Bytes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{ControlRecord, TRANSACTIONAL};
@@ -8,7 +9,6 @@ use kafka::time::{Micros, Time};
 use simulator::base::record_name;
 use simulator::history::accounts::share_fates::Fate;
 use simulator::runner::Unmet;
-use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Default)]
 pub(crate) struct Facts {
@@ -20,15 +20,15 @@ pub(crate) struct Facts {
     pub acknowledged: Tally,
     pub failed: Tally,
     pub lost: Tally,
-    pub consumers: BTreeMap<String, Consumed>,
+    pub consumers: SortedMap<String, Consumed>,
     /// The offsets that each consumer group has committed.
-    pub committed: BTreeMap<(String, TopicPartition), i64>,
+    pub committed: SortedMap<(String, TopicPartition), i64>,
     /// The partitions of all topics that are not internal.
-    pub partitions: BTreeMap<TopicPartition, FinalLogs>,
+    pub partitions: SortedMap<TopicPartition, FinalLogs>,
     /// For each share group and partition, the number of records with each fate.
-    pub shares: BTreeMap<(String, TopicPartition), BTreeMap<Fate, u64>>,
+    pub shares: SortedMap<(String, TopicPartition), SortedMap<Fate, u64>>,
     /// The nodes that were killed because their grace period had ended.
-    pub killed_late: BTreeSet<String>,
+    pub killed_late: SortedSet<String>,
     /// The longest time from a send to its result, or to the end of the run.
     pub longest_wait: Option<Micros>,
     /// The time at which the run has ended.
@@ -88,9 +88,9 @@ pub(crate) struct Read {
 #[derive(Clone, Default)]
 pub(crate) struct FinalLogs {
     pub leader: Option<String>,
-    pub isr: BTreeSet<i32>,
+    pub isr: SortedSet<i32>,
     /// What each assigned broker has on its disk.
-    pub replicas: BTreeMap<String, Vec<LogRecord>>,
+    pub replicas: SortedMap<String, Vec<LogRecord>>,
 }
 
 impl FinalLogs {
@@ -127,7 +127,7 @@ impl LogRecord {
     pub fn all_of(batches: &[RecordBatch]) -> Vec<LogRecord> {
         let mut records = Vec::new();
         // The log is read backwards, so the marker of a transaction is seen before its records.
-        let mut outcomes = BTreeMap::new();
+        let mut outcomes = SortedMap::new();
         for batch in batches.iter().rev() {
             let producer = batch.header.producer_id;
             let kind = match ControlRecord::of(batch) {

@@ -2,17 +2,17 @@
 //! the ids in the other datasets of a system.
 
 use bytes::Bytes;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Offset, Topic, TopicPartition};
 use kafka::time::Time;
 use simulator::language::grammar::step::expectation::{Dataset, Selections};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 pub(crate) use simulator::history::accounts::external::Place;
 
 /// The log of each whole dataset that a service reads or writes.
-pub(crate) type Logs = BTreeMap<Dataset, Log>;
+pub(crate) type Logs = SortedMap<Dataset, Log>;
 
 /// Returns the entries of a dataset.
 pub(crate) fn entries_of(dataset: Dataset, logs: &Logs) -> impl Iterator<Item = &Entry> {
@@ -157,13 +157,13 @@ impl Entry {
 pub(crate) struct Positions {
     /// For each partition of the input, the offset up to which its consumers are finished. It is the lowest of the
     /// groups that commit in the topic or share it, or else the one being fetched.
-    pub offsets: BTreeMap<TopicPartition, Offset>,
+    pub offsets: SortedMap<TopicPartition, Offset>,
     /// The input topics for which a group has committed an offset, or which a share group reads.
-    pub committed_topics: BTreeSet<Topic>,
+    pub committed_topics: SortedSet<Topic>,
     /// The inputs of a system's expectations that are not fed, and that no service has ever read.
-    pub unread: BTreeSet<Topic>,
+    pub unread: SortedSet<Topic>,
     /// The offsets that each group has committed, in any topic.
-    pub of_groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
+    pub of_groups: SortedMap<Arc<str>, SortedMap<TopicPartition, Offset>>,
     /// The offset below which each share group has finished each of its partitions.
     pub of_shares: Vec<(TopicPartition, Offset)>,
 }

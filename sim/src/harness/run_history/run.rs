@@ -12,6 +12,7 @@ use super::throughput::Throughput;
 use super::traffic::{FaultSpan, Followed, Traffic};
 use crate::harness::plan::{ServicePlan, WrittenFaults};
 use crate::host::Caveat;
+use kafka::collections::SortedMap;
 use kafka::era::Era;
 use kafka::ids::Topic;
 use kafka::time::{Micros, Time};
@@ -23,7 +24,6 @@ use simulator::history::accounts::external::ApplicationReport;
 use simulator::language::check::given::Given;
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::step::expectation::Dataset;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A run that has ended by itself.
@@ -150,7 +150,7 @@ pub(crate) struct ServiceHistory {
     pub observed: Arc<Observations>,
     pub positions: Positions,
     /// The topics of which it is unknown whether they have kept their records, each with the reason.
-    pub unavailable: BTreeMap<Topic, String>,
+    pub unavailable: SortedMap<Topic, String>,
     /// `None` while the harness still waits for the service.
     pub ending: Option<Ending>,
     /// The groups that have committed an offset, and are in a rebalance.

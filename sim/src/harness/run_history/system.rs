@@ -1,11 +1,11 @@
 //! What has happened outside Kafka in a system: the exchanges with its servers, and the results of its commands.
 
+use kafka::collections::SortedMap;
 use kafka::time::Time;
 use serde::{Deserialize, Serialize};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::{Caller, Hit};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 #[derive(Clone, Default)]
@@ -13,17 +13,17 @@ pub(crate) struct SystemObservations {
     /// The exchanges that had an id or a fault, in the order in which that has become known.
     pub exchanges: Vec<ServerExchange>,
     /// The stores whose command has succeeded, each with what its last output has shown besides the ids.
-    pub read: BTreeMap<PartName, Reading>,
+    pub read: SortedMap<PartName, Reading>,
     /// When each id has reached each store.
-    pub arrivals: BTreeMap<PartName, BTreeMap<Box<str>, Arrival>>,
+    pub arrivals: SortedMap<PartName, SortedMap<Box<str>, Arrival>>,
     /// The last failure of the command of each feed.
-    pub refusals: BTreeMap<PartName, CommandFailure>,
+    pub refusals: SortedMap<PartName, CommandFailure>,
     /// The last result of `check`.
     pub check: Option<Result<(), CommandFailure>>,
     /// The last line that `check` has written to standard error although it has passed.
     pub check_error: Option<String>,
     /// The last error that each server has printed since the feed began. Only a run without faults has them.
-    pub server_errors: BTreeMap<PartName, String>,
+    pub server_errors: SortedMap<PartName, String>,
     /// How often the ids in a store, a stub or a feed's calls have changed. Another order is no change.
     pub changes: u64,
 }

@@ -1,9 +1,10 @@
 //! The bytes that the instances produce and fetch, counted as a quota counts them: for each client id and broker.
 
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The seconds over which a rate is measured. Kafka's default is the same.
@@ -14,9 +15,9 @@ const MOST_FLOWS: usize = 10_000;
 
 #[derive(Clone, Default)]
 pub(crate) struct Throughput {
-    flows: BTreeMap<(ApiKey, Arc<str>, NodeId), Flow>,
+    flows: SortedMap<(ApiKey, Arc<str>, NodeId), Flow>,
     /// The APIs of which a response has had a throttle time.
-    pub throttled: BTreeSet<ApiKey>,
+    pub throttled: SortedSet<ApiKey>,
 }
 
 /// The bytes of one API between one client id and one broker.

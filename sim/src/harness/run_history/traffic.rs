@@ -188,7 +188,7 @@ impl Traffic {
             matches!(exchange.about, About::Acknowledged(kind) if kind != AcknowledgeType::Release)
                 && !matches!(exchange.result, Some(Err(_)))
         };
-        match (passing_groups.collect_btree_set().len(), &self.shares[..]) {
+        match (passing_groups.collect_set().len(), &self.shares[..]) {
             (1, []) => self
                 .stored
                 .iter()

@@ -1,12 +1,12 @@
 //! What the instances have done while a service made no progress: their requests, and the ones that they waited for.
 
+use kafka::collections::SortedMap;
 use kafka::error::ErrorCode;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -21,9 +21,9 @@ pub(crate) struct Standstill {
 pub(crate) struct Waiting {
     pub standstill: Standstill,
     /// The instances that have sent a request by the end of the period.
-    pub instances: BTreeMap<InstanceId, Activity>,
+    pub instances: SortedMap<InstanceId, Activity>,
     /// For each group, the last member that was assigned the partition by the end of the period.
-    pub owners: BTreeMap<Arc<str>, Owner>,
+    pub owners: SortedMap<Arc<str>, Owner>,
 }
 
 /// The result of a request. It is `None` if no response has reached the instance.
@@ -33,9 +33,9 @@ pub(crate) type Outcome = Option<Result<(), ErrorCode>>;
 #[derive(Default)]
 pub(crate) struct Activity {
     /// Its requests in the period, by their API and their outcome.
-    pub tallies: BTreeMap<(ApiKey, Outcome), Tally>,
+    pub tallies: SortedMap<(ApiKey, Outcome), Tally>,
     /// The last request of each API by the end of the period.
-    pub latest: BTreeMap<ApiKey, (Sent, Outcome)>,
+    pub latest: SortedMap<ApiKey, (Sent, Outcome)>,
     /// The longest part of the period in which it has sent no request to a broker.
     pub silence: Range<Time>,
     /// The requests for which it has waited long during the period.
@@ -43,7 +43,7 @@ pub(crate) struct Activity {
     /// Its last Fetch request for the partition by the end of the period.
     pub fetch: Option<LastFetch>,
     /// Its requests to each server of the system in the period.
-    pub calls: BTreeMap<PartName, Calls>,
+    pub calls: SortedMap<PartName, Calls>,
 }
 
 /// When and where a request was sent.

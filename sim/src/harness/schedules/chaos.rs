@@ -1,11 +1,11 @@
 //! Which random faults a run may have: the profile of `--chaos`, with `--with` and without `--without`.
 
 use super::profile::Profile;
+use kafka::collections::SortedSet;
 use kafka::error::ErrorCode;
 use simulator::base::part_name::PartName;
 use simulator::language::grammar::step::Step;
 use simulator::language::syntax::problem::{Problem, list, near};
-use std::collections::BTreeSet;
 use std::fmt;
 
 /// The kind that stands for ending the sessions and transactions of an instance as soon as it has ended.
@@ -149,12 +149,13 @@ fn error_names() -> Vec<&'static str> {
 #[derive(Clone, Debug)]
 pub(crate) struct Chaos {
     pub profile: Profile,
-    pub with: BTreeSet<Optional>,
-    pub without: BTreeSet<Omitted>,
+    pub with: SortedSet<Optional>,
+    pub without: SortedSet<Omitted>,
 }
 
 impl Chaos {
-    pub const NONE: Chaos = Chaos { profile: Profile::None, with: BTreeSet::new(), without: BTreeSet::new() };
+    pub const NONE: Chaos =
+        Chaos { profile: Profile::None, with: SortedSet::new(), without: SortedSet::new() };
 
     /// `servers` has the parts of the system that have a port.
     ///

@@ -4,6 +4,7 @@ use super::candidate::Recovery;
 use super::servers::ServerUsage;
 use crate::harness::backend::{Cluster, Replication, Requested};
 use crate::harness::run_history::throughput::Demand;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{Topic, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::messages::ApiKey::{
@@ -15,7 +16,6 @@ use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::client_timeouts::ClientTimeouts;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -25,24 +25,24 @@ pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 #[derive(Default)]
 pub(crate) struct Usage {
     /// The highest version of each API that was used.
-    pub(super) apis: BTreeMap<ApiKey, i16>,
+    pub(super) apis: SortedMap<ApiKey, i16>,
     /// The topics of Produce requests, each with those that have been in the same request.
-    pub(super) written: BTreeMap<Topic, BTreeSet<Topic>>,
-    pub(super) fetched: BTreeSet<Topic>,
+    pub(super) written: SortedMap<Topic, SortedSet<Topic>>,
+    pub(super) fetched: SortedSet<Topic>,
     /// Whether a Produce request had `acks=all`.
     pub(super) has_full_acks: bool,
     pub(super) has_fetch_session: bool,
     pub(super) has_leader_epoch: bool,
     /// The topics whose earliest offsets were asked for, and those of which any other offset was.
-    asked_for_earliest: BTreeSet<Topic>,
-    pub(super) asked_for_other: BTreeSet<Topic>,
-    committed: BTreeSet<Topic>,
-    groups: BTreeSet<Arc<str>>,
-    transactional_ids: BTreeSet<Arc<str>>,
+    asked_for_earliest: SortedSet<Topic>,
+    pub(super) asked_for_other: SortedSet<Topic>,
+    committed: SortedSet<Topic>,
+    groups: SortedSet<Arc<str>>,
+    transactional_ids: SortedSet<Arc<str>>,
     pub servers: ServerUsage,
     /// The recovery that the last episode has caused, if it has caused one.
     pub(super) recovery: Option<Recovery>,
-    sent_in_recoveries: BTreeSet<(Recovery, ApiKey)>,
+    sent_in_recoveries: SortedSet<(Recovery, ApiKey)>,
 }
 
 impl Usage {
@@ -138,12 +138,12 @@ pub(super) struct Circumstances<'a> {
     pub usage: &'a Usage,
     pub timeouts: ClientTimeouts,
     /// The replication of each topic that the clients write to or fetch from, and of the coordinators' topics.
-    pub topics: BTreeMap<Topic, Replication>,
+    pub topics: SortedMap<Topic, Replication>,
     pub has_authorizer: bool,
     /// Whether every partition would still accept writes without any one of the brokers.
     pub can_lose_broker: bool,
     /// The ids of the brokers each of which is the only one through which some service has reached the cluster.
-    pub sole_bootstrap_brokers: BTreeSet<i32>,
+    pub sole_bootstrap_brokers: SortedSet<i32>,
     /// The instances that faults may hit.
     pub instances: &'a [InstanceId],
     /// The services that can have a further instance.
@@ -177,7 +177,7 @@ impl<'a> Circumstances<'a> {
             instances.first()?;
             Some((api, cluster.observations().throughput.demand(api, cluster.now())?))
         };
-        let mut sole_bootstrap_brokers = BTreeSet::new();
+        let mut sole_bootstrap_brokers = SortedSet::new();
         if !instances.is_empty() {
             for brokers in cluster.observations().conduct.bootstrap_brokers().into_values() {
                 if brokers.len() == 1 {
@@ -239,7 +239,7 @@ impl<'a> Circumstances<'a> {
         self.partitions_of(&self.usage.transactional_ids, TRANSACTIONS_TOPIC)
     }
 
-    fn partitions_of(&self, keys: &BTreeSet<Arc<str>>, topic: &str) -> Vec<TopicPartition> {
+    fn partitions_of(&self, keys: &SortedSet<Arc<str>>, topic: &str) -> Vec<TopicPartition> {
         let topic = Topic::new(topic);
         let Some(replication) = self.topics.get(&topic) else { return Vec::new() };
         let partition_for = |key: &Arc<str>| kafka::coordinator::partition_for(key, replication.partitions);

@@ -7,6 +7,7 @@ use super::candidate::{Candidate, Use};
 use super::steps::{seconds, to_instance, wait};
 use super::theme::Theme;
 use crate::harness::run_history::coverage::{Cell, Length, Point, Target};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::InstanceId;
@@ -14,7 +15,6 @@ use simulator::base::real_programs::system::{Caller, Transfer};
 use simulator::language::grammar::step::{ServerStep, Step};
 use simulator::language::grammar::words::Span;
 use simulator::trials::draw::Draw;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The time without an exchange after which only a new process is expected to use a server, as it is with a registry.
 const QUIET: Micros = Micros(5_000_000);
@@ -30,7 +30,7 @@ const OUTAGES_WITH_RESTART: [u64; 2] = [15, 25];
 
 /// How the servers have been used so far.
 #[derive(Default)]
-pub(crate) struct ServerUsage(BTreeMap<PartName, Calls>);
+pub(crate) struct ServerUsage(SortedMap<PartName, Calls>);
 
 /// The calls of one server so far.
 #[derive(Default)]
@@ -38,7 +38,7 @@ struct Calls {
     has_ids: bool,
     is_http: bool,
     /// The instances that have called the server, without those that a fault has added.
-    callers: BTreeSet<InstanceId>,
+    callers: SortedSet<InstanceId>,
     last: Time,
 }
 

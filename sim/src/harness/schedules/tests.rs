@@ -116,7 +116,7 @@ fn circumstances(usage: &Usage) -> Circumstances<'_> {
         topics: topics.map(|topic| (Topic::new(topic), replication.clone())).into(),
         has_authorizer: true,
         can_lose_broker: true,
-        sole_bootstrap_brokers: BTreeSet::new(),
+        sole_bootstrap_brokers: Default::default(),
         instances: INSTANCES,
         addable: vec![None],
         demand: [Produce, Fetch]

@@ -6,13 +6,12 @@ use crate::harness::processes::LogFile;
 use crate::harness::run::FinishedRun;
 use crate::harness::simulated::file::SessionFile;
 use crate::host::{CallDifference, Caveat, Concern, supervised};
-use kafka::collections::Collect;
+use kafka::collections::{Collect, SortedMap};
 use kafka::messages::ApiKey;
 use kafka::time::Time;
 use simulator::base::layout::abbreviated;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 
 /// The most characters that are quoted of a line or a list of steps.
@@ -252,7 +251,7 @@ fn in_inputs(runs: [&FinishedRun; 2]) -> Option<String> {
         Input::Service(ServiceEvent::Connects { instance, connection }) => Some((*connection, *instance)),
         _ => None,
     });
-    let owners: BTreeMap<u64, InstanceId> = connected.collect_btree_map();
+    let owners: SortedMap<u64, InstanceId> = connected.collect_map();
     let [one, other] =
         inputs.map(|input| input.map_or("nothing more happens".to_owned(), |it| in_words(it, &owners)));
     Some(match inputs {
@@ -267,7 +266,7 @@ fn in_inputs(runs: [&FinishedRun; 2]) -> Option<String> {
     })
 }
 
-fn in_words((at, input): &(Time, Input), owners: &BTreeMap<u64, InstanceId>) -> String {
+fn in_words((at, input): &(Time, Input), owners: &SortedMap<u64, InstanceId>) -> String {
     let who = |connection| owners.get(connection).map_or("a client".to_owned(), InstanceId::to_string);
     let what = match input {
         Input::Frame { connection, broker, frame } => {

@@ -15,8 +15,8 @@ use crate::harness::run::{Control, FinishedRun};
 use crate::harness::run_history::coverage::Coverage;
 use crate::harness::schedules::Guide;
 use crate::host::real_time::processes::allow_more_files;
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -40,9 +40,9 @@ struct Searching<'a> {
     listener: Listener<'a>,
     results: Results,
     /// The failures that were shrunk to confirm them, by their seeds.
-    reduced: BTreeMap<u64, Box<Reduced>>,
+    reduced: SortedMap<u64, Box<Reduced>>,
     /// The runs that a signal has stopped, by their seeds.
-    stopped: &'a Mutex<BTreeMap<u64, FinishedRun>>,
+    stopped: &'a Mutex<SortedMap<u64, FinishedRun>>,
     /// It learns only if no seeds were named, and otherwise leaves each seed as it is.
     guide: &'a Mutex<Guide>,
 }
@@ -69,7 +69,7 @@ impl SeedSearch<'_> {
             calm: &calm,
             listener,
             results,
-            reduced: BTreeMap::new(),
+            reduced: SortedMap::new(),
             stopped,
             guide,
         };

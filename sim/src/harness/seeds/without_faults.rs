@@ -12,8 +12,8 @@ use crate::harness::run::{Calls, Control, Groundwork, prepare, run};
 use crate::harness::run_history::baseline::Baseline;
 use crate::harness::run_history::{Ending, ServiceHistory};
 use crate::harness::schedules::{Feed, Schedule, Timing};
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 /// The seed and the timing of each run.
@@ -28,7 +28,7 @@ struct Ran {
 pub(crate) struct WithoutFaults {
     pub groundwork: Groundwork,
     /// The failures of the first run, for each length of the feed with which it has taken place.
-    failures: Mutex<BTreeMap<Feed, Vec<ServiceFailure>>>,
+    failures: Mutex<SortedMap<Feed, Vec<ServiceFailure>>>,
 }
 
 /// Returns `None` if the run was cancelled.

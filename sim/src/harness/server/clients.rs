@@ -5,12 +5,13 @@ use crate::gateway::authentication::{Checked, Gate, Users};
 use crate::harness::backend::{Input, ServiceEvent};
 use crate::host::ConnectionId;
 use bytes::Bytes;
+use kafka::collections::SortedMap;
 use kafka::ids::BrokerId;
 use kafka::messages::api_error::ApiError;
 use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::Timestamp;
 use simulator::base::real_programs::instance::InstanceId;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use tracing::trace;
 
@@ -27,7 +28,7 @@ pub(super) struct Connection {
 }
 
 pub(super) struct Clients<'a> {
-    connections: BTreeMap<ConnectionId, Connection>,
+    connections: SortedMap<ConnectionId, Connection>,
     gate: Gate<'a>,
     /// The reasons for closing a connection that have been reported.
     refusals: Vec<String>,
@@ -35,7 +36,7 @@ pub(super) struct Clients<'a> {
 
 impl<'a> Clients<'a> {
     pub fn new(users: &'a Users) -> Clients<'a> {
-        Clients { connections: BTreeMap::new(), gate: Gate::new(users), refusals: Vec::new() }
+        Clients { connections: SortedMap::new(), gate: Gate::new(users), refusals: Vec::new() }
     }
 
     pub fn open(&mut self, id: ConnectionId, broker: BrokerId, instance: Option<InstanceId>) {

@@ -25,12 +25,13 @@ use crate::harness::schedules::{Injector, Opportunity, Service, steps};
 use crate::harness::system::{Driver, Proceeded, Scope, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
 use hyper::StatusCode;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time, Timestamp};
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::Jump;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 use tracing::debug;
 
@@ -76,7 +77,7 @@ pub(super) struct MainLoop<'run, 'a> {
     system: Option<Driver<'a>>,
     is_announced: bool,
     /// The instances whose ports this cluster knows.
-    introduced: BTreeSet<InstanceId>,
+    introduced: SortedSet<InstanceId>,
     /// The messages that wait until the cluster has caught up with their arrival, or until a `skip` has ended.
     arrived: VecDeque<Message>,
     /// The inputs that precede all further messages.
@@ -91,7 +92,7 @@ pub(super) struct MainLoop<'run, 'a> {
     /// The list that a recovery or an election waits for.
     recovery_list: Option<u64>,
     /// The callers that wait for their lists.
-    callers: BTreeMap<u64, Caller>,
+    callers: SortedMap<u64, Caller>,
     reporter: Option<Caller>,
     end: Option<End>,
 }
@@ -115,7 +116,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 |service| Conductor::new(service, shared.gateway.host.clock(), shared.options.may_end_early),
             ),
             is_announced: false,
-            introduced: BTreeSet::new(),
+            introduced: SortedSet::new(),
             arrived: VecDeque::new(),
             inputs: (shared.options.groundwork)().into_iter().map(Input::Service).collect(),
             next_idle_check: Time::ZERO,
@@ -123,7 +124,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             last_list: 0,
             fault_list: None,
             recovery_list: None,
-            callers: BTreeMap::new(),
+            callers: SortedMap::new(),
             reporter: None,
             end: None,
             shared,

@@ -3,6 +3,7 @@
 use super::session::Session;
 use crate::harness::plan::Setup;
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
@@ -17,10 +18,10 @@ use simulator::language::syntax::problem::Problem;
 use simulator::runner::observe::ClusterView;
 use simulator::runner::{RunResult, run_watched};
 use simulator::simulation::World;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// The replicas with which each partition was created, once for each time.
-pub(crate) type Placements = BTreeMap<TopicPartition, VecDeque<Vec<i32>>>;
+pub(crate) type Placements = SortedMap<TopicPartition, VecDeque<Vec<i32>>>;
 
 #[derive(Default)]
 pub(crate) struct Simulation {
@@ -30,12 +31,12 @@ pub(crate) struct Simulation {
     pub first_controller: Option<String>,
     /// The seed and the nodes of the clients, from which the real run derives the same keys and tombstones.
     pub seed: u64,
-    pub client_nodes: BTreeMap<String, NodeId>,
+    pub client_nodes: SortedMap<String, NodeId>,
     /// The places of the steps that have had no effect.
     pub without_effect: Vec<String>,
-    existing: BTreeSet<TopicPartition>,
+    existing: SortedSet<TopicPartition>,
     /// The records that the running process of each consumer has read.
-    polled: BTreeMap<NodeId, Polled>,
+    polled: SortedMap<NodeId, Polled>,
     assignments_version: u64,
 }
 
@@ -43,7 +44,7 @@ pub(crate) struct Simulation {
 struct Polled {
     life: u32,
     /// The last record that was read at each offset.
-    records: BTreeMap<(TopicPartition, i64), Read>,
+    records: SortedMap<(TopicPartition, i64), Read>,
 }
 
 impl Simulation {
@@ -98,7 +99,7 @@ impl Simulation {
         if std::mem::replace(&mut self.assignments_version, version) == version {
             return;
         }
-        let existing = BTreeSet::from_iter(metadata.partitions());
+        let existing = SortedSet::from_iter(metadata.partitions());
         for partition in existing.difference(&self.existing) {
             let replicas = metadata.assignment(*partition).iter().map(|broker| broker.0).collect();
             self.placements.entry(*partition).or_default().push_back(replicas);
@@ -115,7 +116,7 @@ impl Simulation {
                     let life = world.nodes.slot(*node).life;
                     let polled = self.polled.entry(*node).or_default();
                     if polled.life != life {
-                        *polled = Polled { life, records: BTreeMap::new() };
+                        *polled = Polled { life, records: SortedMap::new() };
                         consumed.reads_of_ended_processes = consumed.reads.len();
                     }
                     for record in LogRecord::all_of(batches) {
@@ -142,7 +143,7 @@ impl Simulation {
 
     fn add_sends(&mut self, steps: &[Step], result: &RunResult) {
         let values = named_values(steps);
-        let positions = BTreeMap::from_iter(
+        let positions = SortedMap::from_iter(
             values.iter().enumerate().map(|(position, value)| (value.as_str(), position)),
         );
         // The audit knows a batch by its first value. The others follow that value in the scenario.
@@ -177,7 +178,7 @@ impl Simulation {
                 consumed.reads_of_ended_processes = consumed.reads.len();
             }
             let Some(group) = ready.names.group_of(name) else { continue };
-            for partition in BTreeSet::from_iter(consumed.reads.iter().map(|read| read.partition)) {
+            for partition in SortedSet::from_iter(consumed.reads.iter().map(|read| read.partition)) {
                 if let Some(offset) = result.world.checks.accounts().committed_offset(group, partition) {
                     self.facts.committed.insert((group.to_owned(), partition), offset.0);
                 }

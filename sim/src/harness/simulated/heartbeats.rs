@@ -4,6 +4,7 @@
 //! A heartbeat of the consumer protocol can change a member's epoch and assignment, which its client would not learn.
 //! So the coordinator only renews the session of such a member.
 
+use kafka::collections::SortedMap;
 use kafka::command::NodeCommand;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::heartbeat::HeartbeatRequest;
@@ -12,7 +13,6 @@ use kafka::time::{Micros, Time};
 use simulator::base::nodes::Status;
 use simulator::engine::kernel::ExternalEvent;
 use simulator::simulation::World;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The time between two heartbeats of a member. It is below any usual `session.timeout.ms`.
@@ -24,11 +24,11 @@ const MOST_PER_CONNECTION: usize = 100;
 #[derive(Default)]
 pub(super) struct Heartbeats {
     /// The members that have used each connection of a real client.
-    members: BTreeMap<ConnectionId, Members>,
+    members: SortedMap<ConnectionId, Members>,
     /// The connection that the session uses in place of a real client's connection.
-    substitutes: BTreeMap<ConnectionId, ConnectionId>,
+    substitutes: SortedMap<ConnectionId, ConnectionId>,
     /// The number of unanswered heartbeats on each of those connections that is still open.
-    unanswered: BTreeMap<ConnectionId, usize>,
+    unanswered: SortedMap<ConnectionId, usize>,
     skip: Option<Skip>,
 }
 

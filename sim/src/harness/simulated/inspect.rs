@@ -80,7 +80,7 @@ impl ClusterState for LiveRun<'_> {
         let view = ClusterView(self.world());
         let known = self.world().nodes.brokers().flat_map(|(_, broker)| broker.groups().groups());
         let mut groups = Vec::new();
-        for name in known.map(|group| &*group.name).collect_btree_set() {
+        for name in known.map(|group| &*group.name).collect_set() {
             let Some((_, group)) = view.group(name).filter(|(_, group)| !group.offsets.is_empty()) else {
                 continue;
             };

@@ -5,12 +5,12 @@ use super::snapshot::Snapshot;
 use crate::harness::backend::{Input, Output, Stepped};
 use crate::harness::plan::{ServicePlan, Setup};
 use crate::harness::processes::Supervision;
+use kafka::collections::SortedSet;
 use kafka::time::Time;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::live::Observed;
 use simulator::simulation::World;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 
 /// Everything that determines a session.
 #[derive(Clone, Debug)]
@@ -67,7 +67,7 @@ impl Journal {
         let mut supervision = Supervision::start(ServicePlan::of(&ready).as_ref(), &mut session);
         // A journal can have frames for a connection that the cluster has closed, if `trial shrink` has changed it or
         // another version of Trial has recorded it.
-        let mut closed = BTreeSet::new();
+        let mut closed = SortedSet::new();
         let mut played = 0;
         loop {
             while let Some(output) = session.next_output() {

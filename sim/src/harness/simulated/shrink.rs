@@ -9,8 +9,8 @@
 use super::failure::SessionFailure;
 use super::journal::Journal;
 use crate::harness::backend::Input;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The precision with which the earliest end is found.
 const PRECISION: Micros = Micros(10_000);
@@ -36,7 +36,7 @@ fn client_id(frame: &[u8]) -> &[u8] {
 impl Journal {
     /// Returns the [`Part`] of each input, if it has one. A connection belongs to the `client.id` in its first frame.
     fn part_of_each_input(&self) -> impl Iterator<Item = Option<Part>> {
-        let mut clients: BTreeMap<u64, Part> = BTreeMap::new();
+        let mut clients: SortedMap<u64, Part> = SortedMap::new();
         self.inputs.iter().map(move |(_, input)| match input {
             Input::Frame { connection, frame, .. } => Some(
                 clients.entry(*connection).or_insert_with(|| Part::Client(client_id(frame).to_vec())).clone(),
@@ -52,7 +52,7 @@ impl Journal {
     }
 
     /// Returns everything that `trial shrink` can remove from the session: its clients and its lists of steps.
-    pub fn parts(&self) -> BTreeSet<Part> {
+    pub fn parts(&self) -> SortedSet<Part> {
         self.part_of_each_input().flatten().collect()
     }
 

@@ -15,13 +15,13 @@ use crate::harness::processes::{Instances, Jobs, Program};
 use crate::harness::run_history::Ending;
 use crate::harness::run_history::system::Item;
 use crate::host::{Clock, ConnectionId, ProcessEvent, ProcessId};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::{Caller, ExchangeFault, Outage, Stage, SystemOrder, Transfer};
 use simulator::language::grammar::step::expectation::Dataset;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use tracing::debug;
 
@@ -75,8 +75,8 @@ struct Parts<'a> {
     /// The orders of steps that the next turn carries out.
     orders: Vec<SystemOrder>,
     /// Until when each server refuses connections, and each connection is delayed.
-    refusals: BTreeMap<PartName, Time>,
-    delays: BTreeSet<(Time, ConnectionId)>,
+    refusals: SortedMap<PartName, Time>,
+    delays: SortedSet<(Time, ConnectionId)>,
 }
 
 /// What the start of the system waits for.
@@ -131,8 +131,8 @@ impl<'a> Driver<'a> {
             feeds: Feed::all(system, &plan),
             probes: Probes::new(system),
             orders: Vec::new(),
-            refusals: BTreeMap::new(),
-            delays: BTreeSet::new(),
+            refusals: SortedMap::new(),
+            delays: SortedSet::new(),
         };
         Driver { plan, jobs: Jobs::new(program), parts, due: Time::NEVER }
     }

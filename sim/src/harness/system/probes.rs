@@ -8,11 +8,12 @@ use crate::harness::plan::system::{Script, System};
 use crate::harness::processes::{Job, Particulars, Role};
 use crate::harness::run_history::system::{CommandFailure, Item, Reading};
 use crate::host::{Capture, Stream};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time};
 use simulator::base::part_name::PartName;
 use simulator::language::grammar::step::expectation::Dataset;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::Read;
 
 /// The entries of the run's directory with the accepted ids, with what a store has printed, and with what the check has
@@ -48,12 +49,12 @@ pub(super) struct Probes<'a> {
     failed_attempts: u32,
     next_attempt: Time,
     /// The number of lines that each store has printed before the feed, and what it has printed last.
-    lines_before_feed: BTreeMap<PartName, usize>,
-    last_output: BTreeMap<PartName, (Vec<Item>, Reading)>,
+    lines_before_feed: SortedMap<PartName, usize>,
+    last_output: SortedMap<PartName, (Vec<Item>, Reading)>,
     /// What a store that `ids` names had in that place before the feed: a heading, or the rows of a set-up.
-    ids_before_feed: BTreeMap<PartName, BTreeSet<Box<str>>>,
+    ids_before_feed: SortedMap<PartName, SortedSet<Box<str>>>,
     /// When the last command of each store that has succeeded was started.
-    read_at: BTreeMap<PartName, Time>,
+    read_at: SortedMap<PartName, Time>,
 }
 
 fn cannot_use(entry: &str) -> impl FnOnce(std::io::Error) -> Problem {
@@ -72,10 +73,10 @@ impl<'a> Probes<'a> {
             job_began: Time::ZERO,
             failed_attempts: 0,
             next_attempt: Time::ZERO,
-            lines_before_feed: BTreeMap::new(),
-            last_output: BTreeMap::new(),
-            ids_before_feed: BTreeMap::new(),
-            read_at: BTreeMap::new(),
+            lines_before_feed: SortedMap::new(),
+            last_output: SortedMap::new(),
+            ids_before_feed: SortedMap::new(),
+            read_at: SortedMap::new(),
         }
     }
 

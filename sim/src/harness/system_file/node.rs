@@ -4,10 +4,10 @@ use crate::formats::budget::Budget;
 use crate::formats::yaml::tree::Yaml;
 use crate::host::Clock;
 use crate::host::images::{Image, Loading, Reference};
+use kafka::collections::SortedMap;
 use simulator::base::part_name::PartName;
 use simulator::language::syntax::problem::Problem;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -22,9 +22,9 @@ pub(super) struct Context<'a> {
     pub clock: Clock,
     pub loading: Loading<'a>,
     pub budget: Budget,
-    pub images: RefCell<BTreeMap<Reference, Arc<Image>>>,
+    pub images: RefCell<SortedMap<Reference, Arc<Image>>>,
     /// The directory with which each named volume begins.
-    pub volumes: RefCell<BTreeMap<String, Arc<OnceLock<PathBuf>>>>,
+    pub volumes: RefCell<SortedMap<String, Arc<OnceLock<PathBuf>>>>,
     pub warnings: RefCell<Vec<String>>,
 }
 

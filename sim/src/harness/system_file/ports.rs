@@ -7,9 +7,9 @@ use crate::gateway::is_virtual_port_of_cluster;
 use crate::harness::plan::names::{KAFKA, PartNames, Target};
 use crate::harness::plan::system::System;
 use crate::host::Clock;
+use kafka::collections::SortedSet;
 use simulator::base::part_name::PartName;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 
 /// The most names and published ports of one entry.
 const MOST_ITEMS: usize = 100;
@@ -173,7 +173,7 @@ impl Ports {
         let hosts = Vec::from_iter(of_parts.chain(&self.names.of_kafka).map(String::as_str).chain([KAFKA]));
         let variables = system.scripts().flat_map(|script| &script.environment);
         let with_names = variables.filter(|(_, value)| hosts.iter().any(|host| has_address_of(host, value)));
-        let with_names = Vec::from_iter(BTreeSet::from_iter(with_names.map(|(name, _)| name.as_str())));
+        let with_names = Vec::from_iter(SortedSet::from_iter(with_names.map(|(name, _)| name.as_str())));
         if !with_names.is_empty() {
             warnings.push(format!(
                 "warning: in real time, the names of Kafka and of the entries do not resolve, so write {{bootstrap}} or \

@@ -12,6 +12,7 @@ use crate::gateway::system_ports::Served;
 use crate::harness::plan::system::{Companion, Daemon, Script, Service, System, TIME_FOR_DATABASE};
 use crate::host::Clock;
 use crate::host::images::Loading;
+use kafka::collections::SortedSet;
 use kafka::config::{ConfigKind, Definition};
 use kafka::era::Era;
 use simulator::base::part_name::PartName;
@@ -24,7 +25,6 @@ use simulator::language::grammar::step::selection::Selection;
 use simulator::language::grammar::words::Table;
 use simulator::language::syntax::problem::{Problem, near};
 use simulator::language::syntax::source::Source;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The largest system file, in bytes.
@@ -480,7 +480,7 @@ impl ReadSystem {
         for selection in self.outline.selections.iter().filter(|own| unused.contains(&own.name.text())) {
             warnings.push(format!("warning: no expectation names the selection `{}`", selection.name));
         }
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         for script in self.system.scripts().filter(|script| script.container.is_none()) {
             names.extend(
                 script.environment.iter().map(|(name, _)| name).filter(|name| name.contains(['.', '-'])),
@@ -498,7 +498,7 @@ impl ReadSystem {
                 ));
             }
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         warnings.retain(|warning| seen.insert(warning.clone()));
         warnings
     }

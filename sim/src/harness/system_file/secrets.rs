@@ -3,11 +3,11 @@
 
 use crate::formats::secrets::{is_secret, secrets_in, secrets_in_command};
 use crate::harness::plan::system::{Form, System, extended};
-use std::collections::BTreeSet;
+use kafka::collections::SortedSet;
 
 /// Returns the secrets in the commands of a system, in its variables, and in those that it `inherits` from Trial.
-pub fn secrets_of(system: &System, inherits: &[(String, String)]) -> BTreeSet<String> {
-    let mut secrets = BTreeSet::new();
+pub fn secrets_of(system: &System, inherits: &[(String, String)]) -> SortedSet<String> {
+    let mut secrets = SortedSet::new();
     let mut variables = inherits.to_vec();
     for script in system.scripts() {
         if let Form::Words(words) = &script.form {

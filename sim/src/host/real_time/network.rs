@@ -2,10 +2,11 @@
 
 use super::socket::{Incoming, Socket};
 use crate::host::interface::{ConnectionId, Event};
+use kafka::collections::{SortedMap, SortedSet};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
 use socket2::{Domain, Type};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,14 +30,14 @@ pub(super) struct Network {
     poll: Poll,
     ready: Events,
     waker: Waker,
-    ports: BTreeMap<SocketAddr, Port>,
+    ports: SortedMap<SocketAddr, Port>,
     /// Whether a port may have a new connection, or must be opened again.
     are_ports_due: bool,
-    sockets: BTreeMap<ConnectionId, Socket>,
+    sockets: SortedMap<ConnectionId, Socket>,
     /// The connections that are read in the next turn.
-    readable: BTreeSet<ConnectionId>,
+    readable: SortedSet<ConnectionId>,
     /// The connections that the owner has closed, and that have unsent bytes.
-    closing: BTreeSet<ConnectionId>,
+    closing: SortedSet<ConnectionId>,
     last_id: ConnectionId,
     buffer: Vec<u8>,
 }
@@ -80,11 +81,11 @@ impl Network {
             waker: Arc::new(PollWaker(mio::Waker::new(poll.registry(), WAKER)?)).into(),
             poll,
             ready: Events::with_capacity(1024),
-            ports: BTreeMap::new(),
+            ports: SortedMap::new(),
             are_ports_due: false,
-            sockets: BTreeMap::new(),
-            readable: BTreeSet::new(),
-            closing: BTreeSet::new(),
+            sockets: SortedMap::new(),
+            readable: SortedSet::new(),
+            closing: SortedSet::new(),
             last_id: 0,
             buffer: vec![0; LARGEST_READ],
         })

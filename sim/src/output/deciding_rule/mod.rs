@@ -32,7 +32,7 @@
 mod runs;
 
 use crate::output::find::what_is_read;
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedSet};
 use kafka::era::Era;
 use kafka::rules::{Rules, is_minor, quorum};
 use runs::{Runs, Spent};
@@ -40,7 +40,6 @@ use simulator::language::check::eras;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{Batches, Verdict};
 use simulator::runner::RunResult;
-use std::collections::BTreeSet;
 
 /// A Kafka release, and the result of the scenario in that release.
 pub type Came<'a> = (&'a Era, &'a Verdict);
@@ -147,8 +146,8 @@ const MIN_DIFFERING_SEEDS: usize = 6;
 /// Returns the normalised entries of the scenario file's `read` key, which lists further reading: KIPs, Kafka issues,
 /// and names of behaviours that differ between Kafka releases. The listed behaviours are the first to be tested when
 /// two releases give different results.
-fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
-    ready.scenario().read.iter().map(|read| what_is_read(read)).collect_btree_set()
+fn read_of(ready: &ValidScenario) -> SortedSet<String> {
+    ready.scenario().read.iter().map(|read| what_is_read(read)).collect_set()
 }
 
 /// Finds the changes in Kafka's behaviour that give a scenario different results in two releases.
@@ -341,15 +340,15 @@ fn comparisons(one: &Verdict, other: &Verdict) -> Vec<Same> {
 /// Returns whether two runs violated the same properties and lost the same records. For records with generated values,
 /// it only matters whether any were lost, and not how many batches.
 fn alike(one: &Verdict, other: &Verdict) -> bool {
-    fn lost(verdict: &Verdict) -> BTreeSet<&str> {
+    fn lost(verdict: &Verdict) -> SortedSet<&str> {
         let name = |loss: &'_ String| Batches::parse(loss).is_some();
-        verdict.loses.iter().map(|loss| if name(loss) { "" } else { loss }).collect_btree_set()
+        verdict.loses.iter().map(|loss| if name(loss) { "" } else { loss }).collect_set()
     }
     violations(one, other) && lost(one) == lost(other) && one.by == other.by
 }
 
 fn violations(one: &Verdict, other: &Verdict) -> bool {
-    let sorted = |verdict: &'_ Verdict| verdict.violates.iter().cloned().collect_btree_set();
+    let sorted = |verdict: &'_ Verdict| verdict.violates.iter().cloned().collect_set();
     sorted(one) == sorted(other)
 }
 

@@ -8,13 +8,12 @@
 
 use super::questions::Question;
 use crate::output::course::{FIRST, chapter_of, is_lesson, place};
-use kafka::collections::{Collect, SharedSort};
+use kafka::collections::{Collect, SharedSort, SortedMap, SortedSet};
 use kafka::rules::original_name;
 use serde_json::{Value, json};
 use simulator::language::builtin;
 use simulator::language::builtin::search_words::{Index, add_to_index, issue_numbers, words};
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{LazyLock, OnceLock};
 
 /// How much a word counts in a story's name, title or further reading. In a common question, it counts 1.
@@ -49,9 +48,9 @@ const OTHER_SUBJECTS: &str = "connector sink Debezium JDBC schema registry Avro 
     ktable rocksdb mirror mirrormaker Spark UI install Windows Docker Helm log4j tiered S3 Kerberos serializer advertised";
 
 /// The common questions, each with the words by which it is found.
-static COMMON_QUESTIONS: LazyLock<Vec<(Question, BTreeSet<String>)>> = LazyLock::new(|| {
+static COMMON_QUESTIONS: LazyLock<Vec<(Question, SortedSet<String>)>> = LazyLock::new(|| {
     let words_of = |common: Question| words(&[common.text, common.further_words].join(" "));
-    Question::all().map(|common| (common, words_of(common).into_iter().collect_btree_set())).collect()
+    Question::all().map(|common| (common, words_of(common).into_iter().collect_set())).collect()
 });
 
 /// A built-in scenario, with the text that is indexed so that users can find it by keyword.
@@ -224,7 +223,7 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
     let on_other_subjects = covered(&|word| f64::from(u8::from(other_subjects.contains(word))));
     let lowest =
         if numbers.is_empty() { MIN_SCORE + on_other_subjects } else { 0.0 }.max(best * MIN_RELATIVE_SCORE);
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let good = found.into_iter().take_while(|(score, _)| *score >= lowest).map(|(_, answer)| answer);
     // Two tasks may have the same command.
     let identity = |answer: &Answer<'_>| match answer {
@@ -238,8 +237,8 @@ pub fn answers<'a>(all: &'a [Story], question: &str) -> Vec<Answer<'a>> {
 fn weighted_words(
     question: &str,
     all: &[Story],
-    common: &[(Question, BTreeSet<String>)],
-) -> BTreeMap<String, f64> {
+    common: &[(Question, SortedSet<String>)],
+) -> SortedMap<String, f64> {
     let is_prominent = |worth: &f64| *worth > OTHER_TEXT;
     let count = |word: &str| {
         let stories = all.iter().filter(|story| story.words().get(word).is_some_and(is_prominent));
@@ -249,7 +248,7 @@ fn weighted_words(
     let candidates = LazyCell::new(|| {
         let prominent = all.iter().flat_map(|story| story.words()).filter(|(_, worth)| is_prominent(worth));
         let known = prominent.map(|(known, _)| known).chain(common.iter().flat_map(|(_, own)| own));
-        known.map(String::as_str).collect_btree_set()
+        known.map(String::as_str).collect_set()
     });
     let correction = |word: &str| {
         if word.len() < SHORTEST_TYPO
@@ -271,7 +270,7 @@ fn weighted_words(
             count => Some((word, rarity(count))),
         }
     };
-    words(question).into_iter().chain(issue_numbers(question)).filter_map(weighted).collect_btree_map()
+    words(question).into_iter().chain(issue_numbers(question)).filter_map(weighted).collect_map()
 }
 
 #[cfg(test)]

@@ -1,12 +1,12 @@
 //! Decides which events of an outline share a line. The more events a step causes, the less they need to have in
 //! common.
 
+use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::time::{Micros, Time};
 use simulator::story::outline::BURST;
 use simulator::story::outline::event::{Election, Event, Eviction, What};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 /// The events between two steps are merged until they need at most this many lines.
 const MOST_LINES: usize = 12;
@@ -137,7 +137,7 @@ fn merged_until(most: usize, events: &[&Event], longest_pause: Option<Micros>) -
 
 /// Leaves out the start of each rebalance that ends among these events. The line for its end has its reason.
 fn without_completed_starts<'a>(events: &[&'a Event]) -> Vec<&'a Event> {
-    let mut last_ends = BTreeMap::new();
+    let mut last_ends = SortedMap::new();
     for (index, event) in events.iter().enumerate() {
         if let What::Rebalanced { group, .. } = &event.what {
             last_ends.insert(group, index);
@@ -166,7 +166,7 @@ struct OpenGroup {
 /// Events of internal topics never share a line with those of other topics.
 fn divided(indexes: &[usize], events: &[&Event], is_fine: bool, longest_pause: Option<Micros>) -> Vec<Group> {
     let mut groups: Vec<Group> = Vec::new();
-    let mut open = BTreeMap::<(Likeness<'_>, bool), OpenGroup>::new();
+    let mut open = SortedMap::<(Likeness<'_>, bool), OpenGroup>::new();
     for index in indexes.iter().copied() {
         let event = events[index];
         let is_of_internal_topic =

@@ -3,6 +3,7 @@
 
 use super::likeness;
 use super::wording;
+use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::ids::TopicPartition;
 use kafka::time::Time;
@@ -10,7 +11,6 @@ use simulator::base::layout::{enumerated, page};
 use simulator::simulation::World;
 use simulator::story::entry::Voice;
 use simulator::story::outline::event::{Event, Item};
-use std::collections::BTreeMap;
 
 /// The room that the time and the mark of a step need, with the margin of the page.
 const BESIDE_STEPS: usize = 12;
@@ -54,7 +54,7 @@ struct Builder<'a> {
     /// The events since the last line.
     events: Vec<&'a Event>,
     /// The index of the line of each violated property.
-    violated: BTreeMap<&'a str, usize>,
+    violated: SortedMap<&'a str, usize>,
     /// The nodes that a rolling restart has restarted since the last line, each with the time at which it began.
     further_restarts: Vec<(&'a str, Time)>,
 }

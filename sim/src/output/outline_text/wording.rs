@@ -1,6 +1,7 @@
 //! Writes the line for like events of an outline. The line names each partition or counts them, and says how often the
 //! event has happened if that is more than once for each.
 
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
@@ -9,7 +10,6 @@ use simulator::story::duration::elapsed;
 use simulator::story::outline::BURST;
 use simulator::story::outline::event::{Election, Event, Eviction, Sentence, What};
 use simulator::story::wording::isr;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The most partitions that a line names. More are counted.
@@ -32,7 +32,7 @@ struct Alike<'a> {
     events: &'a [&'a Event],
     /// The distinct subjects, in the order of their first events.
     subjects: Vec<&'a str>,
-    partitions: BTreeSet<TopicPartition>,
+    partitions: SortedSet<TopicPartition>,
     /// The number of occurrences.
     count: u64,
 }
@@ -128,7 +128,7 @@ impl<'a> Alike<'a> {
 
     /// Returns the line for what one or several brokers have done. `verbs` has the singular and the plural.
     fn of_brokers(&self, verbs: [&str; 2], rest: &str) -> Worded {
-        let replicas: BTreeSet<_> =
+        let replicas: SortedSet<_> =
             self.events.iter().map(|event| (&event.subject, event.partition)).collect();
         let of_replicas =
             (replicas.len() > self.partitions.len()).then(|| format!("{} replicas in all", replicas.len()));
@@ -177,8 +177,8 @@ impl<'a> Alike<'a> {
     }
 
     fn elections(&self, election: Election) -> String {
-        let mut by_leader = BTreeMap::<&str, BTreeSet<TopicPartition>>::new();
-        let mut formers = BTreeSet::new();
+        let mut by_leader = SortedMap::<&str, SortedSet<TopicPartition>>::new();
+        let mut formers = SortedSet::new();
         for event in self.events {
             if let What::Elected { leader, former, .. } = &event.what {
                 by_leader.entry(leader).or_default().extend(event.partition);
@@ -299,16 +299,16 @@ fn sentence_of(event: &Event) -> &Sentence {
 
 /// Returns the distinct names, in the order in which they first occur.
 fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let mut known = BTreeSet::new();
+    let mut known = SortedSet::new();
     names.filter(|name| known.insert(*name)).collect()
 }
 
 /// Names a few partitions, and counts more of them by topic.
-fn partitions_in_words(partitions: &BTreeSet<TopicPartition>) -> String {
+fn partitions_in_words(partitions: &SortedSet<TopicPartition>) -> String {
     if partitions.len() <= MOST_PARTITIONS {
         return few(&partitions.iter().map(ToString::to_string).collect::<Vec<_>>(), ", ");
     }
-    let mut by_topic = BTreeMap::<Topic, u64>::new();
+    let mut by_topic = SortedMap::<Topic, u64>::new();
     for partition in partitions {
         *by_topic.entry(partition.topic).or_default() += 1;
     }
@@ -336,7 +336,7 @@ fn assignment_in_words(assignment: &[(Arc<str>, Vec<TopicPartition>)]) -> String
         }
         return parts.join("; ");
     }
-    let mut by_count = BTreeMap::<usize, Vec<&str>>::new();
+    let mut by_count = SortedMap::<usize, Vec<&str>>::new();
     for (member, partitions) in assignment {
         by_count.entry(partitions.len()).or_default().push(member);
     }

@@ -3,13 +3,13 @@
 //! The lines `damage:` of a summary have the reasons. The last line of a run has the same damage in short phrases.
 
 use super::removed::missed_by_readers;
+use kafka::collections::{SortedMap, SortedSet};
 use serde_json::{Value, json};
 use simulator::base::layout::{counted, few};
 use simulator::history::accounts::audit::Audit;
 use simulator::history::consumption::{ReaderFigures, SkipCause};
 use simulator::runner::RunResult;
 use simulator::simulation::figures::Experience;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The most halted nodes that a summary describes one by one.
 const MOST_HALTS: usize = 3;
@@ -107,8 +107,8 @@ fn reason(cause: SkipCause, reader: &ReaderFigures) -> &'static str {
 
 /// Returns the number and the topics of the records that a reader has skipped, by cause. Omits those of
 /// [`missed_by_readers`] and of the application's own seeks.
-fn skips<'a>(reader: &'a ReaderFigures, audit: &Audit) -> BTreeMap<SkipCause, (u64, BTreeSet<&'a str>)> {
-    let mut by_cause = BTreeMap::<SkipCause, (u64, BTreeSet<&str>)>::new();
+fn skips<'a>(reader: &'a ReaderFigures, audit: &Audit) -> SortedMap<SkipCause, (u64, SortedSet<&'a str>)> {
+    let mut by_cause = SortedMap::<SkipCause, (u64, SortedSet<&str>)>::new();
     for ((cause, topic), count) in &reader.skips.counts {
         let own =
             audit.deleted_unread.iter().filter(|it| it.reader == reader.name && it.partition.topic == *topic);
@@ -127,7 +127,7 @@ fn skips<'a>(reader: &'a ReaderFigures, audit: &Audit) -> BTreeMap<SkipCause, (u
 }
 
 fn skips_with_reasons(reader: &ReaderFigures, audit: &Audit) -> Vec<String> {
-    let line = |(cause, (count, topics)): (SkipCause, (u64, BTreeSet<&str>))| {
+    let line = |(cause, (count, topics)): (SkipCause, (u64, SortedSet<&str>))| {
         let topics = Vec::from_iter(topics);
         let reason = reason(cause, reader);
         let reason = if count == 1 { reason.replace(" them", " it") } else { reason.to_owned() };

@@ -27,13 +27,13 @@ pub use spread::{Sample, Spread, each_run, example, sheet_of_seeds};
 use super::sweep::measured::{Measured, in_words, left, names};
 use crate::output::run_report::judged;
 use columns::{COLUMNS, Visibility};
+use kafka::collections::SortedSet;
 use serde_json::{Value as Json, json};
 use sheet::Line;
 use simulator::language::check::given::Given;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::{Aborted, RunResult, Unmet};
 use simulator::simulation::figures::{Experience, Figures};
-use std::collections::BTreeSet;
 
 /// The maximum number of combinations of setting values with which one command runs a scenario. A request for more
 /// combinations is assumed to be a mistake.
@@ -48,7 +48,7 @@ pub type Axis = (String, Vec<String>);
 /// # Errors
 /// If a setting is given twice, or if there are too many combinations.
 pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     if let Some((name, _)) = axes.iter().find(|(name, _)| !seen.insert(name)) {
         let problem = Problem::new(format!("`--set {name}` is given twice"));
         return Err(problem.help(format!("list all values of the setting in one option: --set {name}=1,2,3")));

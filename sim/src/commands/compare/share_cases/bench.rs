@@ -2,6 +2,7 @@
 
 use super::case::{Acknowledged, Action, Kind, MOST_RECORDS, RecordedShareCase};
 use crate::input::parse::read_text;
+use kafka::collections::SortedMap;
 use kafka::command::{MemberCommand, NodeCommand, ProducerRecord, SendId};
 use kafka::consumer::share_consumer::ShareConsumer;
 use kafka::error::ErrorCode;
@@ -21,7 +22,6 @@ use simulator::language::syntax::source::Source;
 use simulator::runner::Budget;
 use simulator::runner::stepper::Stepper;
 use simulator::simulation::World;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const GROUP: &str = "g";
@@ -40,8 +40,8 @@ pub(super) struct Bench {
     broker: NodeId,
     partition: TopicIdPartition,
     /// The connection of each member that sends raw requests, and the consumer of each other member.
-    connections: BTreeMap<String, ConnectionId>,
-    consumers: BTreeMap<String, Vec<NodeId>>,
+    connections: SortedMap<String, ConnectionId>,
+    consumers: SortedMap<String, Vec<NodeId>>,
     has_short_locks: bool,
     sends: u64,
     /// The end of the last batch of `__share_group_state` with a write.
@@ -129,7 +129,7 @@ impl Bench {
             .broker(broker)
             .and_then(|it| it.metadata_image()?.topic_ids.get(&partition().topic).copied())
             .expect("the topic exists");
-        let mut consumers = BTreeMap::<String, Vec<NodeId>>::new();
+        let mut consumers = SortedMap::<String, Vec<NodeId>>::new();
         names
             .into_iter()
             .rev()

@@ -8,9 +8,9 @@ use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};
 use crate::formats::yaml::tree::{Value, Yaml};
 use crate::formats::yaml::{self, Repeated};
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -42,16 +42,16 @@ pub fn override_of(path: &Path) -> Option<PathBuf> {
 pub struct Loader<'a> {
     budget: &'a Budget,
     secrets: Secrets,
-    of_included: BTreeMap<String, Rc<Variables>>,
-    missing: BTreeSet<String>,
-    in_secrets: BTreeSet<String>,
-    substituted: BTreeSet<(Arc<str>, usize)>,
+    of_included: SortedMap<String, Rc<Variables>>,
+    missing: SortedSet<String>,
+    in_secrets: SortedSet<String>,
+    substituted: SortedSet<(Arc<str>, usize)>,
 }
 
 struct Interpolation<'a> {
     variables: &'a Variables,
-    in_secrets: &'a BTreeSet<String>,
-    missing: &'a mut BTreeSet<String>,
+    in_secrets: &'a SortedSet<String>,
+    missing: &'a mut SortedSet<String>,
 }
 
 impl Scope for Interpolation<'_> {
@@ -75,7 +75,7 @@ fn project_name(documents: &[Yaml], variables: &Variables, directory: &Path) -> 
     let in_file = || {
         let text = documents.iter().rev().find_map(|document| document.text_at(&["name"]))?;
         let mut scope =
-            Interpolation { variables, in_secrets: &BTreeSet::new(), missing: &mut BTreeSet::new() };
+            Interpolation { variables, in_secrets: &SortedSet::new(), missing: &mut SortedSet::new() };
         Some(variables.resolved(&interpolated(text, &mut scope).ok()?))
     };
     let of_directory =
@@ -99,10 +99,10 @@ impl<'a> Loader<'a> {
         Loader {
             budget,
             secrets,
-            of_included: BTreeMap::new(),
-            missing: BTreeSet::new(),
-            in_secrets: BTreeSet::new(),
-            substituted: BTreeSet::new(),
+            of_included: SortedMap::new(),
+            missing: SortedSet::new(),
+            in_secrets: SortedSet::new(),
+            substituted: SortedSet::new(),
         }
     }
 
@@ -143,13 +143,13 @@ impl<'a> Loader<'a> {
 
     /// `depth` is the number of `include`s that have led to the documents.
     fn merged(&mut self, documents: Vec<Yaml>, base: Base<'_>, depth: usize) -> Result<Yaml, Problem> {
-        let mut merged = documents[0].with_value(Value::Map(BTreeMap::new()));
+        let mut merged = documents[0].with_value(Value::Map(SortedMap::new()));
         for mut document in documents {
             self.prepare(&mut document, base)?;
             for include in document.get("include").into_iter().flat_map(Yaml::items) {
                 merge("", &mut merged, self.included(include, base, depth)?);
             }
-            let mut extended = BTreeMap::new();
+            let mut extended = SortedMap::new();
             for (name, service) in document.get("services").into_iter().flat_map(Yaml::entries) {
                 if service.get("extends").is_some() {
                     extended.insert(name.to_owned(), self.extended(service, &document, base, 0)?);

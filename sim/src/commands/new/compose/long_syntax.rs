@@ -3,8 +3,8 @@
 use super::variables::Variables;
 use crate::formats::shell::{UNFINISHED, words_of};
 use crate::formats::yaml::tree::{Value, Yaml};
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::path::Path;
 
 /// Where a relative path begins, and the values that it may refer to.
@@ -58,7 +58,7 @@ fn as_map(list: &mut Yaml) -> Result<(), Problem> {
         let is_map = matches!(list.value, Value::Map(_));
         return if is_map { Ok(()) } else { Err(list.place.problem("expected a list or a map")) };
     };
-    let mut entries = BTreeMap::new();
+    let mut entries = SortedMap::new();
     for (rank, item) in items.iter().enumerate() {
         let text = text_of(item)?;
         let (name, value) = text

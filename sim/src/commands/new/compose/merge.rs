@@ -1,7 +1,7 @@
 //! Applies one definition of a Compose project or service to an earlier one. Both have the long syntax.
 
 use crate::formats::yaml::tree::{Value, Yaml};
-use std::collections::BTreeMap;
+use kafka::collections::SortedMap;
 use std::path::PathBuf;
 
 /// The lists that replace an earlier one.
@@ -35,7 +35,7 @@ pub(super) fn merge(key: &str, earlier: &mut Yaml, later: Yaml) {
             }
         }
         (Value::List(items), Value::List(further)) => {
-            let mut positions = BTreeMap::new();
+            let mut positions = SortedMap::new();
             for (position, item) in items.iter().enumerate() {
                 positions.extend(identity_of(key, item).map(|identity| (identity, position)));
             }

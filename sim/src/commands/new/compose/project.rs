@@ -4,8 +4,8 @@ use super::variables::{EnvFile, Variables};
 use crate::formats::budget::Budget;
 use crate::formats::env_file;
 use crate::formats::yaml::tree::Yaml;
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -17,13 +17,13 @@ pub struct Project {
     pub document: Yaml,
     /// The variables of the first file, and those of each service that an included file defines.
     pub variables: Rc<Variables>,
-    pub of_included: BTreeMap<String, Rc<Variables>>,
+    pub of_included: SortedMap<String, Rc<Variables>>,
     /// The names of the variables that the files need, and that have no value.
-    pub missing: BTreeSet<String>,
+    pub missing: SortedSet<String>,
     /// The names of those that stay references because of where they stand, as in the password of a URL.
-    pub in_secrets: BTreeSet<String>,
+    pub in_secrets: SortedSet<String>,
     /// The file and the line of each text in which a reference was replaced by a value.
-    pub substituted: BTreeSet<(Arc<str>, usize)>,
+    pub substituted: SortedSet<(Arc<str>, usize)>,
 }
 
 #[derive(Copy, Clone)]

@@ -10,10 +10,10 @@ use crate::formats::properties::Property;
 use crate::formats::secrets::{secrets_in, secrets_in_command};
 use crate::formats::variables::Values;
 use crate::formats::yaml::tree::{Value, Yaml};
+use kafka::collections::SortedSet;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 const BEFORE_NAME: char = '\u{e000}';
@@ -38,7 +38,7 @@ pub struct Variables {
     pub files: Vec<PathBuf>,
     values: Values,
     /// The names of those that stay references.
-    kept: BTreeSet<String>,
+    kept: SortedSet<String>,
 }
 
 /// What one file of `env_file` has.
@@ -116,7 +116,7 @@ impl Scope for Marking<'_> {
 
 /// Adds the names of the variables that a part of a Compose file uses as a secret, whatever they are called. `key` is
 /// that of the part.
-pub(super) fn add_in_secrets(key: &str, part: &Yaml, variables: &Variables, names: &mut BTreeSet<String>) {
+pub(super) fn add_in_secrets(key: &str, part: &Yaml, variables: &Variables, names: &mut SortedSet<String>) {
     let text = match &part.value {
         Value::Map(entries) => {
             return entries.iter().for_each(|(key, own)| add_in_secrets(key, own, variables, names));

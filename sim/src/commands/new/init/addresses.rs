@@ -7,8 +7,8 @@ use super::words::normalized;
 use crate::formats::budget::Budget;
 use crate::formats::host_names::is_in_host_name;
 use crate::formats::properties::Property;
+use kafka::collections::{SortedMap, SortedSet};
 use regex_lite::Regex;
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -83,7 +83,7 @@ fn in_setting(name: &str, value: &str) -> Vec<Address> {
 }
 
 /// Adds each `HOST:PORT` and `://HOST` of a file whose host is one of `hosts`.
-fn add_in_source(text: &str, hosts: &BTreeMap<String, usize>, all: &mut BTreeSet<Address>) {
+fn add_in_source(text: &str, hosts: &SortedMap<String, usize>, all: &mut SortedSet<Address>) {
     for (colon, _) in text.match_indices(':') {
         let before = &text[..colon];
         let after = &text[colon + 1..];
@@ -103,13 +103,13 @@ fn add_in_source(text: &str, hosts: &BTreeMap<String, usize>, all: &mut BTreeSet
     }
 }
 
-fn in_sources(directory: &Path, hosts: &BTreeMap<String, usize>, budget: &Budget) -> BTreeSet<Address> {
+fn in_sources(directory: &Path, hosts: &SortedMap<String, usize>, budget: &Budget) -> SortedSet<Address> {
     let is_source = |path: &PathBuf| {
         let name = name_of(path);
         let ending = name.rsplit('.').next().unwrap_or_default();
         SOURCES.contains(&ending) && !name.contains("compose") && !name.contains("lock")
     };
-    let mut all = BTreeSet::new();
+    let mut all = SortedSet::new();
     let mut read = 0;
     for path in
         directories_down_to(directory, DEEPEST).iter().flat_map(|own| entries_of(own)).filter(is_source)
@@ -127,7 +127,7 @@ fn in_sources(directory: &Path, hosts: &BTreeMap<String, usize>, budget: &Budget
 /// Returns the member that has an address, and its own port for that.
 fn callee(
     address: &Address,
-    hosts: &BTreeMap<String, usize>,
+    hosts: &SortedMap<String, usize>,
     members: &[Member],
 ) -> Option<(usize, Option<u16>)> {
     if !LOCAL_HOSTS.contains(&address.host.as_str()) {
@@ -156,7 +156,7 @@ fn in_settings(member: &mut Member) -> Vec<Address> {
     all
 }
 
-fn note_call(members: &mut [Member], caller: usize, address: Address, hosts: &BTreeMap<String, usize>) {
+fn note_call(members: &mut [Member], caller: usize, address: Address, hosts: &SortedMap<String, usize>) {
     let Some((index, port)) = callee(&address, hosts, members) else {
         let calls = &mut members[caller].calls;
         let is_of_kafka = calls.of_kafka.iter().any(|(host, _)| *host == address.host);
@@ -183,11 +183,11 @@ fn note_need(members: &mut [Member], caller: usize, called: usize) {
 
 /// Fills [`Member::calls`]. A server that uses Kafka becomes a service.
 pub(super) fn connect(members: &mut [Member], budget: &Budget) {
-    let mut hosts = BTreeMap::new();
+    let mut hosts = SortedMap::new();
     for (index, member) in members.iter().enumerate().filter(|(_, member)| member.is_in_compose) {
         hosts.extend(member.container.hosts().map(|host| (host.to_owned(), index)));
     }
-    let mut of_directories = BTreeMap::new();
+    let mut of_directories = SortedMap::new();
     for caller in 0..members.len() {
         if members[caller].role.is_of_kafka() {
             continue;

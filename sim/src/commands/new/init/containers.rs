@@ -12,8 +12,8 @@ use crate::formats::budget::Budget;
 use crate::formats::properties::{Property, last_of_each_name};
 use crate::formats::shell::words_of;
 use crate::formats::yaml::tree::Yaml;
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -47,7 +47,7 @@ pub(super) struct Container {
     pub replicas: u16,
     /// The words of its health check, of which the first is `CMD`, `CMD-SHELL` or `NONE`.
     pub health_check: Option<Vec<String>>,
-    pub dependencies: BTreeMap<String, Condition>,
+    pub dependencies: SortedMap<String, Condition>,
     /// Whether Compose starts it again after it has succeeded.
     pub is_restarted: bool,
     /// The settings of the Kafka server that it runs.
@@ -62,7 +62,7 @@ pub(super) struct Build {
     /// The text that replaces that file.
     pub inline: Option<String>,
     pub target: Option<String>,
-    pub arguments: BTreeMap<String, String>,
+    pub arguments: SortedMap<String, String>,
 }
 
 pub(super) struct NamedFile {

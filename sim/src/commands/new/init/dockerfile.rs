@@ -6,8 +6,8 @@ use crate::formats::budget::Budget;
 use crate::formats::interpolation::{Scope, interpolated};
 use crate::formats::shell::words_of_part;
 use crate::formats::variables::Values;
+use kafka::collections::SortedSet;
 use regex_lite::Regex;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -21,7 +21,7 @@ pub(super) struct Dockerfile {
     /// The stage of the image. It has nothing if the file does not exist.
     pub stage: Stage,
     /// What is not understood.
-    pub unread: BTreeSet<String>,
+    pub unread: SortedSet<String>,
 }
 
 #[derive(Clone, Default)]
@@ -44,7 +44,7 @@ pub(super) struct Stage {
     pub ports: Vec<u16>,
     pub health_check: Option<Vec<String>>,
     /// The instructions that change the container, and that no draft for the machine has.
-    pub other_instructions: BTreeSet<String>,
+    pub other_instructions: SortedSet<String>,
 }
 
 #[derive(Clone)]

@@ -10,8 +10,8 @@ use super::words::{gap, relative};
 use crate::commands::new::notes::joined;
 use crate::formats::budget::Budget;
 use crate::formats::shell::{command_of, quoted};
+use kafka::collections::SortedSet;
 use regex_lite::{Captures, Regex};
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
@@ -32,7 +32,7 @@ pub(super) struct Translator<'a> {
     inner: PathBuf,
     outer: Option<PathBuf>,
     /// The paths that are not on the machine.
-    pub lacking: BTreeSet<String>,
+    pub lacking: SortedSet<String>,
 }
 
 impl<'a> Translator<'a> {
@@ -42,7 +42,7 @@ impl<'a> Translator<'a> {
         let context = member.container.build.as_ref().map(|build| build.context.clone());
         let of_project = member.project.as_ref().map(|project| project.directory.clone());
         let outer = files.existing(&inner).filter(|path| path.is_dir()).or(of_project).or(context);
-        Translator { files, inner, outer, lacking: BTreeSet::new() }
+        Translator { files, inner, outer, lacking: SortedSet::new() }
     }
 
     /// Returns the way from the working directory to a file of the container, if the repository has it.

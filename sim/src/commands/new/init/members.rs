@@ -11,8 +11,8 @@ use crate::commands::new::sources::spring::Configuration;
 use crate::formats::budget::Budget;
 use crate::formats::properties::{Place, Property, last_of_each_name};
 use crate::host::images::Config;
+use kafka::collections::SortedSet;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The files with the variables of a program that runs outside Compose. A repository often has only an example.
@@ -50,11 +50,11 @@ pub(super) struct Found {
 pub(super) struct Calls {
     pub uses_kafka: bool,
     /// The hosts and ports under which its settings have Kafka.
-    pub of_kafka: BTreeSet<(String, u16)>,
+    pub of_kafka: SortedSet<(String, u16)>,
     /// The names of the members whose addresses it has, or on which it depends.
-    pub needs: BTreeSet<String>,
+    pub needs: SortedSet<String>,
     /// The hosts in its configuration that are no part of the system.
-    pub foreign_hosts: BTreeSet<String>,
+    pub foreign_hosts: SortedSet<String>,
     /// The ports at which others call it, and the databases that their URLs name.
     pub called_ports: Vec<u16>,
     pub called_databases: Vec<String>,
@@ -169,7 +169,7 @@ fn project_of(member: &Member, directories: &[PathBuf], budget: &Budget) -> Opti
             .filter(|own| [container.name.as_str(), product].contains(&name_of(own).as_str()))
             .cloned(),
     );
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     candidates.retain(|directory| seen.insert(normalized(directory)));
     candidates
         .iter()
@@ -222,7 +222,7 @@ fn of_project(project: Project, name: String, budget: &Budget) -> Result<Member,
 
 /// Adds the programs of the repository that Compose does not start.
 fn add_projects(members: &mut Vec<Member>, directories: &[PathBuf], budget: &Budget) -> Result<(), Problem> {
-    let known = BTreeSet::from_iter(
+    let known = SortedSet::from_iter(
         members.iter().filter_map(|own| Some(normalized(&own.project.as_ref()?.directory))),
     );
     let others = directories.iter().filter(|directory| !known.contains(&normalized(directory)));
@@ -245,7 +245,7 @@ fn add_projects(members: &mut Vec<Member>, directories: &[PathBuf], budget: &Bud
 
 /// Gives each member a name that no earlier one has.
 pub(super) fn make_names_unique(members: &mut [Member]) {
-    let mut taken = BTreeSet::new();
+    let mut taken = SortedSet::new();
     for member in members {
         let base = member.name.clone();
         for number in 2.. {
@@ -265,7 +265,7 @@ pub(super) fn find(
     budget: &Budget,
 ) -> Result<Vec<Member>, Problem> {
     let dependencies = containers.iter().flat_map(|container| &container.dependencies);
-    let awaited = BTreeSet::from_iter(
+    let awaited = SortedSet::from_iter(
         dependencies.filter(|(_, own)| **own == Condition::Completed).map(|(name, _)| name.clone()),
     );
     let mut members = Vec::new();

@@ -12,7 +12,7 @@ use super::words::{gap, relative};
 use crate::commands::new::notes::joined;
 use crate::formats::budget::Budget;
 use crate::formats::secrets::secrets_in;
-use std::collections::BTreeSet;
+use kafka::collections::SortedSet;
 use std::path::Path;
 
 /// The variables that describe the image, and would be wrong or slow on another machine.
@@ -40,10 +40,10 @@ fn variable_for(property: &str) -> String {
 /// relative to the working directory of the repository, so only if the member `runs_there`.
 fn variables_of(member: &mut Member, runs_there: bool) -> Vec<(String, String)> {
     let container = &member.container;
-    let in_compose = BTreeSet::from_iter(
+    let in_compose = SortedSet::from_iter(
         container.in_files.iter().chain(&container.environment).map(|own| own.name.as_str()),
     );
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut of_stage = member.dockerfile.stage.variables.clone();
     of_stage.reverse();
     of_stage.retain(|(name, _)| {

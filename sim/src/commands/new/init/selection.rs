@@ -6,7 +6,7 @@ use super::roles::{Database, Role};
 use super::words::is_host_name;
 use crate::commands::new::notes::joined;
 use crate::formats::shell::{values_of_option, words_of_part};
-use std::collections::BTreeSet;
+use kafka::collections::SortedSet;
 
 /// The ports of the debuggers of Java, Node, Python and Go.
 const DEBUGGERS: [u16; 4] = [5005, 9229, 5678, 2345];
@@ -25,7 +25,7 @@ const REGISTRY_PORT: u16 = 8081;
 pub(super) const OF_CLUSTER: [u16; 4] = [9089, 9092, 9093, 9094];
 
 /// Returns the names of the members that those with these names need, directly or not.
-fn with_needs(mut needed: BTreeSet<String>, members: &[Member]) -> BTreeSet<String> {
+fn with_needs(mut needed: SortedSet<String>, members: &[Member]) -> SortedSet<String> {
     let mut waiting = Vec::from_iter(needed.iter().cloned());
     while let Some(name) = waiting.pop() {
         let member = members.iter().find(|member| member.name == name).expect("a member has each name");
@@ -47,7 +47,7 @@ pub(super) fn keep_needed(members: &mut Vec<Member>) -> Vec<String> {
     let is_program = |member: &&Member| matches!(member.role, Role::Service | Role::Job);
     let has_user = members.iter().any(|member| member.role == Role::Service && member.calls.uses_kafka);
     let called =
-        BTreeSet::from_iter(members.iter().filter(is_program).flat_map(|member| &member.calls.needs));
+        SortedSet::from_iter(members.iter().filter(is_program).flat_map(|member| &member.calls.needs));
     let is_needed = |member: &&Member| match member.role {
         Role::Broker | Role::ZooKeeper | Role::KafkaTool | Role::Registry => true,
         Role::Service => member.calls.uses_kafka || !has_user,
@@ -141,8 +141,8 @@ fn port_of(member: &Member) -> Option<u16> {
 /// Gives the members their aliases and their published ports, as far as no earlier one has those.
 fn assign_addresses(members: &mut [Member]) {
     let ports = Vec::from_iter(members.iter().filter_map(|member| member.place.port));
-    let mut names = BTreeSet::from_iter(members.iter().map(|member| member.name.to_ascii_lowercase()));
-    let mut taken = BTreeSet::from(OF_CLUSTER);
+    let mut names = SortedSet::from_iter(members.iter().map(|member| member.name.to_ascii_lowercase()));
+    let mut taken = SortedSet::from(OF_CLUSTER);
     // Kafka's own are taken first.
     let mut order = Vec::from_iter(
         members.iter_mut().filter(|member| member.role == Role::Broker || member.role.has_entry()),
@@ -182,7 +182,7 @@ fn assign_addresses(members: &mut [Member]) {
 
 /// Lets the databases and their jobs start only once, as far as their files have the result.
 fn assign_once(members: &mut [Member]) {
-    let mut durable = BTreeSet::new();
+    let mut durable = SortedSet::new();
     for member in members {
         let is_in_memory =
             member.container.mounts.iter().any(|mount| matches!(mount.source, MountSource::Memory));
@@ -209,11 +209,11 @@ fn assign_once(members: &mut [Member]) {
 
 /// Notes each wait for a service, because all services start at once.
 fn note_waits(members: &mut [Member]) {
-    let services = BTreeSet::from_iter(
+    let services = SortedSet::from_iter(
         members.iter().filter(|own| own.role == Role::Service).map(|own| own.container.name.clone()),
     );
     let dependencies = members.iter().flat_map(|member| &member.container.dependencies);
-    let healthy = BTreeSet::from_iter(
+    let healthy = SortedSet::from_iter(
         dependencies.filter(|(_, own)| **own == Condition::Healthy).map(|(name, _)| name.clone()),
     );
     for member in members.iter_mut().filter(|member| member.role.has_entry()) {

@@ -7,7 +7,7 @@ use super::members::Member;
 use super::roles::{Database, Role};
 use super::words::{gap, in_comment, scalar};
 use crate::commands::new::notes::joined;
-use std::collections::BTreeSet;
+use kafka::collections::SortedSet;
 use std::path::Path;
 
 const HEADING: &str = "\
@@ -125,7 +125,7 @@ impl Plan<'_> {
     /// Returns what has become of the containers that are not in the file as they were, and which hosts remain.
     pub fn summary(&self) -> Vec<String> {
         let names = |has: &dyn Fn(&Member) -> bool| {
-            joined(BTreeSet::from_iter(self.members.iter().filter(|own| has(own)).map(|own| &own.name)))
+            joined(SortedSet::from_iter(self.members.iter().filter(|own| has(own)).map(|own| &own.name)))
         };
         let is_replaced = |member: &Member| member.role.is_of_kafka() || member.role == Role::Registry;
         let foreign =
@@ -139,7 +139,7 @@ impl Plan<'_> {
             ("Left out, because Trial has found no user of Kafka that needs them", joined(&self.left_out)),
             (
                 "The services name these other hosts, which `--isolated` refuses",
-                joined(BTreeSet::from_iter(foreign)),
+                joined(SortedSet::from_iter(foreign)),
             ),
         ];
         lists

@@ -8,8 +8,8 @@ use super::roles::Role;
 use crate::commands::new::compose::is_secret_in_file;
 use crate::formats::budget::Budget;
 use crate::formats::shell::{values_of_option, words_of_part};
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::language::grammar::step::expectation::topic_named;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// Words in the name of a setting that is about topics, but has no topic's name.
 const OF_SETTING: [&str; 10] =
@@ -20,7 +20,7 @@ const OTHER_TOOLS: [&str; 5] =
     ["kafka-configs", "kafka-acls", "kafka-console-producer", "kafka-consumer-groups", "--alter"];
 
 /// The number of partitions of each topic. `None` is the default of the brokers.
-pub(super) type Created = BTreeMap<String, Option<u64>>;
+pub(super) type Created = SortedMap<String, Option<u64>>;
 
 fn is_topic(name: &str) -> bool {
     let is_other_value = name.parse::<f64>().is_ok() || matches!(name, "true" | "false");
@@ -32,7 +32,7 @@ fn scripts_of(member: &Member, budget: &Budget) -> String {
     let command = member.container.values.resolved(&member.command().join(" "));
     let files = Files::new(&member.dockerfile, &member.container.mounts);
     let directory = member.dockerfile.stage.absolute(member.container.directory.as_deref().unwrap_or("."));
-    let mut paths = BTreeSet::from_iter(
+    let mut paths = SortedSet::from_iter(
         command
             .split_whitespace()
             .filter(|word| word.ends_with(".sh"))
@@ -103,8 +103,8 @@ pub(super) fn created(members: &mut [Member], budget: &Budget) -> Created {
 }
 
 /// Returns the topics in the settings of the services.
-pub(super) fn named(members: &[Member]) -> BTreeSet<String> {
-    let mut topics = BTreeSet::new();
+pub(super) fn named(members: &[Member]) -> SortedSet<String> {
+    let mut topics = SortedSet::new();
     for member in members.iter().filter(|member| member.role == Role::Service) {
         for property in member.properties() {
             let name = property.name.to_ascii_uppercase();

@@ -8,10 +8,10 @@ use crate::commands::new::notes::Notes;
 use crate::formats::budget::Budget;
 use crate::formats::properties::{Property, last_of_each_name};
 use crate::formats::yaml::tree::{Value, Yaml};
+use kafka::collections::SortedSet;
 use simulator::language::check::eras;
 use simulator::language::limits::BROKERS;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -113,7 +113,7 @@ impl Service<'_> {
         let has_kafka =
             |other: &Service<'_>| other.text_at(&["image"]).is_some_and(|own| Service::has_kafka(&own));
         let files = self.project.services().filter(has_kafka).flat_map(|other| other.items("env_file"));
-        let paths = BTreeSet::from_iter(files.filter_map(|file| file.text_at(&["path"])));
+        let paths = SortedSet::from_iter(files.filter_map(|file| file.text_at(&["path"])));
         // The example of a file that is missing has its name with an ending.
         let is_shared = |file: &str| {
             paths.contains(file) || file.rsplit_once('.').is_some_and(|(path, _)| paths.contains(path))

@@ -3,10 +3,10 @@
 use super::found::{Input, Placement, Topic};
 use crate::commands::new::notes::Notes;
 use crate::formats::properties::{Place, Property, plain_text};
+use kafka::collections::{SortedMap, SortedSet};
 use simulator::language::limits::PARTITIONS;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The lines of one topic.
@@ -14,7 +14,7 @@ struct Described {
     place: Place,
     /// The number of partitions that the topic's first line states.
     count: Option<usize>,
-    replicas: BTreeMap<usize, Vec<i32>>,
+    replicas: SortedMap<usize, Vec<i32>>,
     settings: Vec<Property>,
 }
 
@@ -48,7 +48,7 @@ fn settings(list: &str, place: &Place) -> Vec<Property> {
 /// Adds the topics and the broker ids in a description to `input`. A partition that is being reassigned gets its target
 /// replicas.
 pub(super) fn read(source: &Source, input: &mut Input, notes: &mut Notes) -> Result<(), Problem> {
-    let mut topics: BTreeMap<&str, Described> = BTreeMap::new();
+    let mut topics: SortedMap<&str, Described> = SortedMap::new();
     let (text, file) = (plain_text(source), Arc::from(source.name.as_str()));
     for (number, line) in (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty()) {
         let place = Place { file: Arc::clone(&file), line: number };
@@ -69,7 +69,7 @@ pub(super) fn read(source: &Source, input: &mut Input, notes: &mut Notes) -> Res
         let new = || Described {
             place: place.clone(),
             count: None,
-            replicas: BTreeMap::new(),
+            replicas: SortedMap::new(),
             settings: Vec::new(),
         };
         let topic = topics.entry(name).or_insert_with(new);
@@ -80,7 +80,7 @@ pub(super) fn read(source: &Source, input: &mut Input, notes: &mut Notes) -> Res
             continue;
         }
         let mut replicas = ids(line, "Replicas:").ok_or_else(invalid)?;
-        if BTreeSet::from_iter(&replicas).len() < replicas.len() {
+        if SortedSet::from_iter(&replicas).len() < replicas.len() {
             return Err(place.problem("a broker is listed twice among the replicas"));
         }
         for id in &replicas {
@@ -120,7 +120,7 @@ pub(super) fn read(source: &Source, input: &mut Input, notes: &mut Notes) -> Res
                 .problem(format!("the file has no line for partition {missing} of `{name}`"))
                 .help("save the whole output of `kafka-topics.sh --describe`, without a filter"));
         }
-        if replicas.values().map(Vec::len).collect::<BTreeSet<_>>().len() > 1 {
+        if replicas.values().map(Vec::len).collect::<SortedSet<_>>().len() > 1 {
             return Err(place
                 .problem(format!("the partitions of `{name}` differ in their number of replicas"))
                 .help(
@@ -144,7 +144,7 @@ mod tests {
         \tTopic: orders\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\tElr: \tLastKnownElr: \n\
         \tTopic: orders\tPartition: 1\tLeader: none\tReplicas: 3,2,1\tIsr: \tAdding Replicas: 3\tRemoving Replicas: 1\n";
 
-    fn topics(text: &str) -> Result<BTreeMap<String, Topic>, String> {
+    fn topics(text: &str) -> Result<SortedMap<String, Topic>, String> {
         let mut input = Input::default();
         read(&Source::of("t", text), &mut input, &mut Notes::default()).map_err(|problem| problem.what)?;
         Ok(input.topics)

@@ -1,19 +1,19 @@
 //! The nodes and topics that the user's files describe.
 
 use crate::formats::properties::{Place, Property};
+use kafka::collections::SortedMap;
 use kafka::config::{ConfigKind, Definition};
 use simulator::language::limits::{BROKERS, CONTROLLERS};
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::path::Path;
 
 /// What the user's files say about the cluster.
 #[derive(Default)]
 pub struct Input {
     pub nodes: Vec<Node>,
-    pub topics: BTreeMap<String, Topic>,
+    pub topics: SortedMap<String, Topic>,
     /// The id of each broker that holds a replica, with the first line that names it.
-    pub brokers_with_replicas: BTreeMap<i32, Place>,
+    pub brokers_with_replicas: SortedMap<i32, Place>,
     /// The cluster's `metadata.version`.
     pub metadata_version: Option<(String, Place)>,
     /// The line that says that the brokers take their racks from their Kubernetes nodes.

@@ -6,9 +6,9 @@ use crate::formats::properties::{self, Property, plain_text};
 use crate::formats::variables::{Values, split_at_closing_brace};
 use crate::formats::yaml::tree::{Value, Yaml};
 use crate::formats::yaml::{self, Repeated};
+use kafka::collections::SortedMap;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The endings of a configuration file. Of two files with one name, the later one takes precedence.
@@ -37,9 +37,9 @@ const LONGEST: usize = 10_000;
 /// The properties that apply with the active profiles.
 pub struct Configuration {
     /// The properties by the [`relaxed`] form of their names. Their placeholders are not replaced.
-    properties: BTreeMap<String, Property>,
+    properties: SortedMap<String, Property>,
     /// The environment variables, by the same form of their names.
-    variables: BTreeMap<String, String>,
+    variables: SortedMap<String, String>,
     /// The profiles of the documents that do not apply.
     pub inactive_profiles: Vec<String>,
 }
@@ -186,7 +186,7 @@ impl Configuration {
         budget: &Budget,
     ) -> Result<Configuration, Problem> {
         let mut configuration = Configuration {
-            properties: BTreeMap::new(),
+            properties: SortedMap::new(),
             variables: variables.iter().map(|(name, value)| (relaxed(name), value.clone())).collect(),
             inactive_profiles: Vec::new(),
         };
@@ -261,7 +261,7 @@ impl Configuration {
         let property = self.properties.get(&name).filter(|_| !self.variables.contains_key(&name))?;
         let without_variables = Configuration {
             properties: self.properties.clone(),
-            variables: BTreeMap::new(),
+            variables: SortedMap::new(),
             inactive_profiles: Vec::new(),
         };
         let value = without_variables.resolved(&property.value, &mut 0);

@@ -7,10 +7,10 @@ use super::found::{Input, Node, Origin, Placement, Topic, check_count};
 use crate::commands::new::notes::Notes;
 use crate::formats::properties::Property;
 use crate::formats::yaml::tree::Yaml;
+use kafka::collections::SortedSet;
 use kafka::era::Era;
 use simulator::language::limits::{BROKERS, PARTITIONS};
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeSet;
 
 /// The prefixes of the Kafka settings that Strimzi ignores in `config`. Those of security settings are left out here,
 /// because Trial simulates none of them.
@@ -188,7 +188,7 @@ fn add_cluster(
         notes.at(&replicas.place, "Strimzi ignores these `replicas`, because the node pools decide");
     }
     pools.sort_by_key(|pool| name(pool));
-    let mut taken: BTreeSet<u64> = pools.iter().flat_map(|pool| current_ids(pool)).collect();
+    let mut taken: SortedSet<u64> = pools.iter().flat_map(|pool| current_ids(pool)).collect();
     for pool in pools {
         note_unread(pool.get("spec"), &["replicas", "roles", "storage"], notes);
         let [replicas, roles] = ["replicas", "roles"].map(|key| {

@@ -4,13 +4,13 @@
 use super::node::ConfiguredNode;
 use super::words::{first_few, sentence};
 use crate::commands::report::subject::Subject;
+use kafka::collections::SortedSet;
 use kafka::config::{ConfigKind, default_of};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::share::SHARE_STATE_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use simulator::language::grammar::cluster::Controllers;
 use simulator::language::grammar::words::Setting;
-use std::collections::BTreeSet;
 
 const MIN_ISR: &str = "min.insync.replicas";
 const UNCLEAN: &str = "unclean.leader.election.enable";
@@ -71,7 +71,7 @@ pub(super) fn risks(subject: &Subject, brokers: &[ConfiguredNode]) -> Vec<String
     partitions.extend(brokers.iter().flat_map(|broker| future(subject, broker)));
     let (possible, impossible): (Vec<_>, Vec<_>) =
         partitions.iter().partition(|it| it.replicas <= brokers.len());
-    let those = |is_risky: &dyn Fn(&Partition<'_>) -> bool| -> BTreeSet<Topic<'_>> {
+    let those = |is_risky: &dyn Fn(&Partition<'_>) -> bool| -> SortedSet<Topic<'_>> {
         possible.iter().filter(|it| is_risky(it)).map(|it| it.topic).collect()
     };
     let mut alone = those(&|it| it.replicas > 1 && it.minimum == 1);
@@ -117,7 +117,7 @@ pub(super) fn risks(subject: &Subject, brokers: &[ConfiguredNode]) -> Vec<String
 }
 
 /// Lists the first topics of applications, and all others with the broker settings that `settings` names.
-fn listed(topics: BTreeSet<Topic<'_>>, settings: impl Fn(&ByDefault) -> String) -> Vec<String> {
+fn listed(topics: SortedSet<Topic<'_>>, settings: impl Fn(&ByDefault) -> String) -> Vec<String> {
     let mut own = Vec::new();
     let mut others = Vec::new();
     for topic in topics {

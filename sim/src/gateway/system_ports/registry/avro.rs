@@ -1,8 +1,8 @@
 //! Checks an Avro schema, and reduces it to a form in which its layout does not matter. Serializers write a schema in
 //! their own way before they look it up: with short or full names, and with referenced types written out or not.
 
+use kafka::collections::{SortedMap, SortedSet};
 use serde_json::{Map, Value, json};
-use std::collections::{BTreeMap, BTreeSet};
 
 const PRIMITIVES: [&str; 8] = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
@@ -11,7 +11,7 @@ const RESERVED: [&str; 9] =
     ["name", "namespace", "doc", "aliases", "fields", "symbols", "size", "items", "values"];
 
 /// Records, enums and fixed types by their full names. Within a definition, each named type is only its full name.
-pub(super) type Definitions = BTreeMap<String, Value>;
+pub(super) type Definitions = SortedMap<String, Value>;
 
 pub(super) struct AvroSchema {
     /// The types that the schema itself defines.
@@ -26,7 +26,7 @@ struct Reader<'a> {
     imported: &'a [&'a Definitions],
     definitions: Definitions,
     /// The full names of the types whose definitions have begun.
-    declared: BTreeSet<String>,
+    declared: SortedSet<String>,
     flaw: Option<String>,
 }
 
@@ -70,7 +70,7 @@ fn attributes(written: &Value, kept: &[&str]) -> Value {
 /// Makes the aliases of a type or a field a sorted set of full names.
 fn sort_aliases(owner: &mut Map<String, Value>, namespace: &str) {
     let written = owner.remove("aliases").unwrap_or_default();
-    let aliases: BTreeSet<String> =
+    let aliases: SortedSet<String> =
         items_of(&written).iter().map(|alias| full_name(name_of(alias), namespace)).collect();
     if !aliases.is_empty() {
         owner.insert("aliases".to_owned(), aliases.into_iter().collect());
@@ -80,7 +80,7 @@ fn sort_aliases(owner: &mut Map<String, Value>, namespace: &str) {
 fn read_symbols(written: &Value, name: &str) -> Result<Value, String> {
     let wrong = || format!("`{name}` needs a list of different names as its `symbols`");
     let symbols = written["symbols"].as_array().ok_or_else(wrong)?;
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     for symbol in symbols {
         let symbol = symbol.as_str().ok_or_else(wrong)?;
         check_name(symbol)?;
@@ -101,7 +101,7 @@ impl AvroSchema {
     /// Why the value is no Avro schema.
     pub fn read(written: &Value, imported: &[&Definitions]) -> Result<AvroSchema, String> {
         let mut reader =
-            Reader { imported, definitions: Definitions::new(), declared: BTreeSet::new(), flaw: None };
+            Reader { imported, definitions: Definitions::new(), declared: SortedSet::new(), flaw: None };
         let root = reader.read_type(written, "")?;
         let used = reader.used_by(&root)?;
         let flaw = reader.flaw.take().or_else(|| reader.invalid_default());
@@ -144,7 +144,7 @@ impl Reader<'_> {
 
     fn read_union(&mut self, branches: &[Value], namespace: &str) -> Result<Value, String> {
         let mut plain = Vec::new();
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         for branch in branches {
             if branch.is_array() {
                 return Err("a union cannot be a branch of another union".to_owned());
@@ -194,7 +194,7 @@ impl Reader<'_> {
         let fields =
             written["fields"].as_array().ok_or_else(|| format!("`{record}` needs a list of `fields`"))?;
         let mut all = Vec::new();
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         for field in fields {
             let (Some(name), Some(kind)) = (field["name"].as_str(), field.get("type")) else {
                 return Err(format!("each field of `{record}` needs a `name` and a `type`"));

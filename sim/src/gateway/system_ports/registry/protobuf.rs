@@ -3,10 +3,10 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kafka::collections::{SortedMap, SortedSet};
 use prost::Message;
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The deepest nesting of braces in a text. Its parser is recursive.
 const DEEPEST: usize = 64;
@@ -27,7 +27,7 @@ pub(super) struct ProtoFile {
 }
 
 /// The kind of each message and enum, by its full name with a dot at the beginning.
-type Types = BTreeMap<String, Type>;
+type Types = SortedMap<String, Type>;
 
 fn add_types(scope: &str, messages: &[DescriptorProto], enums: &[EnumDescriptorProto], types: &mut Types) {
     types.extend(enums.iter().map(|one| (format!("{scope}.{}", one.name()), Type::Enum)));
@@ -122,7 +122,7 @@ fn definitions_text(messages: &[DescriptorProto], enums: &[EnumDescriptorProto],
             fields.map(|field| field_text(field, message, is_proto3)).collect()
         };
         text += &fields_in(None);
-        let mut written = BTreeSet::new();
+        let mut written = SortedSet::new();
         for index in message.field.iter().filter_map(oneof_of) {
             if let Some(oneof) = message.oneof_decl.get(index as usize)
                 && written.insert(index)

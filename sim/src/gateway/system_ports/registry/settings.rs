@@ -2,8 +2,8 @@
 
 use super::contract::Contract;
 use super::refusal::Refusal;
+use kafka::collections::SortedMap;
 use serde_json::{Map, Value, json};
-use std::collections::BTreeMap;
 
 pub(super) const NO_CHECK: &str = "checks no compatibility, and accepts every schema";
 
@@ -31,8 +31,8 @@ type Config = Map<String, Value>;
 #[derive(Clone, Default, Debug)]
 pub(super) struct Settings {
     /// The settings by their names in a request. There the level is `compatibility`.
-    configs: BTreeMap<Option<String>, Config>,
-    modes: BTreeMap<Option<String>, &'static str>,
+    configs: SortedMap<Option<String>, Config>,
+    modes: SortedMap<Option<String>, &'static str>,
 }
 
 fn key(subject: Option<&str>) -> Option<String> {

@@ -4,9 +4,9 @@ use super::contract::Contract;
 use super::refusal::Refusal;
 use super::schemas::{Kind, Reference, Schema};
 use super::settings::Settings;
+use kafka::collections::{SortedMap, SortedSet};
 use serde::Deserialize;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The number that stands for the latest version of a subject.
 pub(super) const LATEST: i64 = -1;
@@ -31,9 +31,9 @@ pub(super) struct Sent {
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct Store {
-    pub schemas: BTreeMap<i64, Schema>,
+    pub schemas: SortedMap<i64, Schema>,
     /// The id of each version of each subject. Imported versions may leave gaps.
-    pub subjects: BTreeMap<String, BTreeMap<i64, i64>>,
+    pub subjects: SortedMap<String, SortedMap<i64, i64>>,
     pub settings: Settings,
 }
 
@@ -67,7 +67,7 @@ impl Store {
 
     /// Returns the schemas that some references name, and those that they refer to in turn.
     fn imported(&self, references: &[Reference]) -> Vec<&Schema> {
-        let mut ids = BTreeSet::new();
+        let mut ids = SortedSet::new();
         let mut pending = Vec::from_iter(references);
         while let Some(reference) = pending.pop() {
             let id = self.subjects[&reference.subject][&reference.version];

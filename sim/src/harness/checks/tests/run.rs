@@ -72,7 +72,7 @@ impl Run {
         let plan = ServicePlan {
             role: Role::Service,
             instances: vec![INSTANCE],
-            brokers: BTreeMap::new(),
+            brokers: Default::default(),
             system: None,
             fed: vec![Topic::new("orders")],
             span: Micros(4_000_000),
@@ -98,7 +98,7 @@ impl Run {
             plan,
             observed: Arc::new(observed),
             positions: Positions::default(),
-            unavailable: BTreeMap::new(),
+            unavailable: Default::default(),
             ending: Some(Ending::Done),
             rebalancing: Vec::new(),
             missing_topics: Vec::new(),

@@ -2,9 +2,9 @@
 
 use super::releases::artifacts;
 use super::tools::{entries, failure, of_file};
+use kafka::collections::SortedMap;
 use kafka::era::Release;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -44,7 +44,7 @@ impl Build {
                 .into_iter()
                 .filter(|it| name(it).starts_with("dependant-libs")),
         );
-        let mut by_name = BTreeMap::new();
+        let mut by_name = SortedMap::new();
         for jar in folders.iter().flat_map(|folder| jars_in(folder)) {
             by_name.entry(name(&jar)).or_insert(jar);
         }

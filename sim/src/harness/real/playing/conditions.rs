@@ -4,12 +4,12 @@ use super::player::{Holds, Player};
 use crate::harness::real::layout::NodeKind;
 use crate::harness::real::running::clients::SendResult;
 use crate::harness::real::running::metadata::PartitionState;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use serde_json::json;
 use simulator::language::grammar::condition::{CallResultIs, Condition, MetricIs, Presence, ShareIs};
 use simulator::language::grammar::groups::{GroupIs, StateWord};
 use simulator::language::grammar::words::Role;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 pub(super) fn require(holds: bool, instead: impl FnOnce() -> String) -> Holds {
@@ -78,7 +78,7 @@ impl Player<'_> {
             }
             Condition::Owns(owns) => {
                 let consumer = self.cluster.clients.consumers.get(&self.named(&owns.by)?);
-                let owned = BTreeSet::from_iter(
+                let owned = SortedSet::from_iter(
                     consumer.iter().flat_map(|consumer| &consumer.owned).map(ToString::to_string),
                 );
                 equal(&format!("the number of partitions of {}", owns.by), owns.count, owned.len())?;
@@ -211,7 +211,7 @@ impl Player<'_> {
             .ok_or_else(|| format!("{role} is not a broker or a controller"))
     }
 
-    fn ids(&self, roles: &[Role]) -> Result<BTreeSet<i32>, String> {
+    fn ids(&self, roles: &[Role]) -> Result<SortedSet<i32>, String> {
         roles.iter().map(|role| Ok(self.id(role)?.0)).collect()
     }
 
@@ -299,7 +299,7 @@ impl Player<'_> {
         if is.start.is_some() || is.records.is_none() {
             equal("the start offset", is.start, start.ok_or("no leader has loaded the share-partition")?)?;
         }
-        let mut deliveries = BTreeMap::new();
+        let mut deliveries = SortedMap::new();
         for delivery in self.deliveries(&is.group, is.of.0) {
             *deliveries.entry(delivery.offset).or_insert(0) += 1;
         }

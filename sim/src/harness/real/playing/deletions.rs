@@ -1,8 +1,8 @@
 //! Which acknowledged records a `delete_records` step removes on purpose. The rules are those of Trial's audit.
 
 use crate::harness::real::running::clients::{SendResult, Sent};
+use kafka::collections::SortedSet;
 use simulator::language::grammar::step::DeleteRecords;
-use std::collections::BTreeSet;
 
 fn offset_of(sent: &Sent) -> Option<i64> {
     match sent.result {
@@ -19,10 +19,14 @@ pub(super) fn is_covered(sent: &Sent, delete: &DeleteRecords) -> bool {
 
 /// Returns the ids of those `lost` records that still count as lost after a deletion: it does not cover their whole
 /// batch, or they were written at an offset of an earlier deletion.
-pub(super) fn still_lost(all: &[Sent], mut lost: BTreeSet<usize>, delete: &DeleteRecords) -> BTreeSet<usize> {
+pub(super) fn still_lost(
+    all: &[Sent],
+    mut lost: SortedSet<usize>,
+    delete: &DeleteRecords,
+) -> SortedSet<usize> {
     // One response acknowledges all records of a batch.
     let batch_of = |sent: &Sent| (sent.producer, sent.waited_until);
-    let mut remaining_batches = BTreeSet::new();
+    let mut remaining_batches = SortedSet::new();
     let mut last_deleted = None;
     for sent in all.iter().filter(|sent| sent.partition == delete.of.0 && offset_of(sent).is_some()) {
         if !is_covered(sent, delete) {

@@ -5,17 +5,17 @@ use super::traffic::prefix_of;
 use crate::harness::real::running::clients::{Delivery, SendResult, Sent};
 use crate::harness::real::running::shares::{SharePartition, SharedRecord};
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, RecordKind};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::TopicPartition;
 use simulator::history::accounts::share_fates::Fate;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// What the logs that count still have of a partition: that of its leader, or else those of all replicas.
 #[derive(Default)]
 struct Remains {
-    values: BTreeSet<Vec<u8>>,
+    values: SortedSet<Vec<u8>>,
     /// Whether the record at each offset is a tombstone.
-    tombstones: BTreeMap<i64, bool>,
+    tombstones: SortedMap<i64, bool>,
     /// The offsets from the first segment to the log end offset.
     range: Range<i64>,
 }
@@ -65,8 +65,8 @@ impl Player<'_> {
         for (node, consumed) in &self.cluster.clients.consumers {
             facts.consumers.insert(self.cluster.layout.name(*node).to_owned(), consumed.clone());
         }
-        let groups = BTreeSet::from_iter(self.cluster.shares.keys().map(|(group, ..)| group.clone()));
-        let mut shared = BTreeSet::from_iter(self.simulation.facts.shares.keys().cloned());
+        let groups = SortedSet::from_iter(self.cluster.shares.keys().map(|(group, ..)| group.clone()));
+        let mut shared = SortedSet::from_iter(self.simulation.facts.shares.keys().cloned());
         for partition in self.cluster.metadata.partitions() {
             if !kafka::coordinator::is_internal(partition.topic.name()) {
                 facts.partitions.insert(partition, self.final_logs(partition));
@@ -80,7 +80,7 @@ impl Player<'_> {
             facts.shares.insert((group, partition), fates);
         }
         let readers = facts.consumers.iter().filter(|(_, consumed)| !consumed.reads.is_empty());
-        for group in BTreeSet::from_iter(readers.filter_map(|(name, _)| self.ready.names.group_of(name))) {
+        for group in SortedSet::from_iter(readers.filter_map(|(name, _)| self.ready.names.group_of(name))) {
             for (partition, offset) in self.cluster.offsets_of_group(group).unwrap_or_default() {
                 facts.committed.insert((group.to_owned(), partition), offset.0);
             }
@@ -92,7 +92,7 @@ impl Player<'_> {
     fn final_logs(&self, partition: TopicPartition) -> FinalLogs {
         let layout = self.cluster.layout;
         let leader = self.cluster.leader(partition).map(|node| layout.name(node).to_owned());
-        let mut replicas = BTreeMap::new();
+        let mut replicas = SortedMap::new();
         let Some(state) = self.cluster.metadata.state(partition) else { return FinalLogs::default() };
         for node in state.replicas.into_iter().filter_map(|broker| layout.with_id(broker)) {
             let log = self.cluster.log_files(node, partition).unwrap_or_default();
@@ -102,9 +102,9 @@ impl Player<'_> {
     }
 
     /// Returns the ids of the acknowledged records that are gone, although nothing was meant to remove them.
-    pub(super) fn lost_records(&self) -> BTreeSet<usize> {
-        let mut by_partition = BTreeMap::new();
-        let mut lost = BTreeSet::new();
+    pub(super) fn lost_records(&self) -> SortedSet<usize> {
+        let mut by_partition = SortedMap::new();
+        let mut lost = SortedSet::new();
         for (id, sent) in self.cluster.clients.sent.iter().enumerate().filter(|(_, sent)| !sent.is_deleted) {
             if let SendResult::Acked(offset) = sent.result
                 && let Some(remains) =
@@ -147,12 +147,12 @@ impl Player<'_> {
     }
 
     /// Counts the records of a partition by what a share group has done with them.
-    pub(super) fn share_fates(&mut self, group: &str, partition: TopicPartition) -> BTreeMap<Fate, u64> {
+    pub(super) fn share_fates(&mut self, group: &str, partition: TopicPartition) -> SortedMap<Fate, u64> {
         let log_start = self.offsets_of_leader(partition).map_or(0, |offsets| offsets.log_start);
         let reads_committed =
             self.cluster.metadata.has_group_setting(group, "share.isolation.level", "read_committed");
         // Only the acknowledgements still show the records that retention has deleted.
-        let mut kinds = BTreeMap::new();
+        let mut kinds = SortedMap::new();
         for sent in self.cluster.clients.sent.iter().filter(|sent| sent.partition == partition) {
             if let SendResult::Acked(Some(offset)) = sent.result
                 && offset < log_start
@@ -163,11 +163,11 @@ impl Player<'_> {
         for record in self.final_logs(partition).leading().iter().filter(|record| !record.is_marker()) {
             kinds.insert(record.offset.0, if reads_committed { record.kind } else { RecordKind::Visible });
         }
-        let rejected = BTreeSet::from_iter(
+        let rejected = SortedSet::from_iter(
             self.deliveries(group, partition).iter().filter(|it| it.is_rejected).map(|it| it.offset),
         );
         let shared = self.share_partition(group, partition);
-        let mut counts = BTreeMap::from(Fate::ALL.map(|fate| (fate, 0)));
+        let mut counts = SortedMap::from(Fate::ALL.map(|fate| (fate, 0)));
         for (offset, kind) in kinds {
             let record = SharedRecord {
                 offset,

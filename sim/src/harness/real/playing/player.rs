@@ -8,6 +8,7 @@ use crate::harness::real::running::clients::Returned;
 use crate::harness::real::running::cluster::RealCluster;
 use crate::harness::real::running::network::RuleId;
 use crate::harness::simulated::facts::{Placements, Simulation};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{NodeId, TopicPartition};
@@ -25,7 +26,7 @@ use simulator::language::syntax::source::Path;
 use simulator::runner::Unmet;
 use simulator::runner::record_styles::Styles;
 use simulator::runner::step_effects::StepPlace;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 
 /// How long a step waits for a driver. The admin client gives up earlier.
@@ -187,16 +188,16 @@ pub(crate) struct Player<'a> {
     pub(super) simulation: &'a Simulation,
     /// Those of the simulation that no step has used yet.
     pub(super) placements: Placements,
-    pub(super) applications: BTreeMap<NodeId, Application>,
+    pub(super) applications: SortedMap<NodeId, Application>,
     pub(super) transforms: Vec<Transformer>,
     pub(super) sources: Vec<Source>,
     pub(super) generator: Generator,
     pub(super) message_steps: Vec<MessageStep>,
     pub(super) triggers: Vec<Trigger>,
     /// When each process that is shutting down gets killed.
-    pub(super) grace_periods: BTreeMap<NodeId, Time>,
+    pub(super) grace_periods: SortedMap<NodeId, Time>,
     /// The names of those that were killed.
-    pub(super) killed_late: BTreeSet<String>,
+    pub(super) killed_late: SortedSet<String>,
     pub(super) lists: Vec<List>,
     /// The stages that the running step has added.
     pub(super) added_stages: Vec<Stage>,
@@ -204,13 +205,13 @@ pub(crate) struct Player<'a> {
     pub file_steps_ended: Option<Time>,
     pub not_reached: Option<Unmet>,
     /// The steps of posted lists that have begun and have not failed.
-    pub(super) executed: BTreeSet<StepPlace>,
+    pub(super) executed: SortedSet<StepPlace>,
     pub service: ServiceState,
     pub faults: Faults,
     /// A hash of all that the condition `quiet` looks at, and since when it is the same.
     pub(super) unchanged: (u64, Time),
     /// How the effects of steps on real Kafka have differed from those in Trial.
-    pub deviations: BTreeSet<&'static str>,
+    pub deviations: SortedSet<&'static str>,
     /// The `when` whose steps are running. They cannot wait.
     pub(super) firing: Option<Origin>,
     pub(super) background_commands: Vec<BackgroundCommand>,
@@ -238,23 +239,23 @@ impl<'a> Player<'a> {
             era,
             simulation,
             placements: simulation.placements.clone(),
-            applications: BTreeMap::new(),
+            applications: SortedMap::new(),
             transforms: Vec::new(),
             sources: Vec::new(),
             generator: Generator { styles: Styles::default(), entropy: Entropy::new(simulation.seed) },
             message_steps: Vec::new(),
             triggers: Vec::new(),
-            grace_periods: BTreeMap::new(),
-            killed_late: BTreeSet::new(),
+            grace_periods: SortedMap::new(),
+            killed_late: SortedSet::new(),
             lists: Vec::new(),
             added_stages: Vec::new(),
             file_steps_ended: None,
             not_reached: None,
-            executed: BTreeSet::new(),
+            executed: SortedSet::new(),
             service: ServiceState::default(),
             faults: Faults::default(),
             unchanged: (0, Time::ZERO),
-            deviations: BTreeSet::new(),
+            deviations: SortedSet::new(),
             firing: None,
             background_commands: Vec::new(),
             tolerated: Vec::new(),

@@ -4,10 +4,10 @@ use super::conditions::require;
 use super::player::{Holds, Player};
 use crate::harness::real::layout::NodeKind;
 use crate::harness::run_history::facts::RecordKind;
+use kafka::collections::SortedSet;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::NodeId;
 use kafka::time::Micros;
-use std::collections::BTreeSet;
 use std::hash::Hash;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -81,7 +81,7 @@ impl Player<'_> {
     fn has_no_absent_member(&mut self) -> Holds {
         let consumers = self.cluster.layout.select(|kind| kind == NodeKind::Consumer);
         for name in
-            BTreeSet::from_iter(consumers.iter().filter_map(|node| self.client_setting(*node, "group.id")))
+            SortedSet::from_iter(consumers.iter().filter_map(|node| self.client_setting(*node, "group.id")))
         {
             let Some(group) = self.answered(|player| player.cluster.describe_group(name))? else { continue };
             require(!group.is_rebalancing(), || format!("group {name} is rebalancing"))?;
@@ -98,7 +98,7 @@ impl Player<'_> {
         let offsets = self.cluster.offsets_of_group(group).ok_or("the coordinator does not answer")?;
         let members = self.cluster.clients.consumers.iter().filter(|(node, _)| self.is_member(**node, group));
         let read = members.flat_map(|(_, member)| &member.owned).chain(offsets.keys());
-        let topics = BTreeSet::from_iter(read.map(|partition| partition.topic));
+        let topics = SortedSet::from_iter(read.map(|partition| partition.topic));
         require(!topics.is_empty(), || format!("group {group} reads no topic"))?;
         for partition in
             self.cluster.metadata.partitions().into_iter().filter(|one| topics.contains(&one.topic))

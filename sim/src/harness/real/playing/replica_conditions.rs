@@ -5,13 +5,13 @@ use super::player::{Holds, Player};
 use crate::harness::real::running::log_files::LogFiles;
 use crate::harness::real::running::probes::Offsets;
 use crate::harness::run_history::facts::{LogRecord, RecordKind};
+use kafka::collections::SortedSet;
 use kafka::ids::{LeaderEpoch, NodeId, TopicPartition};
 use simulator::language::grammar::condition::{
     LatestIs, LeaderIs, OpenTransactionsAre, ReplicaIs, SegmentsAre, TransactionIs,
 };
 use simulator::language::grammar::words::Role;
 use simulator::runner::conditions::replicas::same_log;
-use std::collections::BTreeSet;
 
 /// Returns a record as the key `log` writes it.
 fn cell(record: &LogRecord) -> String {
@@ -154,7 +154,7 @@ impl Player<'_> {
         let records = self.replica(None, are.of.0)?.1.records();
         let open =
             records.iter().filter(|record| record.kind == RecordKind::Open).map(|record| record.producer);
-        equal("the number of open transactions", Some(are.count as usize), BTreeSet::from_iter(open).len())
+        equal("the number of open transactions", Some(are.count as usize), SortedSet::from_iter(open).len())
     }
 
     pub(super) fn is_transaction(&mut self, is: &TransactionIs) -> Holds {

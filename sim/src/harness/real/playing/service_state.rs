@@ -1,5 +1,6 @@
 //! What the steps on a real cluster know of the user's programs. A scenario without them never changes this.
 
+use kafka::collections::SortedMap;
 use kafka::command::TransactionCall;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
@@ -10,7 +11,7 @@ use simulator::programs::Programs;
 use simulator::programs::request_faults::{ClientFault, Identity};
 use simulator::runner::Unmet;
 use simulator::runner::feed::Feed;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 /// Something on which the owner of the steps must act.
 pub(crate) enum Notice {
@@ -43,10 +44,10 @@ pub(crate) struct ServiceState {
     /// The brokers that `lose_broker` has killed.
     pub lost_brokers: Vec<NodeId>,
     /// The client that has last used each member id and transactional id.
-    pub identities: BTreeMap<Identity, NodeId>,
+    pub identities: SortedMap<Identity, NodeId>,
     pub(super) awaited: Vec<Awaited>,
     /// When a coordinator has last caused such a fault for each instance.
-    pub last_timeouts: BTreeMap<InstanceId, Time>,
+    pub last_timeouts: SortedMap<InstanceId, Time>,
     /// The number of steps that wait for the session of a broker to end.
     pub ending_sessions: u32,
     /// The ids of the feed's records that have no result yet.

@@ -2,6 +2,7 @@
 
 use super::operator::set_command;
 use super::player::{Player, Stop, not_reached};
+use kafka::collections::SortedSet;
 use kafka::config::ThrottleSide;
 use kafka::ids::{BrokerId, Topic};
 use serde_json::{Map, json};
@@ -9,7 +10,6 @@ use simulator::language::grammar::step::Step;
 use simulator::language::grammar::step::throttles::Throttle;
 use simulator::language::grammar::words::{Many, Partition};
 use simulator::runner::steps::throttles::{Assignment, Moves};
-use std::collections::BTreeSet;
 
 impl Player<'_> {
     pub(super) fn throttle(&mut self, step: &Throttle) -> Result<(), Stop> {
@@ -39,7 +39,7 @@ impl Player<'_> {
                 self.set_throttle_rates(broker, None)?;
             }
         }
-        let topics = BTreeSet::from_iter(assignments.iter().map(|one| one.partition.topic));
+        let topics = SortedSet::from_iter(assignments.iter().map(|one| one.partition.topic));
         topics.into_iter().try_for_each(|topic| self.set_throttled_replicas(topic, |_| None))
     }
 

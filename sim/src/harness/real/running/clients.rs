@@ -1,12 +1,13 @@
 //! What the drivers of the clients have reported.
 
 use crate::harness::run_history::facts::{Consumed, Read};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use serde_json::Value;
 use simulator::language::grammar::words::Partition;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// A line of a driver.
 #[derive(Deserialize)]
@@ -133,13 +134,13 @@ pub(crate) struct Delivery {
 pub(crate) struct Clients {
     /// The id of a record is its position here.
     pub sent: Vec<Sent>,
-    by_name: BTreeMap<String, usize>,
-    pub returned: BTreeMap<u64, Returned>,
-    pub consumers: BTreeMap<NodeId, Consumed>,
+    by_name: SortedMap<String, usize>,
+    pub returned: SortedMap<u64, Returned>,
+    pub consumers: SortedMap<NodeId, Consumed>,
     /// The consumers that have read each named record.
-    pub readers: BTreeMap<String, BTreeSet<NodeId>>,
+    pub readers: SortedMap<String, SortedSet<NodeId>>,
     /// The consumer of each time that a named record was processed, by its key or else its value.
-    pub processed: BTreeMap<String, Vec<NodeId>>,
+    pub processed: SortedMap<String, Vec<NodeId>>,
     pub deliveries: Vec<Delivery>,
     /// The share consumers that a record has killed, and that have not been started again.
     pub deaths: VecDeque<(NodeId, Time)>,

@@ -1,16 +1,16 @@
 //! The wall clocks of the nodes, which steps let jump and drift.
 
 use crate::harness::real::layout::NodeKind;
+use kafka::collections::SortedMap;
 use kafka::ids::NodeId;
 use kafka::time::Time;
-use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Clocks {
     /// The milliseconds of all `age` steps.
     pub aged: i64,
     /// What the other steps have done to single clocks.
-    own: BTreeMap<NodeId, WallClock>,
+    own: SortedMap<NodeId, WallClock>,
 }
 
 impl Clocks {

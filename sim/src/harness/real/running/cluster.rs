@@ -13,6 +13,7 @@ use crate::harness::real::java::launcher::Launcher;
 use crate::harness::real::layout::{DRIVER_PORT, Layout, NodeKind, ZOOKEEPER_PORT, broker_port, container};
 use crate::host::{ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use bytes::{Bytes, BytesMut};
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicId, TopicPartition};
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
@@ -20,7 +21,7 @@ use kafka::wire::peer::Struct;
 use serde_json::Value;
 use simulator::base::spec::DiskSpec;
 use simulator::language::syntax::problem::Problem;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt::{Display, Write};
 use std::io;
 use std::net::Ipv4Addr;
@@ -53,7 +54,7 @@ pub(super) struct Process {
     /// When the process has last sent or received a message, which makes earlier answers stale.
     pub last_message: Time,
     /// The last response to each probe, with the time of its request.
-    pub answers: BTreeMap<Bytes, (Time, Struct)>,
+    pub answers: SortedMap<Bytes, (Time, Struct)>,
 }
 
 /// The ids of the network's ends that are no connections of the host begin here.
@@ -74,18 +75,18 @@ pub(crate) struct RealCluster<'a> {
     pub clocks: Clocks,
     /// The path at which the processes see the launcher's directory.
     seen_root: PathBuf,
-    pub(super) processes: BTreeMap<NodeId, Process>,
+    pub(super) processes: SortedMap<NodeId, Process>,
     pub network: Network,
     /// The broker and the incomplete frame of each direct connection.
-    direct: BTreeMap<ConnectionId, (NodeId, BytesMut)>,
+    direct: SortedMap<ConnectionId, (NodeId, BytesMut)>,
     /// No time passes while this has events.
     pub outside: VecDeque<OutsideEvent>,
     pub clients: Clients,
     pub metadata: Metadata,
     /// The generation of the last successful JoinGroup response of each group.
-    pub(super) generations: BTreeMap<String, i32>,
+    pub(super) generations: SortedMap<String, i32>,
     /// The share-partitions, by group, topic and partition.
-    pub shares: BTreeMap<(String, TopicId, i32), SharePartition>,
+    pub shares: SortedMap<(String, TopicId, i32), SharePartition>,
     /// The number of probes that a running client or a listening broker has not answered.
     pub unanswered_probes: u64,
     /// The hash of all messages and reports, with their times.
@@ -130,14 +131,14 @@ impl<'a> RealCluster<'a> {
             layout,
             clocks: Clocks::default(),
             seen_root,
-            processes: BTreeMap::new(),
+            processes: SortedMap::new(),
             network,
-            direct: BTreeMap::new(),
+            direct: SortedMap::new(),
             outside: VecDeque::new(),
             clients: Clients::default(),
             metadata,
-            generations: BTreeMap::new(),
-            shares: BTreeMap::new(),
+            generations: SortedMap::new(),
+            shares: SortedMap::new(),
             unanswered_probes: 0,
             hash: Xxh3::new(),
             journal: String::new(),
@@ -228,7 +229,7 @@ impl<'a> RealCluster<'a> {
             awaits_response: false,
             response: None,
             last_message: Time::ZERO,
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
         };
         self.processes.insert(node, process);
         if self.layout.kind(node).is_client() {

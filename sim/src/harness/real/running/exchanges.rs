@@ -3,14 +3,14 @@
 use super::cluster::RealCluster;
 use super::network::{Message, Request};
 use super::shares::SharePartition;
+use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicId};
 use kafka::messages::ApiKey;
 use kafka::wire::Refusal;
 use kafka::wire::peer::{Struct, read_request, read_response};
-use std::collections::BTreeMap;
 
-fn by_partition(topics: &[Struct]) -> BTreeMap<(TopicId, i32), &Struct> {
-    let mut all = BTreeMap::new();
+fn by_partition(topics: &[Struct]) -> SortedMap<(TopicId, i32), &Struct> {
+    let mut all = SortedMap::new();
     for topic in topics {
         for partition in topic.structs("Partitions") {
             all.insert((TopicId(topic.uuid("TopicId")), partition.i32("Partition")), partition);

@@ -4,6 +4,7 @@
 
 use crate::host::ConnectionId;
 use bytes::{Buf, Bytes, BytesMut};
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
@@ -11,7 +12,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use simulator::base::spec::NetworkSpec;
 use simulator::engine::net::rules::Effects;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 /// The length of the size with which the frames of Kafka and of ZooKeeper begin.
 const SIZE: usize = 4;
@@ -152,15 +153,15 @@ pub(crate) struct Network {
     default_shape: NetworkSpec,
     /// Seed 0 has no jitter.
     jitter: Option<ChaCha8Rng>,
-    links: BTreeMap<(NodeId, NodeId), Link>,
-    ends: BTreeMap<ConnectionId, End>,
+    links: SortedMap<(NodeId, NodeId), Link>,
+    ends: SortedMap<ConnectionId, End>,
     /// Each packet with its destination, by its time of arrival and its number.
-    in_flight: BTreeMap<(Time, u64), (ConnectionId, Packet)>,
+    in_flight: SortedMap<(Time, u64), (ConnectionId, Packet)>,
     packets: u64,
     rules: Vec<Rule>,
     /// The number of messages that each rule has matched, if there were any.
-    matched: BTreeMap<RuleId, u64>,
-    without_power: BTreeSet<NodeId>,
+    matched: SortedMap<RuleId, u64>,
+    without_power: SortedSet<NodeId>,
 }
 
 impl Network {
@@ -168,13 +169,13 @@ impl Network {
         Network {
             default_shape,
             jitter: (seed != 0).then(|| ChaCha8Rng::seed_from_u64(seed)),
-            links: BTreeMap::new(),
-            ends: BTreeMap::new(),
-            in_flight: BTreeMap::new(),
+            links: SortedMap::new(),
+            ends: SortedMap::new(),
+            in_flight: SortedMap::new(),
             packets: 0,
             rules: Vec::new(),
-            matched: BTreeMap::new(),
-            without_power: BTreeSet::new(),
+            matched: SortedMap::new(),
+            without_power: SortedSet::new(),
         }
     }
 

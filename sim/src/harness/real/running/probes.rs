@@ -8,6 +8,7 @@ use super::network::with_size;
 use crate::harness::real::java::releases::{has_consumer_protocol, has_share_consumer};
 use crate::harness::real::layout::broker_port;
 use crate::host::Signal;
+use kafka::collections::SortedMap;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
@@ -15,7 +16,6 @@ use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::{TransactionLogValue, read_key};
 use kafka::wire::peer::{Struct, Value, read_response, write_request};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// How long a probe waits. A broker that is starting or blocked answers later.
@@ -220,10 +220,10 @@ impl RealCluster<'_> {
     }
 
     /// Returns all committed offsets of a group, if its coordinator answers.
-    pub fn offsets_of_group(&mut self, group: &str) -> Option<BTreeMap<TopicPartition, Offset>> {
+    pub fn offsets_of_group(&mut self, group: &str) -> Option<SortedMap<TopicPartition, Offset>> {
         let body = fields([("GroupId", group.into()), ("Topics", Value::Null)]);
         let response = self.ask(self.coordinator(group)?, ApiKey::OffsetFetch, 2, &body)?;
-        let mut offsets = BTreeMap::new();
+        let mut offsets = SortedMap::new();
         for topic in Some(&response).filter(is_success)?.structs("Topics") {
             for entry in topic.structs("Partitions").iter().filter(|entry| entry.i64("CommittedOffset") >= 0)
             {

@@ -1,6 +1,7 @@
 //! The metadata of a KRaft cluster, from the files of its voters. A batch counts once a majority has it.
 
 use super::log_files::LogFiles;
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, LeaderEpoch, Offset};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::CONTROL;
@@ -9,16 +10,15 @@ use kafka::metadata::record_serde::MetadataParseError;
 use kafka::metadata::records::MetadataRecord;
 use serde_json::Value;
 use simulator::language::syntax::problem::Problem;
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 struct Voter {
     files: LogFiles,
-    batches: BTreeMap<Offset, RecordBatch>,
+    batches: SortedMap<Offset, RecordBatch>,
 }
 
 pub(crate) struct QuorumLog {
-    voters: BTreeMap<BrokerId, Voter>,
+    voters: SortedMap<BrokerId, Voter>,
     pub image: MetadataImage,
     /// The offset after the batches that the image has, and the epoch of the last one.
     end: Offset,
@@ -27,11 +27,11 @@ pub(crate) struct QuorumLog {
 
 impl QuorumLog {
     /// Takes the first log directory of each voter.
-    pub fn new(directories: BTreeMap<BrokerId, PathBuf>) -> QuorumLog {
-        let mut voters = BTreeMap::new();
+    pub fn new(directories: SortedMap<BrokerId, PathBuf>) -> QuorumLog {
+        let mut voters = SortedMap::new();
         for (id, directory) in directories {
             let files = LogFiles::list(directory.join("__cluster_metadata-0"));
-            voters.insert(id, Voter { files, batches: BTreeMap::new() });
+            voters.insert(id, Voter { files, batches: SortedMap::new() });
         }
         QuorumLog { voters, image: MetadataImage::default(), end: Offset(0), epoch: LeaderEpoch(0) }
     }

@@ -1,9 +1,9 @@
 //! The state of a share-partition, from what its leaders have read from the share coordinator and written to it.
 
 use crate::harness::run_history::facts::RecordKind;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::wire::peer::Struct;
 use simulator::history::accounts::share_fates::Fate;
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 // The delivery states of KIP-932 in which a record is finished.
@@ -15,9 +15,9 @@ pub(crate) struct SharePartition {
     first_start: i64,
     pub start: i64,
     /// The final delivery state of each finished offset.
-    finished: BTreeMap<i64, i8>,
+    finished: SortedMap<i64, i8>,
     /// The offsets that the stored state has as finished. A new initialization erases them.
-    stored_as_finished: BTreeSet<i64>,
+    stored_as_finished: SortedSet<i64>,
 }
 
 /// What is known of a record besides its delivery state.
@@ -34,8 +34,8 @@ impl SharePartition {
         SharePartition {
             first_start: start,
             start,
-            finished: BTreeMap::new(),
-            stored_as_finished: BTreeSet::new(),
+            finished: SortedMap::new(),
+            stored_as_finished: SortedSet::new(),
         }
     }
 

@@ -2,8 +2,8 @@
 
 use crate::harness::real::java::tools::entries;
 use bytes::Buf;
+use kafka::collections::SortedMap;
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// The length of a file's magic number, version and database id.
@@ -32,8 +32,8 @@ pub(crate) struct Znode {
 pub(crate) struct ZooKeeperLog {
     directory: PathBuf,
     /// The position of the next transaction in each file.
-    positions: BTreeMap<PathBuf, usize>,
-    pub znodes: BTreeMap<String, Znode>,
+    positions: SortedMap<PathBuf, usize>,
+    pub znodes: SortedMap<String, Znode>,
 }
 
 /// Reads bytes that follow their length. Null is read as no bytes.

@@ -1,10 +1,10 @@
 //! Follows the committed log of a partition through the files of its leaders.
 
 use crate::harness::real::running::log_files::LogFiles;
+use kafka::collections::SortedSet;
 use kafka::ids::Offset;
 use kafka::log::batch::RecordBatch;
 use simulator::base::real_programs::log_change::LogChange;
-use std::collections::BTreeSet;
 
 #[derive(Default)]
 pub(super) struct CommittedLog {
@@ -86,7 +86,7 @@ pub(super) fn has_only_records_of(batch: &RecordBatch, other: &RecordBatch) -> b
     let contents = |batch: &RecordBatch| {
         Vec::from_iter(batch.records().map_while(Result::ok).map(|it| (it.key, it.value)))
     };
-    let known = BTreeSet::from_iter(contents(other));
+    let known = SortedSet::from_iter(contents(other));
     contents(batch).iter().all(|content| known.contains(content))
 }
 

@@ -6,6 +6,7 @@ use crate::harness::observe::background::Background;
 use crate::harness::observe::traffic::Collector;
 use crate::harness::run_history::Recording;
 use crate::harness::run_history::traffic::{FaultSpan, Followed, Stall, Traffic};
+use kafka::collections::SortedMap;
 use kafka::error::ErrorCode;
 use kafka::ids::{ConnectionId, Offset, Topic, TopicId, TopicPartition};
 use kafka::messages::{Request, Response};
@@ -16,7 +17,6 @@ use simulator::base::real_programs::system::Transfer;
 use simulator::causes::failure::Failure;
 use simulator::history::accounts::external::{ApplicationReport, RecordId};
 use simulator::history::waits::Awaited;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(super) enum Recorded {
@@ -42,8 +42,8 @@ pub(super) struct InMemory {
 struct Replayed<'a> {
     recording: &'a InMemory,
     now: Time,
-    instances: BTreeMap<ConnectionId, InstanceId>,
-    groups: BTreeMap<&'a str, &'a GroupOffsets>,
+    instances: SortedMap<ConnectionId, InstanceId>,
+    groups: SortedMap<&'a str, &'a GroupOffsets>,
 }
 
 impl Recording for InMemory {
@@ -52,8 +52,8 @@ impl Recording for InMemory {
         let mut run = Replayed {
             recording: self,
             now: Time::ZERO,
-            instances: BTreeMap::new(),
-            groups: BTreeMap::new(),
+            instances: SortedMap::new(),
+            groups: SortedMap::new(),
         };
         let mut stalls = Vec::new();
         for (at, event) in &self.events {

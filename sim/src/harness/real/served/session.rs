@@ -22,6 +22,7 @@ use crate::harness::run_history::coverage::Coverage;
 use crate::harness::run_history::{ClusterHistory, Ending, Observations, ServiceHistory};
 use crate::host::Clock;
 use hyper::StatusCode;
+use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::{Micros, Time};
 use simulator::base::real_programs::instance::InstanceId;
@@ -30,7 +31,6 @@ use simulator::language::syntax::problem::Problem;
 use simulator::programs::ServesPrograms;
 use simulator::runner::step_effects::StepPlace;
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 
 /// The length of a turn soon after a request, and at other times.
 const SHORT_TURN: Micros = Micros(1000);
@@ -52,7 +52,7 @@ pub(crate) struct RealSession<'p, 'a> {
     /// The time up to which the steps and the feed have been continued or postponed.
     continued_at: Time,
     /// Whether each broker accepts connections, as last reported.
-    listening: BTreeMap<BrokerId, bool>,
+    listening: SortedMap<BrokerId, bool>,
     ending: Option<Ending>,
     /// Why the run says nothing about Kafka.
     failure: OnceCell<Problem>,
@@ -71,7 +71,7 @@ impl<'p, 'a> RealSession<'p, 'a> {
             last_request: Time::ZERO,
             next_reading: now,
             continued_at: now,
-            listening: BTreeMap::new(),
+            listening: SortedMap::new(),
             ending: None,
             failure: OnceCell::new(),
             is_failure_reported: false,

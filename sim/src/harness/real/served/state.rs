@@ -5,6 +5,7 @@ use crate::harness::backend::{ClusterState, GroupOffsets, Leading, ServerHealth}
 use crate::harness::real::layout::NodeKind;
 use crate::harness::real::playing::player::Player;
 use crate::harness::real::running::metadata::PartitionState;
+use kafka::collections::SortedMap;
 use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use simulator::base::nodes::Status;
@@ -117,7 +118,7 @@ impl<'p, 'a> RealState<'p, 'a> {
     }
 
     pub fn add_group(&mut self, name: &Arc<str>) {
-        let empty = GroupOffsets { name: name.clone(), offsets: BTreeMap::new(), is_rebalancing: false };
+        let empty = GroupOffsets { name: name.clone(), offsets: SortedMap::new(), is_rebalancing: false };
         self.groups.entry(name.clone()).or_insert(empty);
     }
 

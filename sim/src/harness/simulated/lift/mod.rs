@@ -10,6 +10,7 @@ use super::journal::Journal;
 use super::snapshot::Snapshot;
 use crate::input::parse::parse;
 use clients::Clients;
+use kafka::collections::{SortedMap, SortedSet};
 use kafka::coordinator::is_internal;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -24,7 +25,6 @@ use simulator::language::syntax::source::Source;
 use simulator::runner::Going;
 use simulator::runner::live::Observed;
 use simulator::simulation::World;
-use std::collections::{BTreeMap, BTreeSet};
 
 /// The options for one attempt to turn a session into a scenario.
 #[derive(Copy, Clone)]
@@ -67,7 +67,7 @@ pub(crate) fn lift(journal: &Journal, failure: &Failure) -> Result<Case, NotLift
     let mut lifter = Lifter {
         clients: Clients::new(ready.names.clients.iter().map(|client| client.name.to_string()).collect()),
         declared: ready.scenario().cluster.topics.0.iter().map(|(name, _)| name.clone()).collect(),
-        topics: BTreeMap::new(),
+        topics: SortedMap::new(),
         steps: Vec::new(),
         start: None,
     };
@@ -93,9 +93,9 @@ pub(crate) fn lift(journal: &Journal, failure: &Failure) -> Result<Case, NotLift
 struct Lifter {
     clients: Clients,
     /// The topics that the session's scenario or a `create_topic` step defines.
-    declared: BTreeSet<String>,
+    declared: SortedSet<String>,
     /// The topics that real clients have created, as they were when first seen.
-    topics: BTreeMap<Topic, CreatedTopic>,
+    topics: SortedMap<Topic, CreatedTopic>,
     /// The executed steps, without those that only wait or print.
     steps: Vec<(Time, Value)>,
     /// The time of the first request or step.
@@ -218,8 +218,8 @@ fn with_text(step: &Value, pointer: &str, text: &str) -> Value {
 /// Adds the topic of `partition` to `topics` if a real client has created it. Returns whether built-in clients can use
 /// the partition.
 fn add_topic(
-    topics: &mut BTreeMap<Topic, CreatedTopic>,
-    declared: &BTreeSet<String>,
+    topics: &mut SortedMap<Topic, CreatedTopic>,
+    declared: &SortedSet<String>,
     world: &World,
     partition: TopicPartition,
 ) -> bool {
