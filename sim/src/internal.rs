@@ -19,7 +19,7 @@ mod with_cli {
     pub use crate::output::{deciding_rule, reference, run_report};
 
     pub mod log {
-        pub use crate::cli::log::{set_up_from_environment, subscriber};
+        pub use crate::cli::log::{set_up, subscriber};
     }
 
     pub mod museum {

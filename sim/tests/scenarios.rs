@@ -47,7 +47,9 @@ const SEEDS: RangeInclusive<u64> = 1..=1;
 
 fn main() -> std::process::ExitCode {
     snapshot::set_up();
-    trial::internal::log::set_up_from_environment();
+    if let Ok(filter) = std::env::var("RUST_LOG") {
+        trial::internal::log::set_up(&filter).expect("RUST_LOG is a valid filter");
+    }
     // Change to the repository root, so that messages show paths relative to it wherever the test is started.
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside the workspace");
     std::env::set_current_dir(root).expect("the repository exists");

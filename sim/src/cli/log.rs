@@ -71,14 +71,6 @@ pub fn set_up(filter: &str) -> Result<(), String> {
     tracing::subscriber::set_global_default(subscriber).map_err(|error| error.to_string())
 }
 
-/// Sets up tracing for a test from `RUST_LOG`. Without that variable there is no output.
-pub fn set_up_from_environment() {
-    if let Ok(filter) = std::env::var("RUST_LOG") {
-        // Ignore the error: another test in this process may already have set up tracing.
-        let _ = set_up(&filter);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

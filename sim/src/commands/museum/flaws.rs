@@ -318,11 +318,6 @@ impl Flaw {
         }
     }
 
-    /// Returns the newest release that has the bug, and the next release without it (`None` if no release fixes it).
-    pub fn releases(&self) -> (Release, Option<Release>) {
-        self.fix_boundaries()[0]
-    }
-
     /// Returns a Kafka release that has the bug, and the next release, which fixes it.
     ///
     /// A backported fix gives several such pairs. This method picks the newest pair in which trials found the bug. If
@@ -341,7 +336,7 @@ impl Flaw {
     /// Returns each pair of consecutive Kafka releases in which the first has the bug and the second does not, newest
     /// first. A backported fix gives several pairs. If no release fixes the bug, the only pair is the newest release
     /// and `None`.
-    fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
+    pub fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.category().releases();
         let Rule(rule, value) = self.mended_by else {
             // Kafka never fixed this bug directly, but KRaft clusters that are created with a later release may not
@@ -377,7 +372,7 @@ mod tests {
     #[test]
     fn a_flaw_has_a_release_with_it_and_one_without() {
         for flaw in FLAWS.iter().filter(|flaw| flaw.unfound != NEEDS_NEW_COORDINATOR) {
-            let (with, without) = flaw.releases();
+            let (with, without) = flaw.fix_boundaries()[0];
             let category = flaw.category();
             assert_eq!(
                 category.tested_release_of(with),
@@ -396,7 +391,7 @@ mod tests {
         }
         let releases = |scenario: &str| {
             let flaw = FLAWS.iter().find(|flaw| flaw.scenario == scenario).expect("the bug is listed");
-            let (with, without) = flaw.releases();
+            let (with, without) = flaw.fix_boundaries()[0];
             (with.to_string(), without.map(|release| release.to_string()).unwrap_or_default())
         };
         let as_text = |(with, without): (&str, &str)| (with.to_owned(), without.to_owned());

@@ -32,7 +32,7 @@ fn ready(scenario: &str) -> ValidScenario {
 #[test]
 fn every_listed_bug_is_shown_by_its_scenario() {
     for flaw in FLAWS {
-        let (with, without) = flaw.releases();
+        let (with, without) = flaw.fix_boundaries()[0];
         let ready = ready(flaw.scenario);
         let breaks = |release| {
             let era = Era::of(release);
