@@ -2,7 +2,6 @@
 
 use super::config::{Config, Description, Platform};
 use super::reference::full_name;
-use kafka::collections::SortedMap;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
@@ -33,7 +32,7 @@ pub(crate) struct Archive {
 enum Files {
     Directory(PathBuf),
     /// An archive without compression, with the position and the length of each of its files.
-    Packed(File, SortedMap<PathBuf, (u64, u64)>),
+    Packed(File, BTreeMap<PathBuf, (u64, u64)>),
 }
 
 /// One image of an archive, with the paths of its files.
@@ -115,7 +114,7 @@ impl Files {
             file = plain;
         }
         file.rewind()?;
-        let mut positions = SortedMap::new();
+        let mut positions = BTreeMap::new();
         let mut links = Vec::new();
         for (count, entry) in tar::Archive::new(&file).entries_with_seek()?.enumerate() {
             // The error of the library quotes the bytes that it has found.

@@ -5,8 +5,8 @@
 //! here. Owners, devices, FIFOs, extended attributes and the set-user-ID bit are left out.
 
 use super::archive::{LARGEST_IMAGE, invalid, within_archive};
-use kafka::collections::{SortedMap, SortedSet};
 use std::cell::Cell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufWriter, ErrorKind, Read};
@@ -30,9 +30,9 @@ pub(super) struct Unpacker {
     bytes: u64,
     entries: u64,
     /// What the current layer has, with the directories above it. Its whiteouts do not apply to these.
-    of_layer: SortedSet<PathBuf>,
+    of_layer: BTreeSet<PathBuf>,
     /// The modification time of each directory. It can be set only when the directory is complete.
-    directories: SortedMap<PathBuf, SystemTime>,
+    directories: BTreeMap<PathBuf, SystemTime>,
 }
 
 /// A reader that ends with an error when it has used up an allowance, which its owner renews.
@@ -82,8 +82,8 @@ impl Unpacker {
     pub fn new(root: &Path) -> io::Result<Unpacker> {
         fs::create_dir(root)?;
         let root = root.canonicalize()?;
-        let directories = SortedMap::from([(root.clone(), UNIX_EPOCH)]);
-        Ok(Unpacker { root, bytes: 0, entries: 0, of_layer: SortedSet::new(), directories })
+        let directories = BTreeMap::from([(root.clone(), UNIX_EPOCH)]);
+        Ok(Unpacker { root, bytes: 0, entries: 0, of_layer: BTreeSet::new(), directories })
     }
 
     /// Applies the next layer, which is a tar archive without compression.

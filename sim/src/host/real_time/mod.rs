@@ -10,10 +10,9 @@ mod socket;
 
 use super::interface::{Clock, ConnectionId, Container, Event, Host, ProcessEvent, ProcessId, Signal};
 use bytes::Bytes;
-use kafka::collections::SortedMap;
 use network::Network;
 use processes::Process;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
@@ -45,7 +44,7 @@ impl Mailbox {
 pub(crate) struct RealHost {
     created: Instant,
     /// This field precedes `network`, so that the processes are killed before their connections close.
-    running: SortedMap<ProcessId, Process>,
+    running: BTreeMap<ProcessId, Process>,
     /// The number of processes that were started.
     started: u64,
     network: Network,
@@ -61,7 +60,7 @@ impl RealHost {
         let (sender, posted) = mpsc::channel();
         Ok(RealHost {
             created: Instant::now(),
-            running: SortedMap::new(),
+            running: BTreeMap::new(),
             started: 0,
             mailbox: Mailbox { sender, waker: network.waker() },
             network,

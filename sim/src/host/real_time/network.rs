@@ -2,11 +2,10 @@
 
 use super::socket::{Incoming, Socket};
 use crate::host::interface::{ConnectionId, Event};
-use kafka::collections::{SortedMap, SortedSet};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
 use socket2::{Domain, Type};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -30,14 +29,14 @@ pub(super) struct Network {
     poll: Poll,
     ready: Events,
     waker: Waker,
-    ports: SortedMap<SocketAddr, Port>,
+    ports: BTreeMap<SocketAddr, Port>,
     /// Whether a port may have a new connection, or must be opened again.
     are_ports_due: bool,
-    sockets: SortedMap<ConnectionId, Socket>,
+    sockets: BTreeMap<ConnectionId, Socket>,
     /// The connections that are read in the next turn.
-    readable: SortedSet<ConnectionId>,
+    readable: BTreeSet<ConnectionId>,
     /// The connections that the owner has closed, and that have unsent bytes.
-    closing: SortedSet<ConnectionId>,
+    closing: BTreeSet<ConnectionId>,
     last_id: ConnectionId,
     buffer: Vec<u8>,
 }
@@ -81,11 +80,11 @@ impl Network {
             waker: Arc::new(PollWaker(mio::Waker::new(poll.registry(), WAKER)?)).into(),
             poll,
             ready: Events::with_capacity(1024),
-            ports: SortedMap::new(),
+            ports: BTreeMap::new(),
             are_ports_due: false,
-            sockets: SortedMap::new(),
-            readable: SortedSet::new(),
-            closing: SortedSet::new(),
+            sockets: BTreeMap::new(),
+            readable: BTreeSet::new(),
+            closing: BTreeSet::new(),
             last_id: 0,
             buffer: vec![0; LARGEST_READ],
         })
