@@ -1,5 +1,5 @@
-//! The maps, sets and sorts of the optimized packages. They have the results of the standard library's, and compile to
-//! a fraction of its code.
+//! Maps, sets and sorts that have the results of the standard library's, and compile to a fraction of its code. They do
+//! not implement serde's traits, so a map that is read from or written to a file is a `BTreeMap`.
 //!
 //! The standard library compiles a whole B-tree for each pair of key and value types, and a whole sort for each
 //! closure. A cluster has hundreds of both. [`SortedMap`] and [`SortedSet`] keep their entries in short sorted vectors
