@@ -74,7 +74,6 @@ pub mod rules;
 pub mod safety;
 pub mod security;
 pub mod share;
-pub mod simplification;
 pub mod subject;
 #[cfg(test)]
 pub(crate) mod testing;

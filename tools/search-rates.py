@@ -17,7 +17,7 @@ from pathlib import Path
 NEVER_VIOLATED = "bounds"
 
 LARGE_CLUSTER = {
-    "format": 3,
+    "format": 4,
     "title": "Six brokers and 200 partitions",
     "cluster": {"brokers": 6, "topics": {"t": {"partitions": 200, "replication-factor": 3}}},
     "steps": [{"run_for": "1s"}],

@@ -129,11 +129,6 @@ impl Metadata {
         self.denied.contains(&topic)
     }
 
-    /// Whether the last response denied any topic.
-    pub(crate) fn has_denied_topics(&self) -> bool {
-        !self.denied.is_empty()
-    }
-
     /// Creates metadata that contains only the `bootstrap` nodes.
     pub fn new(era: &Era, back_off: ExponentialBackoff, max_age: Micros, bootstrap: Vec<NodeId>) -> Metadata {
         Metadata {

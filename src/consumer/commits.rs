@@ -31,7 +31,6 @@ use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::rules::group::failed_commit::Refusal;
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 
 /// The timer for `enable.auto.commit`.
@@ -289,10 +288,6 @@ impl Consumer {
             _ => env.now + self.config.retry_backoff,
         };
         let member = self.member_mut();
-        let has_workers = member.application.processing.threads > 0;
-        if sent.commit == Commit::Sync && has_workers && member.application.next_done_at() != Time::NEVER {
-            Simplification::RetriedCommit.report();
-        }
         match sent.commit {
             Commit::Sync | Commit::Close => member.commit_again_at = Some(retry_at),
             Commit::BeforeJoin if member.before_join == BeforeJoin::Asked => {

@@ -38,7 +38,6 @@ use crate::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, Fetche
 use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::subject::Subject;
 use crate::time::Time;
 
@@ -277,7 +276,6 @@ impl Consumer {
             }
         }
         if let Some((_, error)) = refused {
-            Simplification::UnreadableBatch.report();
             assigned.transition(FetchState::Stopped);
             let offset = next.unwrap_or(position).offset;
             env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));

@@ -56,7 +56,6 @@ use crate::node::{ChannelEvent, Effect, Env, Input, Node};
 use crate::phases::{Periodic, Phase};
 use crate::rules::client::position_validation::PositionValidation;
 use crate::rules::planted::Planted;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 use application::ApplicationBehaviour;
 use caller::Caller;
@@ -140,9 +139,6 @@ enum Purpose {
 /// The maximum number of in-flight requests per connection. The limit in `KafkaConsumer` is so high that it is never
 /// reached.
 const MAX_IN_FLIGHT: usize = 100;
-
-/// The first version of Metadata with which a client can forbid the creation of topics.
-const METADATA_WITH_CREATION_FLAG: i16 = 4;
 
 impl Consumer {
     /// Creates a consumer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
@@ -487,20 +483,11 @@ impl Node for Consumer {
             );
             return self.wake_at = share.wake_at;
         }
-        if !self.config.allow_auto_create_topics
-            && let Input::Channel { event: ChannelEvent::Connected { peer, .. }, .. } = &input
-            && ApiKey::Metadata.newest_version(peer.release) < Some(METADATA_WITH_CREATION_FLAG)
-        {
-            Simplification::TopicCreationFlag.report();
-        }
         let is_member = self.member.is_some();
         match self.client.handle(input, env) {
             Some((call, response)) if is_member => self.on_member_response(call, response, env),
             Some((call, response)) => self.on_response(call, response, env),
             None => {}
-        }
-        if self.client.metadata.has_denied_topics() {
-            Simplification::DeniedMetadata.report();
         }
         if self.caller.is_some() {
             self.run_call(env);

@@ -21,7 +21,6 @@ use crate::config::OffsetReset;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, Offset, TopicPartition};
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::time::{Time, Timestamp};
 
 /// A consumer's position in a partition (`FetchPosition`).
@@ -166,14 +165,6 @@ impl AssignedPartition {
     ) -> bool {
         self.preferred_replica = None;
         self.in_vain = 0;
-        let is_same_end = matches!(
-            (self.state, start),
-            (FetchState::AwaitReset { to: End::Earliest, .. }, StartAt::Earliest)
-                | (FetchState::AwaitReset { to: End::Latest, .. }, StartAt::Latest)
-        );
-        if is_same_end && self.asked.is_some() {
-            Simplification::RepeatedSeek.report();
-        }
         let from = self.position().map(|position| position.offset);
         match start {
             StartAt::Reset => return self.reset_by_policy(policy),

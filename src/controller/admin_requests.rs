@@ -27,7 +27,6 @@ use crate::messages::list_partition_reassignments::{
 };
 use crate::messages::{Request, Response};
 use crate::rules::controller::reassignment::Reassignment;
-use crate::simplification::Simplification;
 use crate::subject::Subject;
 use std::collections::BTreeMap;
 
@@ -142,13 +141,6 @@ impl KafkaController {
 
     /// Starts and cancels reassignments (`processApiPartitionReassignment`).
     fn alter_reassignments(&mut self, targets: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>) {
-        const SCRIPT_USES_API: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 6, 0), true)];
-        if !self.context.being_reassigned.is_empty()
-            && targets.values().any(Option::is_some)
-            && self.era.release.look_up(SCRIPT_USES_API) == Some(&false)
-        {
-            Simplification::ReassignmentThroughApi.report();
-        }
         let (mut steps, mut results) = (Vec::new(), Vec::new());
         for (partition, target) in targets {
             let target = match target {

@@ -33,7 +33,6 @@ use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
 use crate::note::{ControllerNote, Note};
 use crate::rules::controller::metadata_after_failure::Damage;
-use crate::simplification::Simplification;
 use crate::zookeeper::session::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -195,16 +194,6 @@ impl KafkaController {
 
     fn on_broker_failure(&mut self, brokers: Vec<BrokerId>, w: &mut Work<'_, '_>) {
         w.env.note(|| Note::Controller(ControllerNote::BrokerFailure { brokers: brokers.clone() }));
-        if brokers.len() > 1 {
-            let is_dead =
-                |isr: &[BrokerId]| isr.len() > 1 && isr.iter().all(|member| brokers.contains(member));
-            let mut partitions = self.context.leadership.iter();
-            if partitions
-                .any(|(partition, held)| is_dead(&held.state.isr) && !is_internal(partition.topic.name()))
-            {
-                Simplification::WholeIsrDead.report();
-            }
-        }
         for broker in &brokers {
             self.context.offline_dirs.remove(broker);
             self.context.shutting_down.remove(broker);

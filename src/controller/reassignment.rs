@@ -32,7 +32,6 @@ use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
 use crate::rules::controller::reassignment::Told;
-use crate::simplification::Simplification;
 use crate::zookeeper::session::Outcome;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -212,7 +211,7 @@ impl KafkaController {
         // A broker restart can resume the deletion of a topic that is being reassigned. Up to 2.3 the controller then
         // keeps the reassignment in memory, but cannot continue it.
         let Some(before) = self.context.assignments.get(&partition).cloned() else {
-            return Simplification::ReassignmentOfDeletedTopic.report();
+            return;
         };
         self.mark_ineligible([partition.topic]);
         let rule = self.era.rules.reassignment;

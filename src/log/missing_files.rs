@@ -17,7 +17,6 @@
 use super::partition_log::PartitionLog;
 use super::segment::{self, SUFFIXES, Segment};
 use crate::disk::{Disk, DiskError};
-use crate::simplification::Simplification;
 
 impl PartitionLog {
     /// Checks that the files of these segments can be renamed. `temporary` is their extra suffix, such as `.cleaned`.
@@ -35,9 +34,6 @@ impl PartitionLog {
                 self.lifecycle.rules.loads_indexes_lazily && Some(segment.base) < self.lifecycle.first_loaded;
             let required = if is_lazy { &SUFFIXES[..1] } else { &SUFFIXES[..] };
             let path = |suffix| segment::path(&self.directory, segment.base, suffix) + temporary;
-            if is_lazy && !SUFFIXES[1..].iter().all(|suffix| disk.exists(&path(suffix))) {
-                Simplification::MissingOldIndex.report();
-            }
             required.iter().all(|suffix| disk.exists(&path(suffix)))
         };
         if segments.into_iter().all(has_files) { Ok(()) } else { Err(DiskError::NotFound) }

@@ -56,7 +56,6 @@ use crate::phases::Phase;
 use crate::rules::client::empty_batch_size::EmptyBatchSize;
 use crate::rules::client::new_partition::NewPartition;
 use crate::rules::planted::Planted;
-use crate::simplification::Simplification;
 use crate::time::{Time, Timestamp};
 use accumulator::Accumulator;
 use batches::{ProducerBatch, is_larger_than, record_size_at_most};
@@ -389,9 +388,6 @@ impl Producer {
                     true => ClientError::NoSuchPartition,
                     false => ClientError::TimedOut,
                 };
-                if error == ClientError::TimedOut && !self.blocked.is_empty() {
-                    Simplification::BlockedSends.report();
-                }
                 let may_have_been_appended = false;
                 env.push(Effect::Deliver(Delivery::Failed {
                     send,

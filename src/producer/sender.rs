@@ -34,7 +34,6 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::rules::client::compacted_topic;
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::subject::Subject;
 use crate::time::Time;
 
@@ -369,9 +368,6 @@ impl Producer {
             self.in_flight_expires = self.next_in_flight_expiry();
         }
         expired.extend(self.accumulator.expired(env.now));
-        if !expired.is_empty() && self.waits_for_coordinator(env.now) {
-            Simplification::ExpiryDuringCoordinatorRequest.report();
-        }
         for batch in expired {
             if batch.may_have_been_appended && self.planted.takes_expiry_for_success() {
                 self.deliver_acked(&batch, None, BrokerId::NONE, env);

@@ -38,7 +38,6 @@ use crate::rules::client::lost_sequence::{LostSequence, Refused, Then};
 use crate::rules::client::next_epoch::NextEpoch;
 use crate::rules::client::refused_producer_id::RefusedProducerId;
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::subject::Subject;
 use crate::time::Time;
 
@@ -569,7 +568,6 @@ impl Producer {
         let decided = Decided::by(sequences.rule);
         let identity = match sequences.rule.bumps_the_epoch() {
             true if ClientCheck::ExhaustedEpoch.decides(epoch == i16::MAX) => {
-                Simplification::LastProducerEpoch.report();
                 // The partitions keep their state, so that new batches wait for those of the former id.
                 for partition in restarts {
                     sequences.numbers(partition).unresolved = None;

@@ -12,6 +12,7 @@ use simulator::causes::failure::Failure;
 use simulator::language::check::eras;
 use simulator::language::check::notes::{POLLED_IS_PROCESSED, RECORDED_CALLS};
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{first_era, run, seed_of};
 use std::path::Path;
 
@@ -78,7 +79,7 @@ pub fn subject(
         if ready.parsed.remarks.if_different.is_some()
             && let Ok(result) = run(&ready, first_era(&ready), seed, false)
         {
-            out.possible_cause(&ready, &[result]);
+            out.possible_cause(&ready, possible_cause(&ready, &result));
         }
         return Ok((Subject::of_file(&ready, seed, rule, set)?, name));
     }

@@ -4,11 +4,9 @@
 use super::name::in_commands;
 use crate::commands::search::found::is_stream;
 use clap::ValueEnum;
-use simulator::base::layout::harmless_page;
+use simulator::base::layout::{harmless_page, page, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
-use simulator::runner::RunResult;
-use simulator::runner::compare::possible_cause;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -122,10 +120,13 @@ impl Out {
         ready.notes().iter().for_each(|note| self.error(&format!("note: {file_name}: {note}\n")));
     }
 
-    /// Writes to standard error why a file may differ from its verdict, if one of these runs of it does.
-    pub fn possible_cause(&self, ready: &ValidScenario, results: &[RunResult]) {
-        if let Some(cause) = results.iter().find_map(|result| possible_cause(ready, result)) {
-            self.error(&format!("note: {}: {cause}\n", ready.parsed.source.name));
+    /// Writes to standard error why a file may differ from its verdict, if a run of it has a [`possible_cause`].
+    ///
+    /// [`possible_cause`]: simulator::runner::compare::possible_cause
+    pub fn possible_cause(&self, ready: &ValidScenario, cause: Option<&str>) {
+        if let Some(cause) = cause {
+            let note = format!("note: {}: {cause}", ready.parsed.source.name);
+            self.warnings(&[wrapped(&note, page() - 6).join("\n      ")]);
         }
     }
 

@@ -22,6 +22,7 @@ use simulator::base::layout::harmless;
 use simulator::checkers::Violation;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{RunResult, first_era, run_watched, seed_of};
 use simulator::simulation::World;
 use simulator::story::Zoom;
@@ -187,7 +188,7 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         millis = result.virtual_millis(),
         run_result = run_report::in_full(&result),
     ));
-    out.possible_cause(&validated, std::slice::from_ref(&result));
+    out.possible_cause(&validated, possible_cause(&validated, &result));
     let is_lost =
         recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
     Ok(if is_lost || run_report::is_broken(&result) {

@@ -102,7 +102,7 @@ fn too_many_replicas(ready: &ValidScenario) -> Option<String> {
 
 /// Returns a cluster without topics.
 fn default_scenario(brokers: u64) -> Arc<Source> {
-    let scenario = json!({ "format": 3, "cluster": { "brokers": brokers } });
+    let scenario = json!({ "format": 4, "cluster": { "brokers": brokers } });
     Source::of("trial serve", &scenario.to_string())
 }
 

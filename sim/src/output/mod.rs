@@ -23,7 +23,6 @@ pub mod range;
 pub mod reference;
 pub mod run_report;
 mod setup;
-pub mod simplifications;
 #[cfg(all(test, feature = "cli"))]
 mod summary_tests;
 #[cfg(feature = "cli")]

@@ -26,7 +26,6 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Effect, Env, ReplyTo};
 use crate::note::{BrokerNote, Note};
 use crate::security::Stored;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time, Timestamp};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -356,7 +355,6 @@ impl Broker {
             wall: env.wall,
         };
         let connection = logins.connections.entry(reply_to.connection).or_default();
-        let is_simulated = simulated.is_some();
         let verdict = match simulated {
             Some(user) => connection.of_simulated_client(user, &judge),
             None => connection.of_real_client(request, version, &judge),
@@ -366,9 +364,6 @@ impl Broker {
             Verdict::Respond(response) => env.reply(reply_to, response),
             Verdict::Fail(response, user, reason) => {
                 connection.stage = Stage::Nothing;
-                if is_simulated {
-                    Simplification::FailedLogin.report();
-                }
                 env.note(|| Note::Broker(BrokerNote::LoginFailed { client, user, reason }));
                 logins.failures.push_back((env.now + config.failure_delay, reply_to, response));
             }

@@ -30,7 +30,6 @@ use crate::messages::describe_log_dirs::{
 };
 use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
-use crate::simplification::Simplification;
 use crate::time::Time;
 use std::sync::Arc;
 
@@ -103,8 +102,6 @@ impl ReplicaManager {
                 self.add_loaded(Partition::idle(tp, log, opened.high_watermarks.get(&tp).copied()), env)?;
             }
             for future in std::mem::take(&mut opened.manager.future_logs) {
-                // The driver knows whether the move had a throttle.
-                Simplification::MoveThrottleLost.report();
                 self.resume_move(future, directory, env.now);
             }
             clean &= opened.clean;

@@ -34,7 +34,6 @@ use crate::node::{Effect, Env, Purpose, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::rules::Rules;
 use crate::safety::ReplicaCheck;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
@@ -315,7 +314,6 @@ impl ReplicaManager {
                 (base_offset, next_offset, largest)
             }
             AppendResult::Duplicate { first, last, timestamp } => {
-                Simplification::DuplicatesInMetric.report();
                 env.note(|| Note::Replica(tp, ReplicaNote::DuplicateProduced { from, offset: first }));
                 (first, last + 1, timestamp)
             }

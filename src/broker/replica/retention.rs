@@ -14,7 +14,6 @@ use crate::log::segment::RollReason;
 use crate::log::{DeletedSegments, RetentionLimit};
 use crate::node::Env;
 use crate::note::{Note, ReplicaNote};
-use crate::simplification::Simplification;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
@@ -28,9 +27,6 @@ impl ReplicaManager {
         let (mut has_deleted, mut failed) = (false, None);
         for (tp, partition) in self.partitions.iter_mut() {
             let Partition { log, high_watermark, .. } = &**partition;
-            if !partition.role_is_given() && log.segment_count() > 1 {
-                Simplification::RetentionWithoutRole.report();
-            }
             let is_skipped = !partition.role_is_given()
                 || !partition.hosted
                 || self.moves.future_log(tp).is_some()

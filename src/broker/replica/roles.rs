@@ -20,7 +20,6 @@ use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::leader::reelected_leader;
 use crate::rules::replica::{epoch_cache, same_leader};
 use crate::safety::ReplicaCheck;
-use crate::simplification::Simplification;
 use std::sync::Arc;
 
 impl ReplicaManager {
@@ -72,10 +71,6 @@ impl ReplicaManager {
     ) -> Result<(), ErrorCode> {
         let tp = state.partition;
         let own = self.config.id;
-        const OMITS_ADDING: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 5, 0), true)];
-        if !state.adding.is_empty() && self.era.release.look_up(OMITS_ADDING) == Some(&true) {
-            Simplification::AddingReplicasInMetric.report();
-        }
         self.apply_deferred_fetch_times();
         let leads = self.partition(tp).filter(|partition| partition.leader().is_some());
         if leads.is_some_and(|partition| partition.leader_epoch == state.leader_epoch) {
@@ -136,13 +131,9 @@ impl ReplicaManager {
         apply_state(partition, state, topic);
         let leader = partition.leader_mut().expect("only an existing leader is updated");
         let from = leader.isr.clone();
-        let was_requested = leader.pending.is_some();
         let pending = leader.pending.take().filter(|_| keeps_change);
         leader.update(own, &state.replicas, &state.isr);
         leader.pending = pending;
-        if from.len() > state.isr.len() && !was_requested {
-            Simplification::ControllerShrinkInMetric.report();
-        }
         if from != state.isr {
             self.note_isr(tp, from, env);
         }

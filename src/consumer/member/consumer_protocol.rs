@@ -19,7 +19,6 @@ use crate::messages::{ApiKey, Request};
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 
 impl Consumer {
@@ -30,21 +29,6 @@ impl Consumer {
             return;
         }
         member.membership.reconcile(&mut self.client.metadata, false, env.now);
-        let is_away = match member.application.doing {
-            Doing::Nothing => true,
-            Doing::Works { until } => until > env.now + POLL_TIMEOUT,
-            _ => false,
-        };
-        // From 4.2.1 on, Kafka's consumer also waits for `poll` if it has to revoke a partition.
-        const REVOKES_IN_POLL: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 2, 1), true)];
-        if is_away
-            && member.auto_commit.is_none()
-            && member.membership.member_state() == Some(MemberState::Reconciling)
-            && !member.membership.is_in_reconciliation()
-            && !(self.era.release.look_up(REVOKES_IN_POLL) == Some(&true) && member.membership.must_revoke())
-        {
-            Simplification::ReconciliationOutsidePoll.report();
-        }
         self.client.maybe_update_metadata(env);
         if member.before_join == BeforeJoin::Again && member.membership.not_before() <= env.now {
             self.commit_before_reconciling(env);

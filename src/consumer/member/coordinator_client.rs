@@ -23,7 +23,6 @@ use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, Env};
 use crate::note::{ClientNote, Decided, Note};
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 
 /// The margin that a JoinGroup timeout adds to `max.poll.interval.ms` (`JOIN_GROUP_TIMEOUT_LAPSE`).
@@ -225,9 +224,6 @@ impl Consumer {
             }
             (RequestPurpose::Commit(sent), Response::OffsetCommit(answer)) => {
                 let error = answer.partitions.iter().find_map(|(_, error)| *error);
-                if error == Some(ErrorCode::GROUP_ID_NOT_FOUND) && member.membership.is_classic() {
-                    Simplification::CommitToUnknownGroup.report();
-                }
                 match error {
                     Some(ErrorCode::STALE_MEMBER_EPOCH) => self.on_stale_commit(sent, env),
                     error => self.on_commit_response(sent, error, env),

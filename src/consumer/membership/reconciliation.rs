@@ -37,17 +37,6 @@ impl Membership {
         self.consumer_protocol.as_ref().is_some_and(|own| own.reconciliation.is_some())
     }
 
-    /// Returns whether the member has a partition that is not in its target assignment.
-    pub(in crate::consumer) fn must_revoke(&self) -> bool {
-        let Some(own) = &self.consumer_protocol else { return false };
-        let Some(current) = &own.current else { return false };
-        let Some(target) = &own.target else { return false };
-        current.partitions.iter().any(|(topic, numbers)| {
-            let kept = target.partitions.iter().find(|(other, _)| other == topic);
-            numbers.iter().any(|number| kept.is_none_or(|(_, kept)| !kept.contains(number)))
-        })
-    }
-
     /// Begins to apply the target assignment, if the member has not reached it. Returns whether a reconciliation has
     /// begun. An assignment that changes nothing is acknowledged at once, also outside of `poll`.
     pub(in crate::consumer) fn reconcile(

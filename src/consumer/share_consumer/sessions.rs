@@ -18,7 +18,6 @@ use crate::messages::share_acknowledge::{
 use crate::messages::share_fetch::{FetchLimits, ShareFetchRequest, SharedRecords};
 use crate::messages::{Request, Response};
 use crate::note::{ClientNote, Note};
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
@@ -91,9 +90,6 @@ fn records_of(
     for (index, batch) in
         fetched.batches.iter().enumerate().filter(|(_, it)| it.header.attributes & CONTROL == 0)
     {
-        if !batch.is_valid() {
-            Simplification::CorruptSharedBatch.report();
-        }
         found.extend(batch.records().map_while(Result::ok).map(|record| (record.offset.0, (record, index))));
     }
     let offsets = fetched.acquired.iter().flat_map(|it| it.offsets.clone().map(|offset| (offset, it.count)));

@@ -42,7 +42,6 @@ use crate::messages::ApiKey;
 use crate::messages::end_txn::BUMPS_EPOCH;
 use crate::rules::Rules;
 use crate::safety::ClientCheck;
-use crate::simplification::Simplification;
 use crate::time::{Micros, Time};
 use calls::Calls;
 pub(super) use calls::has_transactions;
@@ -289,9 +288,6 @@ impl Producer {
             partitions.added.push(partition);
             transactions.is_started = true;
         } else {
-            if is_internal(partition.topic.name()) {
-                Simplification::InternalTopicInTransaction.report();
-            }
             partitions.new.push(partition);
         }
     }

@@ -11,6 +11,5 @@ pub(crate) mod majority;
 pub mod marks;
 pub mod observation;
 pub mod outages;
-pub mod simplified;
 pub mod unmet_steps;
 pub mod waits;

@@ -48,7 +48,6 @@ mod recovery;
 pub mod result;
 pub mod sends;
 mod short_states;
-pub mod simplifications;
 mod stages;
 pub mod step_effects;
 pub mod stepper;
@@ -340,7 +339,6 @@ impl<'a> Runner<'a> {
         if matches!(step.kind(), Kind::Fault | Kind::Operator) {
             self.world.on_intervention(|| unmet_steps::indexes(at.step));
         }
-        self.notice_simplification(step);
         let before = self.before_step();
         step.act(self, at).inspect_err(|_| self.stages.clear())?;
         self.note_action(step, before);
@@ -547,7 +545,6 @@ impl<'a> Runner<'a> {
             received.after_event(&self.world, has_own_values);
         }
         operator_results.iter().for_each(|(operator, outcome)| self.on_operator(*operator, outcome));
-        self.notice_offsets_of_deleted_topics();
         self.advance_transforms();
         if !self.world.kernel.network.idle.newly_dropped.is_empty() {
             self.report_dropped_connections();

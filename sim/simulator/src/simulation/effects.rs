@@ -39,7 +39,7 @@ fn connect_timeout(slot: &NodeSlot) -> Micros {
 }
 
 /// Returns whether a node is a client that gives up a connection attempt sooner than Kafka's would.
-pub(super) fn has_shortened_timeout(slot: &NodeSlot) -> bool {
+fn has_shortened_timeout(slot: &NodeSlot) -> bool {
     let is_bootstrapping = match &*slot.process {
         Process::Producer(producer) => producer.is_bootstrapping(),
         Process::Consumer(consumer) => consumer.is_bootstrapping(),
@@ -95,7 +95,6 @@ impl World {
     /// Passes a protocol event that a node reports to the event recorder and the metrics.
     pub(super) fn take_note(&mut self, node: NodeId, id: EventId, note: &Note) {
         self.count_failed_login(note);
-        self.notice_long_log_work(node, note);
         self.recorder.count(note);
         if self.is_watched() {
             self.record(id, node, Fact::Note(note));

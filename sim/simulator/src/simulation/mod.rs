@@ -38,7 +38,6 @@ use crate::engine::schedule::scheduler::{Pending, Scheduler};
 use crate::history::consumption::Consumption;
 use crate::history::marks::Marks;
 use crate::history::outages::Outages;
-use crate::history::simplified::Simplified;
 use crate::history::unmet_steps::UnmetStep;
 use crate::history::waits::WaitTrace;
 use crate::metrics::Metrics;
@@ -107,8 +106,6 @@ pub struct World {
     halts: SortedMap<NodeId, halts::Halt>,
     /// The nodes that had not exited when their grace period ended.
     pub killed_after_grace_period: Vec<NodeId>,
-    /// The simplifications that have affected the run.
-    pub(crate) simplified: Simplified,
     /// The places at which nodes have performed known flaws.
     pub(crate) marks: Marks,
     /// The steps that did not go as written, in the order in which that was found.
@@ -183,7 +180,6 @@ impl World {
             programs: Programs::default(),
             log_changes: None,
             halts: SortedMap::new(),
-            simplified: Simplified::default(),
             marks: Marks::default(),
             unmet_steps: Vec::new(),
             incident_began: None,

@@ -23,7 +23,6 @@ use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input};
-use kafka::simplification::Simplification;
 use kafka::time::{Micros, Time};
 use kafka::{flaw, safety};
 use std::sync::Arc;
@@ -131,9 +130,6 @@ impl World {
                     .get(id)
                     .expect("the connection that just timed out exists")
                     .opener;
-                if super::effects::has_shortened_timeout(self.nodes.slot(opener)) {
-                    self.simplified.add(Simplification::FirstConnection, opener, now);
-                }
                 self.give(opener, cause, Work::ConnectFailed(id))
             }
         }
@@ -493,7 +489,6 @@ impl World {
                 signals.add_decided(id, node, decided, is_new);
             }
         }
-        self.simplified.add_reported(node, now);
         // A cluster that serves real clients must run in bounded memory, and no search for a cause reads its marks.
         if let Some(marked) = flaw::take_marked().filter(|_| !self.recorder.is_live()) {
             self.marks.add(marked, node, slot.life, now, id);

@@ -25,6 +25,7 @@ use simulator::language::builtin;
 use simulator::language::check::eras::rule_names;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{run as run_trial, seed_of};
 
 /// Runs `trial eras`.
@@ -75,7 +76,7 @@ fn single(ready: &ValidScenario, out: &mut Out) -> Result<CommandOutcome, Proble
     let results = Variants::new(&ready.eras, None).try_map(|era| run_trial(ready, era, seed, true))?;
     out.notes(ready);
     out.warnings(&results[0].warnings());
-    out.possible_cause(ready, &results);
+    out.possible_cause(ready, results.iter().find_map(|result| possible_cause(ready, result)));
     let table = jobs::with_spinner("finding the Kafka changes that affect the scenario's result", || {
         era_table(ready, &results)
     });

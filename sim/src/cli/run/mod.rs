@@ -23,7 +23,6 @@ use crate::input::control::controls_of;
 use crate::output::grouping::grouped;
 use crate::output::outline_text;
 use crate::output::run_report;
-use crate::output::simplifications::Notes;
 use kafka::era::Era;
 use serde_json::Value;
 use simulator::base::layout::{PAGE, table, wrapped};
@@ -31,6 +30,7 @@ use simulator::language::check::eras;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::Verdict;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{RunResult, seed_of};
 use simulator::story;
 
@@ -110,7 +110,7 @@ fn list(
                     has_only_damage: run_report::damage_despite_verdict(&result).is_some(),
                     verdict: run_report::in_full(&result),
                     comparison_with_file: comparison_with_file(ready, wanted, &result),
-                    notes: Notes::of(ready, &result),
+                    possible_cause: possible_cause(ready, &result).map(str::to_owned),
                     text: difference_lines(wanted, &result)
                         .iter()
                         .map(|line| format!("    {line}\n"))
@@ -183,7 +183,7 @@ struct RunReport {
     has_only_damage: bool,
     verdict: String,
     comparison_with_file: String,
-    notes: Notes,
+    possible_cause: Option<String>,
     text: String,
 }
 
@@ -216,7 +216,7 @@ struct Listing {
     /// The cells for the result and for its comparison with the file, each with its release.
     eras: Vec<([String; 2], String)>,
     details: String,
-    notes: Notes,
+    possible_cause: Option<String>,
 }
 
 impl Listing {
@@ -242,7 +242,7 @@ impl Listing {
             None => run_report.comparison_with_file,
         };
         self.eras.push(([run_report.verdict, comparison], era.to_string()));
-        self.notes.add(run_report.notes);
+        self.possible_cause = self.possible_cause.take().or(run_report.possible_cause);
         if run_report.differs || run_report.missed_expectation {
             self.details += &format!(
                 "  {}\n{}",
@@ -258,7 +258,7 @@ impl Listing {
             });
             out.text(&table(&Vec::from_iter(rows), &[0, 1]));
             out.text(&std::mem::take(&mut self.details));
-            out.warnings(&std::mem::take(&mut self.notes).lines());
+            out.possible_cause(ready, self.possible_cause.take().as_deref());
         }
     }
 }

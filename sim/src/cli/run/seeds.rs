@@ -16,13 +16,13 @@ use crate::cli::outcome::CommandOutcome;
 use crate::commands::variants::Variants;
 use crate::output::range::{Cells, Range};
 use crate::output::run_report;
-use crate::output::simplifications::Notes;
 use crate::output::tally::{Alike, Tally};
 use kafka::collections::SortedSet;
 use kafka::era::Era;
 use simulator::base::layout::{PAGE, table, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::run as run_trial;
 use simulator::simulation::figures::{GAINS, RECORDS_READ};
 
@@ -38,7 +38,7 @@ struct Summary {
     figures: Vec<(&'static str, u64)>,
     has_readers: bool,
     text: Option<String>,
-    notes: Notes,
+    possible_cause: Option<String>,
 }
 
 /// The results of running one scenario with many seeds in one Kafka release.
@@ -51,7 +51,7 @@ struct Count {
     /// The seed and the client statistics of each run.
     figures: Vec<(u64, Vec<(&'static str, u64)>)>,
     has_readers: bool,
-    notes: Notes,
+    possible_cause: Option<String>,
 }
 
 /// Runs every scenario in each of its releases, with every seed.
@@ -71,7 +71,7 @@ pub fn run(
             ["  release", "verdict", "runs", "first seed", "hashes", "events"].map(str::to_owned).to_vec(),
         ];
         let mut ranges = vec![["  release", "figure", "min", "median", "max"].map(str::to_owned).to_vec()];
-        let mut notes = Notes::default();
+        let mut cause = None;
         for era in eras_of(arguments, ready) {
             let count = one_era(arguments, ready, era, seeds.clone(), disks, out)?;
             if count.differing > 0 {
@@ -90,10 +90,10 @@ pub fn run(
                     only_first(events),
                 ]);
             }
-            notes.add(count.notes);
+            cause = cause.or(count.possible_cause);
         }
         if arguments.format == Format::Text {
-            out.warnings(&notes.lines());
+            out.possible_cause(ready, cause.as_deref());
             let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);
             out.line("");
             wrapped(&title, PAGE).iter().for_each(|line| out.line(line));
@@ -146,8 +146,8 @@ fn one_era(
             }
             let figures = run_report::compared_by(&result);
             let (hash, events, has_readers) = (result.hash, result.events, result.figures.has_readers);
-            let notes = Notes::of(ready, &result);
-            Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text, notes })
+            let possible_cause = possible_cause(ready, &result).map(str::to_owned);
+            Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text, possible_cause })
         },
         |seed, summary| {
             if let Some(text) = &summary.text {
@@ -184,6 +184,6 @@ impl Count {
         self.has_readers |= summary.has_readers;
         self.differing += u64::from(summary.outcome == CommandOutcome::Differs);
         self.verdicts.add(seed, &summary.verdict);
-        self.notes.add(summary.notes);
+        self.possible_cause = self.possible_cause.take().or(summary.possible_cause);
     }
 }

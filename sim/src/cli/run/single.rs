@@ -9,12 +9,12 @@ use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::commands::what_if;
 use crate::output::contrast::{self, Compared};
-use crate::output::simplifications::Notes;
 use crate::output::{outline_text, run_report};
 use kafka::era::Era;
 use simulator::base::layout::{page, table, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{Aborted, RunResult, first_era, run as run_trial, seed_of};
 use simulator::simulation::metrics_report;
 use simulator::story::Zoom;
@@ -61,7 +61,7 @@ pub fn run(
     let mut total =
         if why_impossible.is_some() { CommandOutcome::AsExpected } else { outcome(wanted, &result) };
     let mut releases = vec![single.release(&result)];
-    let mut notes = Notes::of(ready, &result);
+    let mut cause = possible_cause(ready, &result);
     // The verdict has already named a condition that has ended the printed run.
     if result.unmet.is_some() {
         releases[0].differences.clear();
@@ -77,9 +77,9 @@ pub fn run(
         };
         total = total.max(outcome(demanded(arguments, ready, other), &result));
         releases.push(single.release(&result));
-        notes.add(Notes::of(ready, &result));
+        cause = cause.or(possible_cause(ready, &result));
     }
-    out.warnings(&notes.lines());
+    out.possible_cause(ready, cause);
     single.print_table(&releases, out);
     if single.zoom.is_none() {
         for sentence in run_report::why_other_releases_differ(ready, &result) {

@@ -7,10 +7,10 @@ use crate::cli::identity::identity;
 use crate::cli::out::Out;
 use crate::cli::outcome::CommandOutcome;
 use crate::output::run_report;
-use crate::output::simplifications::Notes;
 use simulator::base::layout::{page, wrapped};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{first_era, run as run_trial, seed_of};
 
 /// Prints the summary of each scenario in each of its releases.
@@ -30,7 +30,7 @@ pub fn run(
             disks.write(ready, era, seed, &result.world)?;
         }
         out.warnings(&result.warnings());
-        out.warnings(&Notes::of(ready, &result).lines());
+        out.possible_cause(ready, possible_cause(ready, &result));
         out.line(&format!("{}{}", if index > 0 { "\n" } else { "" }, identity(ready, era, seed)));
         let wanted = demanded(arguments, ready, era);
         let mut lines = run_report::summary(&result);

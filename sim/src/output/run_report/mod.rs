@@ -336,7 +336,6 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
     damage::add_json(result, &experience, &mut object);
     removed::add_json(&result.audit, &mut object);
     object["notes"] = ready.notes().into();
-    object["simplifications"] = super::simplifications::json(ready, result);
     let not_judged = result.world.checks.not_judged(&result.world.nodes, result.ended).into_iter();
     object["not_judged"] = not_judged
         .map(|one| json!({ "property": one.property, "partition": one.partition.to_string(), "reason": one.reason }))

@@ -29,6 +29,5 @@ pub mod request_checks;
 pub mod rules_decide;
 pub mod safety_checks;
 pub mod share_groups;
-pub mod simplifications;
 pub mod throttles;
 pub mod vectors;

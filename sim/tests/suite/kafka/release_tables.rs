@@ -6,15 +6,6 @@ use crate::repository::tidy::{files, nothing, without_tests};
 /// The files whose yes/no tables and ranges of releases are data, grouped by the kind of data.
 const DATA: &[(&str, &[&str])] = &[
     (
-        "in which releases a simplification differs from Kafka, and so prints its note",
-        &[
-            "src/broker/control_plane/kraft/directories.rs",
-            "src/broker/replica/roles.rs",
-            "src/consumer/member/consumer_protocol.rs",
-            "src/controller/admin_requests.rs",
-        ],
-    ),
-    (
         "which APIs, operations and enum values exist",
         &[
             "src/admin/at_leader.rs",

@@ -19,7 +19,6 @@ use crate::node::Env;
 use crate::note::{BrokerNote, Decided, Note};
 use crate::rules::quorum::offline_replica::OfflineReplica;
 use crate::safety::ControllerCheck;
-use crate::simplification::Simplification;
 use crate::time::Time;
 
 /// The maximum number of partitions in one AssignReplicasToDirs request (`MAX_ASSIGNMENTS_PER_REQUEST`).
@@ -81,25 +80,6 @@ impl KRaftControl {
             let _ = format(config.paths.len(), &config.metadata);
         }
         data.replicas.exit_if_failed(env);
-    }
-
-    /// Reports the simplifications that affect a broker that starts with several log directories.
-    pub(super) fn report_start_with_directories(&self, hosted: &[TopicPartition], data: &DataPlane) {
-        const CHECKS_DIRECTORIES: &[(Release, bool)] =
-            &[(Release::FIRST, false), (Release::new(3, 7, 1), true)];
-        if self.era.release.look_up(CHECKS_DIRECTORIES) != Some(&true) {
-            return;
-        }
-        if !self.image.metadata_version().is_directory_assignment_supported() {
-            Simplification::DirectoriesWithOldMetadata.report();
-        }
-        for &partition in hosted {
-            let target = data.replicas.moves.target(partition);
-            let has_both_logs = target.is_some() && data.replicas.partition(partition).is_some();
-            if has_both_logs && target == self.assigned_directory(partition, data) {
-                Simplification::MoveRepeated.report();
-            }
-        }
     }
 
     /// Returns the position in `log.dirs` of the directory to which the metadata log assigns this broker's replica.

@@ -221,9 +221,6 @@ impl KRaftControl {
         };
         let to_check: Vec<TopicPartition> = hosted.filter(may_be_misplaced).collect();
         if has_several_directories {
-            if is_first {
-                self.report_start_with_directories(&to_check, data);
-            }
             to_check.iter().for_each(|partition| self.place_replica(*partition, data, env));
             to_lead.retain(|state| !data.replicas.is_offline(state.partition));
         }

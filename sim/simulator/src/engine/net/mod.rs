@@ -164,36 +164,22 @@ impl Network {
     /// Sends the packets that were waiting because of a network fault or a power failure, unless they are still
     /// blocked. Checks only the connections for which `wanted(sender, receiver)` returns true. Returns whether it has
     /// sent any.
-    fn flush_all(
-        &mut self,
-        scheduler: &mut Scheduler,
-        at: Time,
-        wanted: impl Fn(NodeId, NodeId) -> bool,
-    ) -> bool {
-        let mut has_sent = false;
+    fn flush_all(&mut self, scheduler: &mut Scheduler, at: Time, wanted: impl Fn(NodeId, NodeId) -> bool) {
         for direction in [Direction::Forward, Direction::Backward] {
             let waits = |connection: &Connection| {
                 let (from, to) = connection.ends(direction);
                 !connection.lanes[direction as usize].backlog.is_empty() && wanted(from, to)
             };
             for id in self.connections.ids(waits) {
-                let before = self.backlog_length(id, direction);
                 self.flush(scheduler, id, direction, at);
-                has_sent |= self.backlog_length(id, direction) < before;
             }
         }
-        has_sent
     }
 
-    fn backlog_length(&mut self, id: ConnectionId, direction: Direction) -> usize {
-        self.connections.get(id).map_or(0, |connection| connection.lanes[direction as usize].backlog.len())
-    }
-
-    /// Restores a network link that was cut, and sends the packets that were waiting for the link. Returns whether
-    /// there were any.
-    pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) -> bool {
+    /// Restores a network link that was cut, and sends the packets that were waiting for the link.
+    pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
         self.links.heal(one, other);
-        self.flush_all(scheduler, at, |from, to| [(one, other), (other, one)].contains(&(from, to)))
+        self.flush_all(scheduler, at, |from, to| [(one, other), (other, one)].contains(&(from, to)));
     }
 
     /// Retransmits the packets that peers sent to a machine while it had no power.

@@ -51,7 +51,7 @@ impl StepValidator {
     }
 
     pub fn unused_settings(&self) -> &BTreeSet<String> {
-        &self.settings.unused
+        &self.settings.findings.unused
     }
 
     /// Validates the step that follows `earlier`, and adds what it defines to `names`. The step is normalized as the

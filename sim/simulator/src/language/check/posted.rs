@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A JSON prefix. With a list of steps and `}` appended, it forms a scenario file that the parser accepts.
 pub const BEFORE: &str =
-    r#"{"format": 3, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
+    r#"{"format": 4, "title": "steps", "cluster": {"brokers": 1}, "verdicts": {}, "steps": "#;
 
 /// A list of steps for a running cluster.
 #[derive(Clone, PartialEq, Debug)]
@@ -104,10 +104,10 @@ fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSe
     steps::check(scenario, &names)?;
     size::totals(scenario, &names)?;
     worlds::check(scenario, &names, era)?;
-    let (mut unused, mut known) = (BTreeSet::new(), BTreeSet::new());
-    settings::check(scenario, &names, era, &mut unused)?;
+    let (mut all, mut known) = (settings::Findings::default(), settings::Findings::default());
+    settings::check(scenario, &names, era, &mut all)?;
     settings::check(&Scenario { steps: Vec::new(), ..scenario.clone() }, &names, era, &mut known)?;
-    Ok(&unused - &known)
+    Ok(&all.unused - &known.unused)
 }
 
 /// Returns the error of a step that names a topic which neither a step has declared nor the cluster's `metadata` has.

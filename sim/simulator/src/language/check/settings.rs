@@ -28,6 +28,15 @@ use std::collections::BTreeSet;
 const PROTOCOL_VERSION: &str = "inter.broker.protocol.version (a real upgrade must keep it at the old release, and \
     raise it in a second rolling restart)";
 
+/// The valid settings of a scenario that do not act as its author would expect.
+#[derive(Clone, Default)]
+pub struct Findings {
+    /// The settings that have no effect, in Kafka or on the outcome of a run.
+    pub unused: BTreeSet<String>,
+    /// The error for each setting that would change the outcome in Kafka, and that Trial does not model.
+    pub unmodelled: Vec<Found>,
+}
+
 /// Builds broker configs and caches the last one, because a cluster can have a hundred brokers with identical settings.
 #[derive(Default)]
 pub(crate) struct BrokerConfigs {
@@ -62,17 +71,12 @@ impl BrokerConfigs {
 }
 
 /// Validates the scenario's broker, topic and client settings for a run in the Kafka release `base`. Settings that are
-/// valid but have no effect in the simulation are added to `unused`.
+/// valid but have no effect in the simulation are added to `findings`.
 ///
 /// # Errors
 /// The first setting that is unknown or has an invalid value.
-pub fn check(
-    scenario: &Scenario,
-    names: &Names,
-    base: &Era,
-    unused: &mut BTreeSet<String>,
-) -> Result<(), Found> {
-    let mut check = Check { base, unused };
+pub fn check(scenario: &Scenario, names: &Names, base: &Era, findings: &mut Findings) -> Result<(), Found> {
+    let mut check = Check { base, findings };
     let cluster = Path::default().key("cluster");
     let (mut configs, mut defaults) = (BrokerConfigs::default(), None);
     let (mut of_one_directory, mut has_several_directories) = (Vec::new(), false);
@@ -109,7 +113,7 @@ pub fn check(
         defaults.get_or_insert((era, config.topic_defaults));
     }
     if !has_several_directories {
-        check.unused.extend(of_one_directory);
+        check.findings.unused.extend(of_one_directory);
     }
     for name in names.controllers.iter().filter(|_| has_quorum(scenario, base)) {
         let era = of_node(scenario, base, name);
@@ -126,7 +130,7 @@ pub fn check(
         let (missing, present): (Vec<_>, Vec<_>) =
             own.partition(|name| config::is_missing_from(ConfigKind::Broker, &era, name));
         check.note_unused(ConfigKind::Broker, &era, present.into_iter());
-        check.unused.extend(missing.iter().map(|name| format!("{name} (not in Kafka {era})")));
+        check.findings.unused.extend(missing.iter().map(|name| format!("{name} (not in Kafka {era})")));
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
     let start = Start { scenario, names, era: base };
@@ -169,7 +173,7 @@ pub fn check_own_client(
     let era = of_node(scenario, base, name);
     let kind = if client.kind == OwnKind::Producer { ConfigKind::Producer } else { ConfigKind::Consumer };
     super::given::check(kind, &era, &pairs(&client.settings)).map_err(|error| {
-        let check = Check { base, unused: &mut BTreeSet::new() };
+        let check = Check { base, findings: &mut Findings::default() };
         check.found(kind, &era, &error, &Path::default()).1
     })?;
     left_out(&client.settings).map_err(|(_, problem)| problem)
@@ -219,13 +223,13 @@ fn with_counterpart(ignored_setting: &str, era: &Era, has_quorum: bool) -> Strin
 
 struct Check<'a> {
     base: &'a Era,
-    unused: &'a mut BTreeSet<String>,
+    findings: &'a mut Findings,
 }
 
 impl Check<'_> {
     fn note_unused<'a>(&mut self, kind: ConfigKind, era: &Era, names: impl Iterator<Item = &'a str>) {
         for name in names.filter(|name| config::has_no_effect(kind, era, name)) {
-            self.unused.insert(name.to_owned());
+            self.findings.unused.insert(name.to_owned());
         }
     }
 
@@ -297,10 +301,10 @@ impl SettingsCheck<'_> {
         self.check.note_unused(self.start.config_kind(node), &deployed.era, change.settings.names());
         let ignored =
             deployed.ignored.iter().map(|name| format!("{name} (removed in Kafka {})", deployed.era));
-        self.check.unused.extend(ignored);
+        self.check.findings.unused.extend(ignored);
         let Start { scenario, names, era } = self.start;
         if change.release.is_some() && names.client(node).is_none() && !has_quorum(scenario, era) {
-            self.check.unused.insert(PROTOCOL_VERSION.to_owned());
+            self.check.findings.unused.insert(PROTOCOL_VERSION.to_owned());
         }
         Ok(())
     }
@@ -334,7 +338,7 @@ pub(super) struct LaterSettings {
     defaults: TopicConfig,
     deployments: Deployments,
     /// The settings in the steps that have no effect in the simulation.
-    pub unused: BTreeSet<String>,
+    pub findings: Findings,
 }
 
 impl LaterSettings {
@@ -344,13 +348,13 @@ impl LaterSettings {
         let era = of_node(ready.scenario(), &ready.eras[0], &broker.name);
         let config = BrokerConfigs::default().of(ready.scenario(), &era, &broker.name, BrokerId(broker.id));
         let defaults = config.expect("the scenario is valid").topic_defaults;
-        LaterSettings { era, defaults, deployments: Deployments::default(), unused: BTreeSet::new() }
+        LaterSettings { era, defaults, deployments: Deployments::default(), findings: Findings::default() }
     }
 
     /// Validates the settings that a step sets.
     pub fn check(&mut self, step: &Step, start: Start<'_>, path: &Path) -> Result<(), Found> {
         let mut check = SettingsCheck {
-            check: Check { base: start.era, unused: &mut self.unused },
+            check: Check { base: start.era, findings: &mut self.findings },
             era: self.era.clone(),
             defaults: self.defaults.clone(),
             start,

@@ -38,7 +38,6 @@ use kafka::log::log_manager::METADATA_TOPIC;
 use kafka::note::{
     BrokerNote, ClientNote, ControllerNote, GroupNote, QuorumNote, ReplicaNote, ZooKeeperNote,
 };
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl ValidScenario {
@@ -114,12 +113,12 @@ pub(crate) fn validate_for(
         effects::check(&scenario, &names, &known, reproduces)
             .map_err(|found| parsed.with_possible_cause(fail(found)))?;
     }
-    let mut unused = BTreeSet::new();
+    let mut findings = settings::Findings::default();
     for era in known.iter().chain(&asked) {
         one_message_format(&scenario, &names, era).map_err(fail)?;
         worlds::check(&scenario, &names, era).map_err(fail)?;
         undeclared::check_release(&scenario, &names, era).map_err(fail)?;
-        settings::check(&scenario, &names, era, &mut unused).map_err(fail)?;
+        settings::check(&scenario, &names, era, &mut findings).map_err(fail)?;
     }
     for (index, change) in scenario.what_if.iter().enumerate() {
         let path = Path::default().key("what_if").index(index);
@@ -138,11 +137,12 @@ pub(crate) fn validate_for(
         for era in run {
             // The file's own settings have already passed this check, so an error here is caused by `--set` on the
             // command line. Report the error without a position in the scenario file.
-            let checked = settings::check(&changed, &names, era, &mut unused);
+            let checked = settings::check(&changed, &names, era, &mut findings);
             checked.map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
         }
         parsed.scenario = Arc::new(changed);
     }
+    let mut unused = findings.unused;
     let set = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let is_changed = !given.is_empty() || !overrides.is_empty();
     // Tell the user which ZooKeeper settings a KRaft run ignores, or which KRaft settings a ZooKeeper run ignores.

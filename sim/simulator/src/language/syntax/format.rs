@@ -1,4 +1,4 @@
-//! The format number of scenario files, as in `"format": 3`. A `Scenario` has no field for it, because it is always
+//! The format number of scenario files, as in `"format": 4`. A `Scenario` has no field for it, because it is always
 //! read and written in the current format.
 
 use schemars::{Schema, json_schema};
@@ -7,12 +7,12 @@ use schemars::{Schema, json_schema};
 pub const KEY: &str = "format";
 
 /// The newest version of the scenario file format, which Trial writes.
-pub const CURRENT: u64 = 3;
+pub const CURRENT: u64 = 4;
 
 /// Adds the `format` key, which gives the version of the file format, to the JSON Schema of scenario files.
 pub(crate) fn add_to_schema(schema: &mut Schema) {
     let number = json_schema!({
-        "description": "The version of the scenario file format. Use 3 for new files. A file with an older number \
+        "description": "The version of the scenario file format. Use 4 for new files. A file with an older number \
              keeps its meaning. A file without a number has the newest format.",
         "type": "integer", "minimum": 1, "maximum": CURRENT
     });

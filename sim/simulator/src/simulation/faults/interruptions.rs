@@ -11,11 +11,7 @@ use crate::story::duration::elapsed;
 use kafka::ids::NodeId;
 use kafka::node::Input;
 use kafka::note::{BrokerNote, Note};
-use kafka::simplification::Simplification;
 use kafka::time::{Micros, Time};
-
-/// From this length on, it matters in which order a broker loads or closes its logs and does its other work.
-const LONG_LOG_WORK: Micros = Micros::from_millis(1000);
 
 /// The work on its logs that a broker may do in its next step.
 #[derive(Copy, Clone, PartialEq)]
@@ -74,24 +70,6 @@ impl World {
         self.killed_after_grace_period.push(node);
         self.kill(node);
         Some(event)
-    }
-
-    /// Notices the simplifications that matter if a broker needs long to load or close its logs.
-    #[inline]
-    pub(in crate::simulation) fn notice_long_log_work(&mut self, node: NodeId, note: &Note) {
-        let phase = match note {
-            Note::Broker(BrokerNote::LogsLoaded { took, .. }) if *took >= LONG_LOG_WORK => Phase::Loading,
-            Note::Broker(BrokerNote::LogsClosed { took }) if *took >= LONG_LOG_WORK => Phase::Closing,
-            _ => return,
-        };
-        let is_combined = self.nodes.slot(node).process.as_controller().is_some();
-        let simplification = match phase {
-            _ if is_combined => Simplification::ControllerWaitsForLogs,
-            Phase::Closing if self.nodes.has_zookeeper() => Simplification::SessionClosedBeforeLogs,
-            Phase::Loading if !self.nodes.has_zookeeper() => Simplification::LogsLoadedBeforeRegistration,
-            Phase::Closing | Phase::Loading => return,
-        };
-        self.simplified.add(simplification, node, self.nodes.now);
     }
 
     /// Undoes the part of loading or closing its logs for which a broker that ends now has not had the time.

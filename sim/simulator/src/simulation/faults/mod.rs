@@ -17,7 +17,6 @@ use crate::story::Damage;
 use crate::story::recorder::Known;
 use crate::story::timeline::Done;
 use kafka::ids::NodeId;
-use kafka::simplification::Simplification;
 use kafka::time::Micros;
 
 /// The kind of an injected fault. Its numeric value goes into the hash of the run's events.
@@ -246,9 +245,7 @@ impl World {
         let id = self.fault(Code::Heal, from, &[u64::from(to.0)]);
         let now = self.nodes.now;
         let Kernel { network, scheduler, .. } = &mut self.kernel;
-        if network.heal(scheduler, from, to, now) {
-            self.simplified.add(Simplification::DeliveryAfterHeal, from, now);
-        }
+        network.heal(scheduler, from, to, now);
         self.outages.update_all(&self.nodes, &self.kernel.network.links);
         self.finish(id);
     }

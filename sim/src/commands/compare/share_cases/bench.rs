@@ -99,7 +99,7 @@ impl Bench {
         }
         let internal = json!({ "partitions": 1, "replication-factor": 1 });
         let scenario = json!({
-            "format": 3,
+            "format": 4,
             "title": "a share case",
             "cluster": {
                 "brokers": 1,

@@ -310,7 +310,7 @@ fn an_unknown_format_is_one_error() {
         said.starts_with("x.json:1:54: this file uses scenario format 4, but Trial") && !said.contains('\n'),
         "{said}"
     );
-    assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 3"));
+    assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 4"));
     assert!(error(&lost_answer(r#""format": 1, "format": 2,"#, "", ACKED)).contains("twice"));
     assert!(error(&lost_answer(r#""fromat": 2,"#, "", ACKED)).contains("did you mean `format`?"));
 }
