@@ -125,7 +125,8 @@ pub fn main() -> ExitCode {
             Ok(CommandOutcome::AsExpected)
         }
     };
-    let outcome = outcome.and_then(|outcome| out.lost().map_or(Ok(outcome), Err));
+    let outcome =
+        outcome.and_then(|outcome| out.lost().or_else(|| out.why_not_judged()).map_or(Ok(outcome), Err));
     match outcome {
         Ok(CommandOutcome::AsExpected) => ExitCode::SUCCESS,
         Ok(CommandOutcome::Interrupted) => ExitCode::from(130),

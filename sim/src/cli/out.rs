@@ -28,6 +28,8 @@ pub struct Out {
     /// Whether standard output is closed or has failed. Nothing more is written to it then.
     gone: bool,
     lost: Option<Error>,
+    /// The reason of the first run that was printed without a verdict.
+    not_judged: Option<Problem>,
     /// The text of both streams, if it is collected instead of written.
     captured: Option<Arc<Mutex<String>>>,
 }
@@ -35,7 +37,7 @@ pub struct Out {
 impl Out {
     /// Creates the writer for standard output and standard error. `color` is the value of the `--color` option.
     pub fn new(color: When) -> Out {
-        Out { color, gone: false, lost: None, captured: None }
+        Out { color, gone: false, lost: None, not_judged: None, captured: None }
     }
 
     /// Creates a writer that collects the text of both streams for [`Out::into_text`].
@@ -101,6 +103,17 @@ impl Out {
     pub fn lost(&self) -> Option<Problem> {
         let error = self.lost.as_ref()?;
         Some(Problem::new(format!("standard output cannot be written: {error}")))
+    }
+
+    /// Makes the command end with an error, if a run that it prints has a `reason` not to be judged.
+    pub fn not_judged(&mut self, reason: Option<&Problem>) {
+        self.not_judged = self.not_judged.take().or_else(|| reason.cloned());
+    }
+
+    /// Returns the error for the first run that was not judged.
+    pub fn why_not_judged(&self) -> Option<Problem> {
+        let reason = self.not_judged.clone()?;
+        Some(reason.help("this file has an older format, so it was played, but it is not judged"))
     }
 
     /// Writes a line.

@@ -22,7 +22,7 @@ use simulator::base::layout::harmless;
 use simulator::checkers::Violation;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
-use simulator::runner::compare::possible_cause;
+use simulator::runner::compare::{NOT_JUDGED, possible_cause};
 use simulator::runner::{RunResult, first_era, run_watched, seed_of};
 use simulator::simulation::World;
 use simulator::story::Zoom;
@@ -109,7 +109,7 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         let (validated, expected) = from_line(&asked)?;
         (validated, expected, recorded)
     } else {
-        let validated = parse::read(Path::new(&arguments.what[0]), None, &[])?;
+        let validated = parse::read_for_playing(Path::new(&arguments.what[0]), None, &[], &[])?;
         out.notes(&validated);
         let recorded = Recorded::of_file(&validated);
         (validated, None, recorded)
@@ -189,6 +189,8 @@ pub fn replay(arguments: &ReplayArguments, out: &mut Out) -> Result<CommandOutco
         run_result = run_report::in_full(&result),
     ));
     out.possible_cause(&validated, possible_cause(&validated, &result));
+    out.not_judged(result.unmodelled.as_ref());
+    let recorded = recorded.filter(|_| result.unmodelled.is_none());
     let is_lost =
         recorded.is_some_and(|recorded| recorded.report_if_lost(&validated, &result, &arguments.what, out));
     Ok(if is_lost || run_report::is_broken(&result) {
@@ -229,9 +231,12 @@ impl Session {
             let replayed = self.replay_cluster(index, &prepare, &mut |_, _| (), out)?;
             let Snapshot { ready, result, .. } = &replayed.snapshot;
             disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
-            let verdict = SessionVerdict::of(&replayed.snapshot.history());
+            out.not_judged(result.unmodelled.as_ref());
+            let verdict =
+                result.unmodelled.is_none().then(|| SessionVerdict::of(&replayed.snapshot.history()));
+            let has_failed = verdict.as_ref().is_some_and(|verdict| !verdict.is_ok);
             // Another version of Trial may model Kafka differently, and then has other hashes.
-            if !verdict.is_ok || replayed.difference.is_some() && self.is_of_this_version() {
+            if has_failed || replayed.difference.is_some() && self.is_of_this_version() {
                 outcome = CommandOutcome::Differs;
             }
             let (ending, recorded_hash) = match self.file.clusters[index].ending {
@@ -254,7 +259,10 @@ impl Session {
             let story = run_report::story_until(ready, result, arguments.zoom, out.color());
             print_story(&story, arguments, out);
             out.line("");
-            verdict.summary.iter().for_each(|line| out.line(line));
+            match &verdict {
+                Some(verdict) => verdict.summary.iter().for_each(|line| out.line(line)),
+                None => out.line(&format!("verdict: {NOT_JUDGED}")),
+            }
             out.line(&run_report::hash_line(ready, result));
             out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
                 Some(_) => "the replay has the recorded hash".to_owned(),

@@ -159,6 +159,7 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
         tour::handout()?
     } else if let Some(session) = Session::open(what, *cluster, &others)? {
         let (journal, snapshot) = session.to_view(out)?;
+        out.not_judged(snapshot.result.unmodelled.as_ref());
         let model = story::view_model(&snapshot);
         format.write_with(&model, || story::trace(journal, &snapshot, &model))
     } else if line_reading::is_line(what) {
@@ -219,9 +220,9 @@ fn of_recording(arguments: &ViewArguments, recording: &Recording, is_plain: bool
     Ok(arguments.format.write(&ViewModel::of_recording(recording, &played), None))
 }
 
-fn of_scenario(arguments: &ViewArguments, source: Arc<Source>, out: &Out) -> Result<String, Problem> {
+fn of_scenario(arguments: &ViewArguments, source: Arc<Source>, out: &mut Out) -> Result<String, Problem> {
     let ViewArguments { which: Which { era, seed }, overrides, settings, beside, format, .. } = arguments;
-    let parsed = parse::to_run(source)?;
+    let parsed = parse::to_run(source)?.for_playing();
     let asked = era.as_deref().map(eras::read).transpose()?;
     let (ready, other) =
         side_by_side(parsed, asked.as_ref(), &overrides.rule, &settings.set, beside.as_deref())?;
@@ -231,6 +232,7 @@ fn of_scenario(arguments: &ViewArguments, source: Arc<Source>, out: &Out) -> Res
     let result = run(&ready)?;
     out.warnings(&result.warnings());
     let beside = other.as_ref().map(run).transpose()?;
+    std::iter::once(&result).chain(&beside).for_each(|result| out.not_judged(result.unmodelled.as_ref()));
     let beside =
         other.as_ref().zip(beside.as_ref()).map(|(ready, result)| ViewModel::from_run(ready, result));
     Ok(format.write(&ViewModel::from_run(&ready, &result), beside.as_ref()))

@@ -141,6 +141,20 @@ pub fn read_with(
     read_text(Source::read(path)?, asked, overrides, given)
 }
 
+/// Reads a file like [`read_with`], for a command that plays a stored file even if it cannot judge it.
+///
+/// # Errors
+/// Returns the first error in the file or in the overriding settings.
+pub fn read_for_playing(
+    path: &std::path::Path,
+    asked: Option<&kafka::era::Era>,
+    overrides: &[simulator::language::check::eras::Override],
+    given: &[simulator::language::check::given::Given],
+) -> Result<simulator::language::check::validate::ValidScenario, Problem> {
+    let parsed = to_run(Source::read(path)?)?.for_playing();
+    simulator::runner::validation::validate_with(parsed, asked, overrides, given)
+}
+
 /// Parses and validates a scenario whose text is already in memory. The settings in `given` override those in the text.
 /// [`read_with`] does this for a file.
 ///

@@ -3,10 +3,11 @@
 //! Each format has only added kinds of entries, events and optional fields, so the entries of an older session are
 //! valid in the current format. A session also has the text of a scenario file, which may lack its format number.
 
-/// The last session format of the releases whose newest scenario format was 2.
-const LAST_WITH_SCENARIO_FORMAT_2: u32 = 4;
-
 /// Returns the scenario format that was the newest when a session was recorded, unless it still is.
 pub fn older_scenario_format(session_format: u32) -> Option<u64> {
-    (session_format <= LAST_WITH_SCENARIO_FORMAT_2).then_some(2)
+    match session_format {
+        ..=4 => Some(2),
+        5 | 6 => Some(3),
+        _ => None,
+    }
 }

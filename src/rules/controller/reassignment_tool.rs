@@ -31,6 +31,11 @@ impl ReassignmentTool {
         self == ReassignmentTool::AdminApi
     }
 
+    /// Returns whether the tool uses the admin API in a release whose own script does not yet.
+    pub fn differs_from_script(self, release: Release) -> bool {
+        self.uses_admin_api() && release < Release::new(2, 6, 0)
+    }
+
     /// Returns whether the tool sends a request to the controller when it finds that the znode exists.
     pub(crate) fn falls_back_to_admin_api(self, release: Release) -> bool {
         self == ReassignmentTool::ZnodeThenApi && ReassignmentTool::of(release).uses_admin_api()

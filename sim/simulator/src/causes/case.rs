@@ -16,17 +16,16 @@ use crate::language::check::names::Names;
 use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::condition::Condition;
 use crate::language::grammar::file::{Scenario, Verdict};
-use crate::language::grammar::parsed::{Parsed, Remarks};
+use crate::language::grammar::parsed::Parsed;
 use crate::language::grammar::step::calls::{Call, Method};
 use crate::language::grammar::step::{Kind, Step};
 use crate::language::grammar::words::Table;
 use crate::language::syntax::problem::Problem;
-use crate::language::syntax::source::{Path, Positions, Source};
+use crate::language::syntax::source::Path;
 use crate::runner::validation::validate_with;
 use crate::runner::{Budget, Going, Gone, Onlooker, Passes, RunResult, go};
 use kafka::era::{Era, Release};
 use kafka::rules::original_name;
-use std::sync::Arc;
 
 /// A scenario, a release and a seed: everything needed to repeat a run.
 #[derive(Clone, PartialEq, Debug)]
@@ -162,10 +161,7 @@ impl Case {
     /// # Errors
     /// If the scenario is not valid with these settings.
     pub fn ready_with(&self, settings: &[Given]) -> Result<ValidScenario, Problem> {
-        let source = Source::of("plan", "");
-        let positions = Arc::new(Positions::of(""));
-        let parsed =
-            Parsed { scenario: Arc::new(self.plan.clone()), source, positions, remarks: Remarks::default() };
+        let parsed = Parsed::generated("plan", self.plan.clone());
         validate_with(parsed, Some(&Era::of(self.release)), &self.rules, settings)
     }
 

@@ -6,9 +6,15 @@ use crate::language::grammar::file::{Batches, DeclaredLoss, Verdict};
 use crate::runner::RunResult;
 use kafka::collections::SharedSort;
 
+/// Stands in for the verdict of a run that has a line which Trial does not model.
+pub const NOT_JUDGED: &str = "not judged";
+
 /// Compares the result of a run with the result that its scenario file expects. Returns one line of text for each
 /// difference, and no lines if the results match.
 pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String> {
+    if let Some(reason) = &result.unmodelled {
+        return vec![format!("{NOT_JUDGED}: {reason}")];
+    }
     let mut lines = Vec::new();
     for unmet in &result.not_reached {
         lines.extend(unmet.to_string().lines().map(str::to_owned));

@@ -25,6 +25,7 @@ use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
 use crate::language::grammar::step::time::PATIENCE;
+use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::simulation::World;
 use kafka::collections::SortedMap;
@@ -72,6 +73,7 @@ pub struct Fork {
     violations_recorded: usize,
     skipped: Option<BTreeSet<String>>,
     unmet: BTreeSet<String>,
+    unmodelled: Option<Problem>,
 }
 
 /// The options of `go`, the function that runs a randomly generated scenario from the start or from a snapshot.
@@ -230,6 +232,7 @@ impl Fork {
             violations_recorded: fork.violations_recorded,
             skipped: fork.skipped,
             unmet: fork.unmet,
+            unmodelled: fork.unmodelled,
             tracker: None,
             ..Runner::of_world(ready, era, fork.world, operator)
         }
@@ -314,6 +317,7 @@ impl<'a> Runner<'a> {
             violations_recorded: self.violations_recorded,
             skipped: self.skipped.clone(),
             unmet: self.unmet.clone(),
+            unmodelled: self.unmodelled.clone(),
         }
     }
 }

@@ -57,6 +57,7 @@ pub mod traffic;
 pub(crate) mod transforms;
 mod triggers;
 mod unmet_steps;
+mod unmodelled;
 pub mod validation;
 pub(crate) mod watch;
 mod without_effect;
@@ -91,7 +92,7 @@ use crate::language::grammar::condition::Condition;
 use crate::language::grammar::file::{EventOrder, Phases, Scenario};
 use crate::language::grammar::step::time::When;
 use crate::language::grammar::step::{Kind, Step};
-use crate::language::syntax::problem::Found;
+use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use crate::simulation::{RunOptions, World};
 use crate::story::entry::Voice;
@@ -176,6 +177,8 @@ pub struct Runner<'a> {
     forgiving: bool,
     unmet: BTreeSet<String>,
     missed: Vec<Unmet>,
+    /// Why the run of a stored file is not judged: the first line that Trial does not model.
+    unmodelled: Option<Problem>,
     /// The index of the scenario step that is being executed. If that step is waiting, the next field (`waits_until`)
     /// holds the time at which its wait ends.
     at_step: usize,
@@ -259,6 +262,7 @@ impl<'a> Runner<'a> {
             forgiving: false,
             unmet: BTreeSet::new(),
             missed: Vec::new(),
+            unmodelled: ready.unmodelled.clone(),
             at_step: 0,
             waits_until: None,
             keep: Keep::Nothing,

@@ -69,6 +69,7 @@ impl AdminCommand {
             return Err(run.unmet(what, &[], path));
         }
         let AdminCommand { heading, command, refused, lists } = self;
+        run.check_admin_command(&command, path)?;
         heading.iter().for_each(|text| run.heading(text));
         run.submit_order(Order::Awaited, command);
         Ok((Awaited { operator: run.operator, refused, lists }, run.world.now() + OPERATOR_TIMEOUT))
@@ -116,8 +117,7 @@ impl Runner<'_> {
         at: &At<'_>,
     ) -> Result<(), Stop> {
         let (heading, lists) = (Some(text.to_owned()), Some(Listing { wanted, listed }));
-        self.add_command(AdminCommand { heading, command, refused: None, lists }, at);
-        Ok(())
+        self.add_command(AdminCommand { heading, command, refused: None, lists }, at)
     }
 
     /// Runs an admin command. The command must succeed or, if `refused` is given, fail with that error.
@@ -129,8 +129,7 @@ impl Runner<'_> {
         at: &At<'_>,
     ) -> Result<(), Stop> {
         let (heading, refused) = (Some(text.to_owned()), refused.map(str::to_owned));
-        self.add_command(AdminCommand { heading, command, refused, lists: None }, at);
-        Ok(())
+        self.add_command(AdminCommand { heading, command, refused, lists: None }, at)
     }
 
     /// Executes an admin step of which Kafka must refuse a command with `error`. In a `when` step, all commands start
@@ -154,8 +153,8 @@ impl Runner<'_> {
     }
 
     /// Runs an admin command that must succeed, for a step that has already printed its heading.
-    pub fn order_without_heading(&mut self, command: NodeCommand, at: &At<'_>) {
-        self.add_command(AdminCommand { heading: None, command, refused: None, lists: None }, at);
+    pub fn order_without_heading(&mut self, command: NodeCommand, at: &At<'_>) -> Result<(), Stop> {
+        self.add_command(AdminCommand { heading: None, command, refused: None, lists: None }, at)
     }
 
     /// In a live run, makes the step `at` wait until the controller has chosen the first leaders of a topic, so that
@@ -179,16 +178,19 @@ impl Runner<'_> {
     }
 
     /// Adds a command to the stages of the step `at`, or starts it in the background if that step cannot wait.
-    fn add_command(&mut self, command: AdminCommand, at: &At<'_>) {
+    fn add_command(&mut self, command: AdminCommand, at: &At<'_>) -> Result<(), Stop> {
         if !at.in_trigger {
-            return self.stages.push(Stage::Admin(Box::new(command)));
+            self.stages.push(Stage::Admin(Box::new(command)));
+            return Ok(());
         }
         let AdminCommand { heading, command, refused, lists } = command;
+        self.check_admin_command(&command, at.step)?;
         heading.iter().for_each(|text| self.heading(text));
         self.submit_order(
             Order::Background { path: at.step.clone(), verb: at.verb, refused, lists },
             command,
         );
+        Ok(())
     }
 
     pub(super) fn submit_order(&mut self, order: Order, command: NodeCommand) {

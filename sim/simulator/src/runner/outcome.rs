@@ -141,6 +141,7 @@ impl Runner<'_> {
             only_elsewhere: Vec::new(),
             missed: self.missed,
             unseen,
+            unmodelled: self.unmodelled,
             world: self.world,
         }
     }

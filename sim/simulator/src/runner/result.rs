@@ -61,6 +61,9 @@ pub struct RunResult {
     /// that did not occur. They are checked only in the scenario's default Kafka release, and only if the run keeps a
     /// history of its events.
     pub unseen: Vec<String>,
+    /// The first line of a stored file that Trial does not model. If there is one, the run may not be Kafka's, and no
+    /// output may judge it.
+    pub unmodelled: Option<Problem>,
     /// The simulated cluster at the end of the run, with the recorded events.
     pub world: World,
 }

@@ -10,7 +10,7 @@ pub mod timings;
 pub mod verdicts;
 
 use super::disks::Disks;
-use super::files::read_all;
+use super::files::files_of;
 use super::identity::identity;
 use super::options::Format;
 use super::out::Out;
@@ -20,6 +20,7 @@ use super::run::charts::{check_charts, run_as_asked};
 use super::run::verdicts::{AS_WRITTEN, comparison_with_file, demanded, difference_lines, eras_of, outcome};
 use crate::commands::variants::Variants;
 use crate::input::control::controls_of;
+use crate::input::parse::read_for_playing;
 use crate::output::grouping::grouped;
 use crate::output::outline_text;
 use crate::output::run_report;
@@ -33,12 +34,15 @@ use simulator::language::syntax::problem::Problem;
 use simulator::runner::compare::possible_cause;
 use simulator::runner::{RunResult, seed_of};
 use simulator::story;
+use std::path::PathBuf;
 
 /// Runs `trial run`.
 pub fn run(arguments: &RunArguments, out: &mut Out) -> Result<CommandOutcome, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let overrides = &arguments.overrides.rule;
-    let mut all = read_all(&arguments.files, asked.as_ref(), overrides, &arguments.settings.set)?;
+    let read = |path: PathBuf| read_for_playing(&path, asked.as_ref(), overrides, &arguments.settings.set);
+    let mut all: Vec<ValidScenario> =
+        files_of(&arguments.files, "scenario")?.into_iter().map(read).collect::<Result<_, _>>()?;
     if arguments.control {
         all = controls_of(&all, overrides, &arguments.settings.set)?;
     }
@@ -102,7 +106,7 @@ fn list(
             Ok(match arguments.format {
                 Format::Json => {
                     let text = json(ready, &result, wanted, level).to_string();
-                    RunReport { differs, text, ..RunReport::default() }
+                    RunReport { differs, text, unmodelled: result.unmodelled, ..RunReport::default() }
                 }
                 Format::Text => RunReport {
                     differs,
@@ -115,6 +119,7 @@ fn list(
                         .iter()
                         .map(|line| format!("    {line}\n"))
                         .collect(),
+                    unmodelled: result.unmodelled,
                 },
             })
         },
@@ -130,10 +135,10 @@ fn list(
         },
     );
     if arguments.format == Format::Text {
-        let Listing { runs, differing, elsewhere: missed_runs, damaged, .. } = listing;
+        let Listing { runs, differing, elsewhere: missed_runs, damaged, not_judged, .. } = listing;
         let is_compared = arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty();
         let mut end = match differing - aborted_runs {
-            0 if aborted_runs > 0 => Vec::new(),
+            0 if aborted_runs + not_judged > 0 => Vec::new(),
             0 if is_compared => vec!["all results are as expected".to_owned()],
             0 => vec!["no run violated a property".to_owned()],
             run_count if is_compared => vec![format!("{run_count} DID NOT HAVE THE EXPECTED RESULT")],
@@ -146,6 +151,9 @@ fn list(
         }
         if missed_runs > 0 {
             end.push(format!("{missed_runs} DID NOT MEET AN EXPECTATION in a step of the scenario"));
+        }
+        if not_judged > 0 {
+            end.push(format!("{not_judged} NOT JUDGED"));
         }
         if aborted_runs > 0 {
             end.push(format!(
@@ -184,6 +192,7 @@ struct RunReport {
     verdict: String,
     comparison_with_file: String,
     possible_cause: Option<String>,
+    unmodelled: Option<Problem>,
     text: String,
 }
 
@@ -213,6 +222,7 @@ struct Listing {
     differing: usize,
     elsewhere: usize,
     damaged: usize,
+    not_judged: usize,
     /// The cells for the result and for its comparison with the file, each with its release.
     eras: Vec<([String; 2], String)>,
     details: String,
@@ -233,6 +243,8 @@ impl Listing {
         self.differing += usize::from(run_report.differs);
         self.damaged += usize::from(run_report.has_only_damage);
         self.elsewhere += usize::from(run_report.missed_expectation);
+        self.not_judged += usize::from(run_report.unmodelled.is_some());
+        out.not_judged(run_report.unmodelled.as_ref());
         if arguments.format == Format::Json {
             out.line(&run_report.text);
             return;
@@ -243,7 +255,7 @@ impl Listing {
         };
         self.eras.push(([run_report.verdict, comparison], era.to_string()));
         self.possible_cause = self.possible_cause.take().or(run_report.possible_cause);
-        if run_report.differs || run_report.missed_expectation {
+        if run_report.differs || run_report.missed_expectation || run_report.unmodelled.is_some() {
             self.details += &format!(
                 "  {}\n{}",
                 identity(ready, era, seed_of(ready, arguments.which.seed)),

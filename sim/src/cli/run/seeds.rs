@@ -38,6 +38,7 @@ struct Summary {
     figures: Vec<(&'static str, u64)>,
     has_readers: bool,
     text: Option<String>,
+    unmodelled: Option<Problem>,
     possible_cause: Option<String>,
 }
 
@@ -147,12 +148,24 @@ fn one_era(
             let figures = run_report::compared_by(&result);
             let (hash, events, has_readers) = (result.hash, result.events, result.figures.has_readers);
             let possible_cause = possible_cause(ready, &result).map(str::to_owned);
-            Ok(Summary { outcome, verdict, hash, events, figures, has_readers, text, possible_cause })
+            let unmodelled = result.unmodelled;
+            Ok(Summary {
+                outcome,
+                verdict,
+                hash,
+                events,
+                figures,
+                has_readers,
+                text,
+                unmodelled,
+                possible_cause,
+            })
         },
         |seed, summary| {
             if let Some(text) = &summary.text {
                 out.line(text);
             }
+            out.not_judged(summary.unmodelled.as_ref());
             count.add(summary, seed);
         },
     )?;

@@ -56,6 +56,11 @@ pub fn run(
         run_as_asked(arguments, ready, era, seed, true).map_err(|aborted| single.abort(*aborted, out))?;
     disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
     single.print_run(&result, out);
+    if result.unmodelled.is_some() {
+        out.not_judged(result.unmodelled.as_ref());
+        print_wrapped(&run_report::hash_line(ready, &result), out);
+        return Ok(CommandOutcome::AsExpected);
+    }
     let wanted = demanded(arguments, ready, era);
     let why_impossible = why_not(ready, wanted, &result);
     let mut total =
@@ -77,6 +82,7 @@ pub fn run(
         };
         total = total.max(outcome(demanded(arguments, ready, other), &result));
         releases.push(single.release(&result));
+        out.not_judged(result.unmodelled.as_ref());
         cause = cause.or(possible_cause(ready, &result));
     }
     out.possible_cause(ready, cause);
@@ -108,7 +114,11 @@ impl Single<'_> {
             compared: Compared::of(self.ready, result, verdict.clone()),
             verdict,
             comparison_with_file: comparison_with_file(self.ready, wanted, result),
-            differences: difference_lines(wanted, result),
+            differences: if result.unmodelled.is_none() {
+                difference_lines(wanted, result)
+            } else {
+                Vec::new()
+            },
         }
     }
 

@@ -30,6 +30,7 @@ pub fn run(
             disks.write(ready, era, seed, &result.world)?;
         }
         out.warnings(&result.warnings());
+        out.not_judged(result.unmodelled.as_ref());
         out.possible_cause(ready, possible_cause(ready, &result));
         out.line(&format!("{}{}", if index > 0 { "\n" } else { "" }, identity(ready, era, seed)));
         let wanted = demanded(arguments, ready, era);
@@ -38,8 +39,9 @@ pub fn run(
             Some(why) => lines.push(format!("This scenario cannot happen in Kafka {era}. {why}")),
             None => total = total.max(outcome(wanted, &result)),
         }
-        // The verdict already names a condition that ended the run.
-        let differences = if result.unmet.is_none() { difference_lines(wanted, &result) } else { Vec::new() };
+        // The verdict already names a condition that ended the run, or the reason why it is not judged.
+        let is_named = result.unmet.is_some() || result.unmodelled.is_some();
+        let differences = if is_named { Vec::new() } else { difference_lines(wanted, &result) };
         if !differences.is_empty() {
             lines.push("not as the scenario file expects:".to_owned());
         }

@@ -52,6 +52,7 @@ pub fn run(
         let wanted = demanded(arguments, ready, &result.era);
         let ends = outcome(wanted, &result);
         worst = worst.max(ends);
+        out.not_judged(result.unmodelled.as_ref());
         match arguments.format {
             Format::Json => {
                 let mut run = run_report::json(ready, &result, wanted);

@@ -38,6 +38,7 @@ pub fn demanded<'a>(arguments: &RunArguments, ready: &'a ValidScenario, era: &Er
 /// Returns the outcome of a run, which determines the exit code.
 pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> CommandOutcome {
     let differs = match demanded {
+        _ if result.unmodelled.is_some() => false,
         Some(_) => !differences(demanded, result).is_empty(),
         None => run_report::is_broken(result),
     };
@@ -54,12 +55,12 @@ pub fn why_not<'a>(
     result: &RunResult,
 ) -> Option<&'a str> {
     let why = eras::why_impossible(&ready.scenario().impossible_since, &result.era);
-    why.filter(|_| demanded.is_none() && result.unmet.is_some())
+    why.filter(|_| demanded.is_none() && result.unmet.is_some() && result.unmodelled.is_none())
 }
 
 /// Returns lines that describe how a run differs from its verdict, or why the run did not complete.
 pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
-    match demanded.is_some() || result.unmet.is_some() {
+    match demanded.is_some() || result.unmet.is_some() || result.unmodelled.is_some() {
         true => differences(demanded, result),
         false => run_report::left_the_file_in_words(result),
     }
@@ -67,6 +68,9 @@ pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<S
 
 /// Says whether a run has the result that its file expects.
 pub fn comparison_with_file(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> String {
+    if result.unmodelled.is_some() {
+        return "not compared with the scenario file".to_owned();
+    }
     let as_written = match (demanded, outcome(demanded, result), ready.verdict(&result.era)) {
         (Some(_), CommandOutcome::AsExpected, _) => AS_WRITTEN.to_owned(),
         (Some(_), _, _) => "NOT AS WRITTEN in the scenario file".to_owned(),

@@ -121,7 +121,7 @@ fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
             Ok(text.into())
         }
         Question::Check { subject } => {
-            let ready = subject.validated()?;
+            let ready = subject.validated_for_playing()?;
             Ok(json!({
                 "title": ready.scenario().title,
                 "era": first_era(&ready).to_string(),

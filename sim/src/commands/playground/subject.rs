@@ -11,6 +11,7 @@ use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
 use simulator::runner::seed_of;
+use simulator::runner::validation::validate_with;
 use std::sync::Arc;
 
 /// A scenario file, together with the options that the user selected in the playground. The options correspond to those
@@ -45,6 +46,12 @@ impl Subject {
         read_text(self.source(), self.asked()?.as_ref(), &self.overrides()?, &self.given()?)
     }
 
+    /// Does what [`Subject::validated`] does, but accepts a stored file whose runs are not judged.
+    pub(crate) fn validated_for_playing(&self) -> Result<ValidScenario, Problem> {
+        let parsed = to_run(self.source())?.for_playing();
+        validate_with(parsed, self.asked()?.as_ref(), &self.overrides()?, &self.given()?)
+    }
+
     /// Parses and validates the scenario from the playground's editor, like [`Subject::validated`].
     ///
     /// If the user asked to compare two runs, also returns the scenario for the second run. That scenario differs in
@@ -54,7 +61,7 @@ impl Subject {
     /// The first problem in the scenario or the options.
     pub(crate) fn both_sides(&self) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
         let beside = Some(self.beside.trim()).filter(|beside| !beside.is_empty());
-        let parsed = to_run(self.source())?;
+        let parsed = to_run(self.source())?.for_playing();
         side_by_side(parsed, self.asked()?.as_ref(), &self.overrides()?, &self.given()?, beside)
     }
 

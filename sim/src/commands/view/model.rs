@@ -108,7 +108,10 @@ impl<'a> ViewModel<'a> {
             set: ready.set.clone(),
             rules,
         };
-        let reasons: Vec<String> = result.not_reached.iter().map(ToString::to_string).collect();
+        let reasons: Vec<String> = match &result.unmodelled {
+            Some(reason) => vec![reason.to_string()],
+            None => result.not_reached.iter().map(ToString::to_string).collect(),
+        };
         let end = End {
             verdict: [vec![judged(result)], reasons].concat().join("\n"),
             in_full: in_full(result),

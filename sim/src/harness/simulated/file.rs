@@ -22,7 +22,7 @@ use std::path::Path;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The format that this version of Trial writes, and the newest that it reads.
-const FORMAT: u32 = 6;
+const FORMAT: u32 = 7;
 
 /// The size of an entry's header: its kind, time and length, the checksum of its body, and the checksum of these.
 pub(super) const HEADER: usize = 1 + 8 + 4 + 4 + 4;
@@ -161,7 +161,8 @@ impl StoredSetup {
                 Source::of(&self.name, &self.scenario),
                 older_scenario_format(format),
             )
-            .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?,
+            .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?
+            .for_playing(),
             era: eras::read(&self.release)
                 .map_err(|problem| format!("has an unknown release: {}", problem.what))?,
             set: self.set,

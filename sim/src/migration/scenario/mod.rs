@@ -3,7 +3,8 @@
 //! 1. Before the file is parsed, its format number and its old keywords ([`keywords`]) are replaced in a copy of its
 //!    text. Positions in the copy are translated back ([`replacements`]), so errors point into the user's file.
 //! 2. A file with an older number then gets the steps, the key and the rule that have the old effect ([`meanings`]).
-//! 3. A file without a number has the current format. If an older one would give it another meaning, [`remarks`] has
+//! 3. A file from before format 4 still plays if it has a line that Trial does not model, but is not judged.
+//! 4. A file without a number has the current format. If an older one would give it another meaning, [`remarks`] has
 //!    the advice for a run that differs from the verdict.
 
 mod keywords;
@@ -13,12 +14,15 @@ mod replacements;
 
 use replacements::Replacements;
 use simulator::language::grammar::file::Scenario;
-use simulator::language::grammar::parsed::{Parsed, Remarks};
+use simulator::language::grammar::parsed::{OnUnmodelled, Parsed, Remarks};
 use simulator::language::syntax::format::{CURRENT, KEY};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::{Positions, Segment, Source};
 use std::ops::Range;
 use std::sync::Arc;
+
+/// The first format in which a line that Trial does not model is an error. Before it, such a line had no effect.
+const FIRST_THAT_REFUSES: u64 = 4;
 
 /// A scenario file of any release, with a copy of its text that the parser can read.
 pub struct StoredScenario {
@@ -72,14 +76,20 @@ impl StoredScenario {
     ) -> Parsed {
         positions.shift(&|at| self.replacements.original_position(at));
         meanings::allow_no_effect_in_found_plan(&mut scenario);
-        let remarks = match self.number.or(default_format) {
+        let number = self.number.or(default_format);
+        let on_unmodelled = match number {
+            Some(..FIRST_THAT_REFUSES) => OnUnmodelled::RefuseUnlessPlayed,
+            _ => OnUnmodelled::Refuse,
+        };
+        let remarks = match number {
             Some(number) => {
                 let added = meanings::convert(&mut scenario, number);
                 Remarks { note: remarks::on_additions(&self.source.name, number, &added), if_different: None }
             }
             None => Remarks { note: None, if_different: remarks::on_missing_number(&scenario) },
         };
-        Parsed { scenario: Arc::new(scenario), source: self.source, positions: Arc::new(positions), remarks }
+        let (scenario, positions) = (Arc::new(scenario), Arc::new(positions));
+        Parsed { scenario, source: self.source, positions, remarks, on_unmodelled }
     }
 }
 

@@ -383,7 +383,7 @@ const MIN_SEARCH_EVENTS: u64 = 50_000;
 pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
-    if !as_written || !ready.set.is_empty() || result.unmet.is_some() {
+    if !as_written || !ready.set.is_empty() || result.unmet.is_some() || result.unmodelled.is_some() {
         return Vec::new();
     }
     let others = ready.eras.iter().filter(|era| era.release != result.era.release);

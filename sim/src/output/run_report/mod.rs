@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use simulator::history::accounts::anomalies;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{NOTHING_BROKEN, Verdict};
-use simulator::runner::compare::{differences, differences_with_cause};
+use simulator::runner::compare::{NOT_JUDGED, differences, differences_with_cause};
 use simulator::runner::{Aborted, RunResult, Unmet, numbers};
 use simulator::simulation::World;
 use simulator::simulation::figures::Experience;
@@ -35,7 +35,11 @@ pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool)
 /// Returns the sentence that says what the scenario teaches, if the run went as the file describes. It may be wrong for
 /// a run with overridden settings, or for one that ended early.
 pub fn lesson<'a>(ready: &'a ValidScenario, result: &RunResult) -> Option<&'a str> {
-    ready.scenario().lesson.as_deref().filter(|_| result.unmet.is_none() && ready.set.is_empty())
+    ready
+        .scenario()
+        .lesson
+        .as_deref()
+        .filter(|_| result.unmet.is_none() && result.unmodelled.is_none() && ready.set.is_empty())
 }
 
 /// Returns the name and the value of each rule in which a run differs from its real release.
@@ -87,6 +91,9 @@ pub fn summary(result: &RunResult) -> Vec<String> {
 /// Returns the lines that end a summary: what was not judged, the verdict with the clause `damage`, and why the run has
 /// not reached its end.
 pub(super) fn verdict_lines(result: &RunResult, damage: Option<&str>) -> Vec<String> {
+    if let Some(reason) = &result.unmodelled {
+        return vec![format!("verdict: {NOT_JUDGED}: {}", reason.what)];
+    }
     let mut lines =
         removed::not_judged_lines(&result.world.checks.not_judged(&result.world.nodes, result.ended));
     let mut judged = format!("verdict: {}", judged(result));
@@ -114,7 +121,7 @@ pub fn damage_despite_verdict(result: &RunResult) -> Option<String> {
 }
 
 pub(super) fn damage_despite(result: &RunResult, experience: &Experience) -> Option<String> {
-    if !result.verdict.holds() || result.unmet.is_some() {
+    if !result.verdict.holds() || result.unmet.is_some() || result.unmodelled.is_some() {
         return None;
     }
     let mut phrases = missed_by_readers(&result.audit);
@@ -192,6 +199,9 @@ fn render_story(
 
 /// Summarises a run: the losses, the effect on clients, the violations, and whether it reached its end.
 pub fn in_full(result: &RunResult) -> String {
+    if result.unmodelled.is_some() {
+        return NOT_JUDGED.to_owned();
+    }
     let mut parts = missed_by_readers(&result.audit);
     parts.push(summarise(result, damage::phrases(result, &result.experience())));
     parts.join("; ")
@@ -219,6 +229,9 @@ fn summarise(result: &RunResult, damage: Vec<String>) -> String {
 }
 
 fn with_violations(result: &RunResult, mut parts: Vec<String>) -> String {
+    if result.unmodelled.is_some() {
+        return NOT_JUDGED.to_owned();
+    }
     parts.extend(result.verdict.violations());
     match &result.unmet {
         Some(_) => parts.push("not reached".to_owned()),
@@ -266,14 +279,15 @@ pub fn left_the_file_in_words(result: &RunResult) -> Vec<String> {
     entries.iter().flat_map(|unmet| unmet.lines()).map(str::to_owned).collect()
 }
 
-/// Returns whether a run did any of the following:
+/// Returns whether a run that is judged did any of the following:
 ///
 /// - violated a correctness property;
 /// - lost a record that Kafka should have kept under the run's settings;
 /// - did not follow its scenario file, for example because an `expect` step failed.
 pub fn is_broken(result: &RunResult) -> bool {
     let undeclared = result.audit.losses().any(|(_, declared)| declared.is_none());
-    !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
+    result.unmodelled.is_none()
+        && (!result.verdict.violates.is_empty() || undeclared || result.unmet.is_some())
 }
 
 fn in_json(unmet: &Unmet) -> Value {
@@ -313,7 +327,8 @@ pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict
         "hash": format!("{:016x}", result.hash),
         "events": result.events,
         "virtual_ms": result.virtual_millis(),
-        "verdict": verdict(&result.verdict),
+        "verdict": result.unmodelled.is_none().then(|| verdict(&result.verdict)),
+        "unmodelled": result.unmodelled.as_ref().map(ToString::to_string),
         "nameless_losses": result.nameless_losses,
         "expected": expected.map(verdict),
         "differences": differences_with_cause(ready, expected, result),

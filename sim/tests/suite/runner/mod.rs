@@ -4,4 +4,5 @@ pub mod client_expectations;
 pub mod cluster_setup;
 pub mod operations;
 pub mod timings;
+pub mod unmodelled;
 pub mod varied_scenarios;

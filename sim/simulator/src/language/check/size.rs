@@ -1,6 +1,7 @@
 //! Checks the total size of a scenario against [`crate::language::limits`] before it runs.
 //!
-//! Each step or entry checks its own numbers. This module checks the totals of partitions, replicas, records and bytes.
+//! Each step or entry checks its own numbers. This module checks the totals of partitions, replicas, records, bytes
+//! and waits.
 
 use super::broker_settings::all_of_broker;
 use super::internal_topics::{has_groups, has_transactions};
@@ -8,20 +9,22 @@ use super::names::Names;
 use crate::language::grammar::cluster::TopicSpec;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
-use crate::language::grammar::words::{Setting, Table};
-use crate::language::limits::{BYTES, CLIENTS, PARTITIONS, RECORDS, REPLICAS};
+use crate::language::grammar::words::{Setting, Span, Table};
+use crate::language::limits::{BYTES, CLIENTS, PARTITIONS, RECORDS, REPLICAS, RUN_TIME};
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use kafka::group::OFFSETS_TOPIC;
+use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
-/// The running totals of partitions, replicas, records and bytes in a scenario.
+/// The running totals of partitions, replicas, records, bytes and waits in a scenario.
 #[derive(Clone, Default)]
 pub struct Size {
     partitions: u64,
     replicas: u64,
     records: u64,
     bytes: u64,
+    waits: Micros,
 }
 
 /// Returns the name of the setting if a group member's heartbeat interval or auto-commit interval is 0. Kafka accepts
@@ -148,6 +151,18 @@ impl Size {
     pub fn sent(&mut self, records: u64, bytes: u64, path: &Path) -> Result<(), Found> {
         add(&mut self.records, records, RECORDS, "produced records", path)?;
         add(&mut self.bytes, bytes, BYTES, "produced bytes", path)
+    }
+
+    /// Adds a wait of a fixed length to the scenario's simulated time.
+    pub fn wait(&mut self, span: Micros, path: &Path) -> Result<(), Found> {
+        self.waits = Micros(self.waits.0 + span.0);
+        if self.waits < RUN_TIME {
+            return Ok(());
+        }
+        let (sum, limit) = (Span(self.waits), Span(RUN_TIME));
+        let what =
+            format!("with this step the scenario waits for {sum}, but a run must be shorter than {limit}");
+        Err((path.clone(), Problem::new(what).help("`age` makes records older without a wait")))
     }
 
     /// Adds the partitions, records and bytes of these steps to the scenario's totals.

@@ -24,13 +24,13 @@ use super::{destinations, mistakes, node_lists, order, settings, size, steps, un
 use crate::checkers::PROPERTIES;
 use crate::language::grammar::cluster::Controllers;
 use crate::language::grammar::file::{Batches, Scenario, Verdict};
-use crate::language::grammar::parsed::{Parsed, Remarks};
+use crate::language::grammar::parsed::Parsed;
 use crate::language::grammar::step::Step;
 use crate::language::grammar::variations::WhatIf;
 use crate::language::grammar::words::Setting;
 use crate::language::limits::CLIENT_NUMBER;
 use crate::language::syntax::problem::{Found, Problem};
-use crate::language::syntax::source::{Path, Positions, Source};
+use crate::language::syntax::source::Path;
 use kafka::collections::{Collect, SortedSet};
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
@@ -46,10 +46,8 @@ impl ValidScenario {
     /// # Errors
     /// The first problem in the scenario.
     pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
-        let (source, positions) = (Source::of(name, ""), Arc::new(Positions::of("")));
-        let parsed = Parsed { scenario: Arc::new(scenario), source, positions, remarks: Remarks::default() };
         // Without source text, no step is rejected for having no effect, so no run is needed to excuse one.
-        validate_for(parsed, None, &[], &[], false, |_| false)
+        validate_for(Parsed::generated(name, scenario), None, &[], &[], false, |_| false)
     }
 
     /// Returns the parsed contents of the scenario file that was validated.
@@ -61,6 +59,13 @@ impl ValidScenario {
     pub fn verdict(&self, era: &Era) -> Option<&Verdict> {
         let index = self.eras.iter().position(|known| known.release == era.release)?;
         Some(&self.scenario().verdicts.0[index].1)
+    }
+
+    /// Returns whether the file or its caller gives a value for a rule, even if that is the release's own.
+    pub(crate) fn chooses_rule(&self, rule: &str) -> bool {
+        let mut chosen =
+            self.scenario().rules.names().chain(self.overridden_rules.iter().map(String::as_str));
+        chosen.any(|name| name.eq_ignore_ascii_case(rule))
     }
 
     /// Adds a position in the scenario file to an error that occurred during the run.
@@ -120,6 +125,8 @@ pub(crate) fn validate_for(
         undeclared::check_release(&scenario, &names, era).map_err(fail)?;
         settings::check(&scenario, &names, era, &mut findings).map_err(fail)?;
     }
+    let of_file = std::mem::take(&mut findings.unmodelled).into_iter().next();
+    let mut unmodelled = of_file.map(|found| parsed.unmodelled(fail(found))).transpose()?;
     for (index, change) in scenario.what_if.iter().enumerate() {
         let path = Path::default().key("what_if").index(index);
         validate_variation(&parsed, change, reproduces).map_err(|problem| place(&parsed, (path, problem)))?;
@@ -140,6 +147,11 @@ pub(crate) fn validate_for(
             let checked = settings::check(&changed, &names, era, &mut findings);
             checked.map_err(|(_, problem)| problem.help(CAUSED_BY_SET))?;
         }
+        if unmodelled.is_none()
+            && let Some((_, problem)) = findings.unmodelled.drain(..).next()
+        {
+            unmodelled = Some(parsed.unmodelled(problem.help(CAUSED_BY_SET))?);
+        }
         parsed.scenario = Arc::new(changed);
     }
     let mut unused = findings.unused;
@@ -153,7 +165,18 @@ pub(crate) fn validate_for(
     }
     unused.extend(super::threads::without_machine(&parsed.scenario, &names));
     let unused = unused.into_iter().collect();
-    Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
+    let overridden_rules = overrides.iter().map(|(rule, _)| rule.clone()).collect();
+    Ok(ValidScenario {
+        parsed,
+        names,
+        eras: known,
+        asked,
+        set,
+        overridden_rules,
+        is_changed,
+        unused,
+        unmodelled,
+    })
 }
 
 /// Collects the names of a scenario, and makes its steps refer to them. Also returns whether the cluster and the steps

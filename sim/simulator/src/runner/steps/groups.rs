@@ -60,6 +60,7 @@ impl Act<Subscribe> for verb::Subscribe {
     fn act(subscribe: &Subscribe, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(&subscribe.by.0, &at.argument)?;
         let command = subscribe.command().expect("the subscription was validated");
+        nodes.iter().try_for_each(|node| run.check_subscription(*node, &command, at.step))?;
         let topics = match (&subscribe.to, &subscribe.pattern) {
             (Some(topics), _) => topics.0.join(", "),
             (None, pattern) => {

@@ -54,7 +54,7 @@ impl Act<String> for verb::MoveLeaders {
             run.order_without_heading(
                 NodeCommand::ReassignPartitions(changes.into_iter().collect_btree_map()),
                 at,
-            );
+            )?;
         }
         run.then_check_until(
             "the replicas have their new order".to_owned(),
@@ -63,7 +63,6 @@ impl Act<String> for verb::MoveLeaders {
                 targets.iter().all(|(partition, replicas)| run.observed().assigned(*partition) == replicas)
             },
         );
-        run.order_without_heading(NodeCommand::ElectPreferredLeaders(partitions), at);
-        Ok(())
+        run.order_without_heading(NodeCommand::ElectPreferredLeaders(partitions), at)
     }
 }

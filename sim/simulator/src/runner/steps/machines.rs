@@ -4,6 +4,7 @@ use super::Act;
 use crate::language::grammar::step::machines::{SkewClock, SlowCpu, StepClock};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Jump, Role};
+use crate::language::syntax::problem::Problem;
 use crate::runner::{At, EffectTracker, Needs, Runner, Stop};
 use kafka::ids::NodeId;
 
@@ -37,6 +38,13 @@ impl Act<SlowCpu> for verb::SlowCpu {
 impl Act<StepClock> for verb::StepClock {
     fn act(jump: &StepClock, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.find(&jump.node, &at.argument.key("node"))?;
+        if !jump.timestamps_only {
+            run.check_clock_jump(node, jump.by.millis, at.step)?;
+        } else if !run.world.nodes.slot(node).process.is_client() {
+            let problem =
+                Problem::new(format!("`timestamps_only` is only for clients, and {node_name} is none"));
+            return Err(Stop::Bad((at.argument.name("timestamps_only"), problem.help("remove the key"))));
+        }
         run.heading(&format!("the wall clock of {node_name} jumps by {duration}", duration = jump.by));
         run.world.step_clock(node, jump.by.millis);
         Ok(())
@@ -62,6 +70,7 @@ impl Act<SkewClock> for verb::SkewClock {
     fn act(skew: &SkewClock, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.find(&skew.node, &at.argument.key("node"))?;
         let parts = skew.parts_per_million;
+        run.check_clock_drift(node, parts, at.step)?;
         run.heading(&format!("the wall clock of {node_name} drifts by {parts} parts per million"));
         run.world.skew_clock(node, parts);
         Ok(())
@@ -92,6 +101,7 @@ impl Act<Role> for verb::SyncClock {
 
     fn act(target: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, node_name) = run.find(target, &at.argument)?;
+        run.check_clock_jump(node, -clock_error_ms(run, node), at.step)?;
         run.heading(&format!("the wall clock of {node_name} is synchronized"));
         run.world.skew_clock(node, 0);
         run.world.step_clock(node, -clock_error_ms(run, node));

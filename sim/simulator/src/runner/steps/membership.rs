@@ -94,7 +94,7 @@ impl Act<Role> for verb::DrainBroker {
             counted(assignments.len() as u64, "replica", "replicas")
         ));
         if !assignments.is_empty() {
-            run.order_without_heading(NodeCommand::ReassignPartitions(assignments), at);
+            run.order_without_heading(NodeCommand::ReassignPartitions(assignments), at)?;
         }
         let is_drained = move |run: &Runner<'_>| partitions_on(id, run).is_empty();
         run.then_check_until(format!("{name} has no replicas"), DRAIN_TIMEOUT, is_drained);

@@ -159,7 +159,7 @@ impl Act<Throttle> for verb::Throttle {
     fn act(step: &Throttle, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         run.heading(&format!("throttle reassignments to {} bytes per second", step.rate.0));
         for command in throttle_commands(step, run) {
-            run.order_without_heading(command, at);
+            run.order_without_heading(command, at)?;
         }
         step.reassign.iter().try_for_each(|table| verb::Reassign::act(table, run, at))
     }
@@ -199,7 +199,6 @@ impl Act<Many<Partition>> for verb::VerifyReassignment {
             return Ok(());
         }
         run.heading(&format!("{text}: complete, so the throttles are removed"));
-        removal_commands(of, run).into_iter().for_each(|command| run.order_without_heading(command, at));
-        Ok(())
+        removal_commands(of, run).into_iter().try_for_each(|command| run.order_without_heading(command, at))
     }
 }

@@ -81,6 +81,7 @@ pub(super) fn subscribe_to_pattern(plan: &mut Draft<'_>, random: &Random) -> Opt
     let (of, _) = plan.partition(random);
     let (topic, spec) = (format!("{}2", of.topic), plan.cluster.topics.get(of.topic.name())?.clone());
     let at = plan.moment(random);
+    plan.at(at, Step::Unsubscribe(Many(vec![name.clone()])));
     let subscribe = Subscribe { by: Many(vec![name]), to: None, pattern: Some("[tu]2?".to_owned()) };
     plan.at(at, Step::Subscribe(subscribe));
     let new = TopicPartition::new(&topic, 0);

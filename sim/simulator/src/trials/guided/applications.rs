@@ -105,11 +105,17 @@ impl Run<'_> {
         for (name, topics) in members {
             let random = &shared.clone();
             let leave = if topics.0.len() > 1 && random.in_ten(7) {
-                consumer_protocol::subscribe_to_one(random, &self.root.shape, &name, random.of(&topics.0))
+                consumer_protocol::read_one_topic(
+                    random,
+                    &self.root.shape,
+                    &name,
+                    random.of(&topics.0),
+                    topics,
+                )
             } else {
-                groups::departure(cluster, &name)
+                Fault::new(groups::departure(cluster, &name), subscription(&name, topics))
             };
-            steps.extend(lasting(Fault::new(leave, subscription(&name, topics)), random));
+            steps.extend(lasting(leave, random));
         }
         self.injects(FaultKind::MemberLeaves).then_some(steps)
     }

@@ -42,14 +42,13 @@ pub(super) fn stop_polling(fault: &mut FaultBuilder<'_>) {
 pub(super) fn leave(fault: &mut FaultBuilder<'_>) {
     let random = fault.random;
     let (member, topics) = random.of(&fault.shape.members);
-    let start = if topics.0.len() > 1 && random.one_in(2) {
-        consumer_protocol::subscribe_to_one(random, fault.shape, &member, random.of(&topics.0))
+    let Fault { start, end } = if topics.0.len() > 1 && random.one_in(2) {
+        consumer_protocol::read_one_topic(random, fault.shape, &member, random.of(&topics.0), topics)
     } else {
-        Step::Unsubscribe(by(&member))
+        Fault::new(Step::Unsubscribe(by(&member)), subscription(&member, topics))
     };
-    let mut end = if random.one_in(3) { late_group_request(fault, &member).start } else { Vec::new() };
-    end.push(subscription(&member, topics));
-    fault.inject(Fault { start: vec![start], end }, fault.lasts());
+    let late = if random.one_in(3) { late_group_request(fault, &member).start } else { Vec::new() };
+    fault.inject(Fault { start, end: [late, end].concat() }, fault.lasts());
 }
 
 /// Chooses the member that a fault hits, and sometimes disturbs the rebalance that follows.

@@ -181,7 +181,7 @@ pub(super) fn step_clock(fault: &mut FaultBuilder<'_>) {
         return fault.inject(Fault { end: vec![Step::SyncClock(node)], ..skew }, fault.lasts());
     }
     let by = Jump { millis: fault.random.of(&[-3_600_000, -5_000, 5_000, 3_600_000]) };
-    fault.now(Step::StepClock(StepClock { node, by }));
+    fault.now(Step::StepClock(StepClock { node, by, timestamps_only: false }));
 }
 
 pub(super) fn set_topic(fault: &mut FaultBuilder<'_>) {

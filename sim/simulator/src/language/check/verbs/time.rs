@@ -19,6 +19,10 @@ impl Verb<Span> for verb::RunFor {
         Ok(())
     }
 
+    fn size(Span(span): &Span, size: &mut Size, _: &Names, path: &Path) -> Result<(), Found> {
+        size.wait(*span, path)
+    }
+
     fn effect(Span(span): &Span, _: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         if span.0 > 0 {
             return Ok(());

@@ -1,7 +1,7 @@
 //! The arguments of the steps that slow down CPUs, or make wall clocks jump or drift.
 
 use crate::language::grammar::words::{Jump, Role};
-use crate::language::syntax::strict::objects;
+use crate::language::syntax::strict::{is_default, objects};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,10 @@ pub struct StepClock {
     /// How far the clock jumps, such as `2m`. Must be a whole number of milliseconds. A negative duration sets the
     /// clock back.
     pub by: Jump,
+    /// For a client: the jump changes only the timestamps that it uses, and not its timeouts. Trial does not model a
+    /// jump of those, so a running client needs this key, unless it is an idle producer whose clock jumps forward.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub timestamps_only: bool,
 }
 
 /// A drift of a node's wall clock.

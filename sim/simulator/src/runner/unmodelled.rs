@@ -1,0 +1,112 @@
+//! Refuses the steps that Trial cannot play as Kafka would, where only the state of the run shows that.
+//!
+//! Settings that Trial does not model are found before the run. A stored file is played on in both cases, and its run
+//! is not judged.
+
+use super::{Runner, Stop};
+use crate::base::nodes::{Process, Status};
+use crate::language::syntax::problem::Problem;
+use crate::language::syntax::source::Path;
+use kafka::command::{MemberCommand, NodeCommand};
+use kafka::ids::NodeId;
+use kafka::rules::Rule;
+use kafka::rules::controller::reassignment_tool::ReassignmentTool;
+
+/// The largest drift of a client's clock, which changes its timeouts by 0.1 %. NTP slews a clock by half as much.
+const LARGEST_CLIENT_DRIFT: i64 = 1_000;
+
+const ONLY_TIMESTAMPS: &str =
+    "to change only the timestamps that the client uses, write `step_clock` with `\"timestamps_only\": true`";
+
+impl Runner<'_> {
+    fn refuse(&mut self, path: &Path, problem: Problem) -> Result<(), Stop> {
+        let reason =
+            self.ready.parsed.unmodelled(problem).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
+        self.unmodelled.get_or_insert_with(|| self.ready.place((path.clone(), reason)));
+        Ok(())
+    }
+
+    /// Refuses a jump of a client's wall clock that a Java client would notice. It measures its timeouts with that
+    /// clock, and a simulated client does not.
+    pub(super) fn check_clock_jump(&mut self, node: NodeId, millis: i64, path: &Path) -> Result<(), Stop> {
+        let slot = self.world.nodes.slot(node);
+        let is_noticed = match &*slot.process {
+            _ if millis == 0 || slot.status == Status::Down => false,
+            // A jump back delays even an idle producer's next request for metadata, by the length of the jump.
+            Process::Producer(producer) => {
+                millis < 0 || producer.partitions_of_sends().next().is_some() || !producer.awaits().is_empty()
+            }
+            Process::Consumer(_) => true,
+            _ => false,
+        };
+        if !is_noticed {
+            return Ok(());
+        }
+        let problem = Problem::new(format!(
+            "this jump of the clock of {} would change the timeouts of a Java client, which Trial does not model",
+            self.world.nodes.name(node)
+        ));
+        self.refuse(
+            path,
+            problem.help(ONLY_TIMESTAMPS).help("to make its timeouts expire, `pause` the client"),
+        )
+    }
+
+    /// Refuses a drift of a client's wall clock that would noticeably change the timeouts of a Java client.
+    pub(super) fn check_clock_drift(&mut self, node: NodeId, drift: i64, path: &Path) -> Result<(), Stop> {
+        if !self.world.nodes.slot(node).process.is_client() || drift.abs() <= LARGEST_CLIENT_DRIFT {
+            return Ok(());
+        }
+        let problem = Problem::new(format!(
+            "this drift of the clock of {} would change the timeouts of a Java client, which Trial does not model",
+            self.world.nodes.name(node)
+        ));
+        let expected = format!("expected at most {LARGEST_CLIENT_DRIFT} parts per million for a client");
+        self.refuse(path, problem.help(expected).help(ONLY_TIMESTAMPS))
+    }
+
+    /// Refuses a change between a pattern and topic names, for which Java's `subscribe` throws.
+    pub(super) fn check_subscription(
+        &mut self,
+        node: NodeId,
+        command: &MemberCommand,
+        path: &Path,
+    ) -> Result<(), Stop> {
+        let is_pattern = |command: &MemberCommand| matches!(command, MemberCommand::SubscribeToPattern(_));
+        let before = self.applications.subscribed.get(&node).filter(|_| !self.observed().has_ended(node));
+        if before.is_none_or(|before| is_pattern(before) == is_pattern(command)) {
+            return Ok(());
+        }
+        let consumer = self.world.nodes.name(node);
+        let problem = Problem::new(format!(
+            "{consumer} changes between topic names and a pattern, for which Kafka's consumer throws \
+             IllegalStateException"
+        ));
+        let help = format!("write `{{ \"unsubscribe\": \"{consumer}\" }}` before this step");
+        self.refuse(path, problem.help(help))
+    }
+
+    /// Refuses a reassignment whose result depends on a tool that the scenario does not name: the admin client
+    /// accepts it beside a running one, and the script of the same release does not.
+    pub(super) fn check_admin_command(&mut self, command: &NodeCommand, path: &Path) -> Result<(), Stop> {
+        let depends_on_tool = matches!(command, NodeCommand::ReassignPartitions(_))
+            && self.era.rules.reassignment_tool.differs_from_script(self.era.release)
+            && !self.ready.chooses_rule(ReassignmentTool::NAME)
+            && self.world.nodes.control_plane().is_moving();
+        if !depends_on_tool {
+            return Ok(());
+        }
+        let problem = Problem::new(format!(
+            "another reassignment is running, so kafka-reassign-partitions.sh of Kafka {} would refuse this one, \
+             although the admin client would not",
+            self.era
+        ));
+        let help = format!(
+            "say which one is used: set the rule `{}` to `{}` for the script, or to `{}`",
+            ReassignmentTool::NAME,
+            ReassignmentTool::Znode,
+            ReassignmentTool::AdminApi
+        );
+        self.refuse(path, problem.help(help))
+    }
+}
