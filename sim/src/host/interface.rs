@@ -163,6 +163,13 @@ pub(crate) enum Survivors {
     AllButTail,
 }
 
+/// A kind of call on a file.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum FileAccess {
+    Open,
+    Sync,
+}
+
 /// How a process has ended.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Exit {
@@ -298,6 +305,9 @@ pub(crate) trait Host {
     fn set_disk(&mut self, _: Container, _directory: &Path, _write_back: Duration) -> io::Result<()> {
         Ok(())
     }
+
+    /// Lets a container's next access to each of the files take virtual time, and ends that for its other files.
+    fn set_slow_files(&mut self, _: Container, _: FileAccess, _files: Vec<PathBuf>, _delay: Duration) {}
 
     /// Sets how far the wall clock of a container is ahead of [`Host::date`]. It has an effect only in virtual time.
     fn set_clock_offset(&mut self, _: Container, _millis: i64) {}

@@ -32,6 +32,6 @@ pub(crate) use cache::cache_directory;
 pub(crate) use copy::copy_into;
 pub(crate) use date::Date;
 pub(crate) use interface::{
-    CallDifference, Capture, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, InImage,
-    Names, ProcessEvent, ProcessId, Signal, Stop, Stream, Survivors, VirtualTime, Warn,
+    CallDifference, Capture, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, FileAccess, Host,
+    InImage, Names, ProcessEvent, ProcessId, Signal, Stop, Stream, Survivors, VirtualTime, Warn,
 };

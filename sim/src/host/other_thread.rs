@@ -2,7 +2,8 @@
 //! real Kafka needs two. The caller waits for each call, so the two never run at the same time.
 
 use super::interface::{
-    Caveat, Clock, ConnectionId, Container, Event, Host, ProcessId, Signal, Survivors, VirtualTime,
+    Caveat, Clock, ConnectionId, Container, Event, FileAccess, Host, ProcessId, Signal, Survivors,
+    VirtualTime,
 };
 use super::supervised;
 use bytes::Bytes;
@@ -166,6 +167,16 @@ impl Host for OnOtherThread<'_> {
     fn set_disk(&mut self, container: Container, directory: &Path, write_back: Duration) -> io::Result<()> {
         let directory = directory.to_owned();
         self.call(move |host| host.set_disk(container, &directory, write_back))
+    }
+
+    fn set_slow_files(
+        &mut self,
+        container: Container,
+        access: FileAccess,
+        files: Vec<PathBuf>,
+        delay: Duration,
+    ) {
+        self.call(move |host| host.set_slow_files(container, access, files, delay));
     }
 
     fn set_clock_offset(&mut self, container: Container, millis: i64) {

@@ -3,8 +3,8 @@
 //! The turn of a thread cannot be interrupted, so a wait may end slightly after its time.
 
 use super::interface::{
-    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, Host, InImage, Names,
-    ProcessEvent, ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
+    CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, FileAccess, Host, InImage,
+    Names, ProcessEvent, ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
 };
 use super::mounts::image_of;
 use bytes::Bytes;
@@ -298,6 +298,21 @@ impl Host for SupervisedHost<'_> {
     fn set_disk(&mut self, container: Container, directory: &Path, write_back: Duration) -> io::Result<()> {
         let write_back = u64::try_from(write_back.as_micros()).unwrap_or(supervisor::Time::MAX);
         self.supervisor.set_disk(ContainerId(container.number), directory, write_back)
+    }
+
+    fn set_slow_files(
+        &mut self,
+        container: Container,
+        access: FileAccess,
+        files: Vec<PathBuf>,
+        delay: Duration,
+    ) {
+        let access = match access {
+            FileAccess::Open => supervisor::FileAccess::Open,
+            FileAccess::Sync => supervisor::FileAccess::Sync,
+        };
+        let delay = u64::try_from(delay.as_micros()).unwrap_or(supervisor::Time::MAX);
+        self.supervisor.set_slow_files(ContainerId(container.number), access, &files, delay);
     }
 
     fn set_clock_offset(&mut self, container: Container, millis: i64) {

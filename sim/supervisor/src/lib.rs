@@ -26,6 +26,7 @@ mod state;
 mod trace;
 
 pub use files::disks::Survivors;
+pub use files::slow_files::FileAccess;
 pub use network::{ConnectionId, Names};
 pub use start::unsupervised::spawn_unsupervised;
 pub use state::caveat::{Caveat, OutsideServer};
@@ -239,6 +240,7 @@ pub struct Supervisor {
     rings: calls::Rings,
     file_times: files::file_times::FileTimes,
     disks: files::disks::Disks,
+    slow_files: files::slow_files::SlowFiles,
     wall_clocks: state::clocks::WallClocks,
     temporary: files::temporary::Temporary,
     /// It exists from the first command with an image on.
@@ -287,6 +289,7 @@ impl Supervisor {
             leftovers: files::leftovers::Leftovers::new(temporary.shared()),
             layers: None,
             disks: files::disks::Disks::default(),
+            slow_files: files::slow_files::SlowFiles::default(),
             wall_clocks: state::clocks::WallClocks::default(),
             rescue: files::rescue::Rescue::default(),
             temporary,

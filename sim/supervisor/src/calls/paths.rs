@@ -3,14 +3,14 @@
 
 use super::call::{Change, PathAt, PathCall};
 use super::outcome::{Failed, Handled, Outcome};
-use crate::Supervisor;
 use crate::linux::raw::{Address, FdNumber, raw_call};
 use crate::linux::tracee::Tracee;
 use crate::network::HOSTS_FILE;
 use crate::state::caveat::Caveat;
 use crate::state::clocks::{Clock, Unit};
 use crate::state::descriptors::Kind;
-use crate::state::{FileId, Next, Thread};
+use crate::state::{FileId, Next, Thread, Wait};
+use crate::{FileAccess, Supervisor};
 use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::io::ErrorKind;
@@ -153,6 +153,9 @@ impl Supervisor {
             if existing.file_type().is_fifo() {
                 return self.open_fifo(thread, &path, FileId::of(existing), flags);
             }
+            if let Some(wait) = self.wait_for_file(thread, FileAccess::Open, FileId::of(existing)) {
+                return Ok(wait);
+            }
             if flags & libc::O_TRUNC != 0 && flags & libc::O_EXCL == 0 {
                 self.file_times.on_modified(FileId::of(existing), self.reading(&Clock::Wall));
             }
@@ -173,6 +176,17 @@ impl Supervisor {
             _ => self.on_file_created(&path),
         }
         EXECUTED
+    }
+
+    /// Returns the wait that must come before a call on a slow file.
+    pub(super) fn wait_for_file(
+        &mut self,
+        thread: &Thread,
+        access: FileAccess,
+        file: FileId,
+    ) -> Option<Outcome> {
+        let end = self.slow_files.wait_of(thread.container, access, file, self.now)?;
+        Some(Outcome::Wait(Wait::Retry, end))
     }
 
     /// Gives a program of the machine the run's names. Unlike a mount, this works without namespaces.

@@ -4,10 +4,10 @@ use super::call::{Buffers, SyncCall};
 use super::io::total_of;
 use super::outcome::{Failed, Handled, Outcome};
 use super::paths::reachable;
-use crate::Supervisor;
 use crate::linux::raw::FdNumber;
 use crate::linux::tracee::field;
 use crate::state::{FileId, Next, Thread};
+use crate::{FileAccess, Supervisor};
 use std::path::{Path, PathBuf};
 
 fn path_of(thread: &Thread, fd: FdNumber) -> PathBuf {
@@ -67,6 +67,12 @@ impl Supervisor {
     }
 
     pub(super) fn sync(&mut self, thread: &Thread, call: SyncCall) -> Handled {
+        if let SyncCall::File(fd) = call
+            && let Ok(metadata) = path_of(thread, fd).metadata()
+            && let Some(wait) = self.wait_for_file(thread, FileAccess::Sync, FileId::of(&metadata))
+        {
+            return Ok(wait);
+        }
         if self.disks.directory_of(thread.container).is_none() {
             return Err(Failed::LeftToKernel);
         }

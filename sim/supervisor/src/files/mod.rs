@@ -5,5 +5,6 @@ pub mod file_times;
 pub mod layers;
 pub mod leftovers;
 pub mod rescue;
+pub mod slow_files;
 pub mod temporary;
 pub mod walk;

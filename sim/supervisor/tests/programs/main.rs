@@ -14,6 +14,7 @@ mod outside;
 mod power;
 mod processes;
 mod signals;
+mod slow_files;
 mod tcp;
 mod threads;
 mod time;
