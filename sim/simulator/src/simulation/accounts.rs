@@ -19,6 +19,11 @@ impl World {
         self.failed_logins.get(user).copied().unwrap_or(0)
     }
 
+    /// Returns each user whose logins have failed for an invalid password, with their number.
+    pub fn all_failed_logins(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.failed_logins.iter().map(|(user, count)| (&**user, *count))
+    }
+
     /// Returns whether the password of some user is invalid, so that the brokers' notes are needed.
     #[inline]
     pub(super) fn counts_failed_logins(&self) -> bool {

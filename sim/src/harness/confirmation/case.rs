@@ -147,7 +147,8 @@ impl ConfirmedCase {
         }
         if has_workload(&self.ready) {
             limits.push(
-                "the counts of a workload depend on timing, so they must only both be zero or both not"
+                "the counts of a workload depend on timing, so the failed sends must agree roughly, and the others \
+                 must only both be zero or both not"
                     .to_owned(),
             );
         }

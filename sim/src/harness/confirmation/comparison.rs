@@ -1,7 +1,7 @@
 //! Puts the facts of the simulated run beside those of the real one.
 //!
 //! Named records must agree exactly. The counts of a workload depend on timing, so there it is compared only whether
-//! each kind of damage has occurred.
+//! each kind of damage has occurred, and roughly how many sends have failed.
 
 use crate::harness::real::layout::{all_steps, only_prints};
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, RecordKind, Tally};
@@ -18,6 +18,12 @@ const NOTHING: &str = "-";
 
 /// With less time after the last step, a rebalance near the end says nothing about a group.
 const SHORTEST_REST: Micros = Micros(20_000_000);
+
+/// Two failovers may differ by this time, or by a quarter. The random timeouts of an election add a few seconds.
+const ELECTION_MARGIN: Micros = Micros(4_000_000);
+
+/// The failed sends of a workload may differ by half of the larger number, and by this many more.
+const FAILED_SENDS_MARGIN: u64 = 2;
 
 #[derive(Serialize, PartialEq, Debug)]
 pub(crate) struct Row {
@@ -45,11 +51,28 @@ struct Cell {
     shown: String,
     /// What must be equal on both sides.
     compared: String,
+    amount: Amount,
+}
+
+/// A number that depends on timing. The two sides may differ by the larger of their margins.
+#[derive(Default)]
+struct Amount {
+    value: u64,
+    margin: u64,
 }
 
 impl Cell {
+    fn new(shown: String, compared: String) -> Cell {
+        Cell { shown, compared, amount: Amount::default() }
+    }
+
     fn exact(text: String) -> Cell {
-        Cell { compared: text.clone(), shown: text }
+        Cell::new(text.clone(), text)
+    }
+
+    fn agrees_with(&self, other: &Cell) -> bool {
+        let margin = self.amount.margin.max(other.amount.margin);
+        self.compared == other.compared && self.amount.value.abs_diff(other.amount.value) <= margin
     }
 }
 
@@ -64,7 +87,7 @@ pub(super) fn compare(ready: &ValidScenario, trial: &Facts, kafka: &Facts) -> Ve
     for key in keys {
         let [trial, kafka] = columns.each_mut().map(|column| column.remove(&key).unwrap_or_default());
         if !trial.shown.is_empty() || !kafka.shown.is_empty() {
-            let agrees = Some(trial.compared == kafka.compared);
+            let agrees = Some(trial.agrees_with(&kafka));
             rows.push(Row { subject: key.1, trial: shown(trial.shown), kafka: shown(kafka.shown), agrees });
         }
     }
@@ -135,11 +158,13 @@ impl Terms<'_> {
             (Section::Acknowledged, "acknowledged".to_owned()),
             self.cell(facts.acknowledged.clone()),
         );
-        for (subject, tally) in [
-            ("failed", facts.failed.clone()),
-            ("lost", facts.lost.clone()),
-            ("duplicated", duplicates(facts)),
-        ] {
+        let failed = facts.failed.generated;
+        let amount = Amount { value: failed, margin: failed / 2 + FAILED_SENDS_MARGIN };
+        column.insert(
+            (Section::Damage, "failed".to_owned()),
+            Cell { amount, ..self.cell(facts.failed.clone()) },
+        );
+        for (subject, tally) in [("lost", facts.lost.clone()), ("duplicated", duplicates(facts))] {
             column.insert((Section::Damage, subject.to_owned()), self.cell(tally));
         }
         column.insert((Section::Damage, "diverged".to_owned()), partitions_where(facts, have_diverged));
@@ -149,6 +174,12 @@ impl Terms<'_> {
         );
         let killed = Vec::from_iter(facts.killed_late.iter().map(String::as_str)).join(" ");
         column.insert((Section::Damage, "killed after the grace period".to_owned()), Cell::exact(killed));
+        column.insert((Section::Damage, "no controller for".to_owned()), failover(facts.without_controller));
+        for (user, count) in &facts.refused_logins {
+            // How often a client tries again depends on its random backoff.
+            let cell = Cell::new(counted(*count, "login", "logins"), "some".to_owned());
+            column.insert((Section::Damage, format!("refused for {user}")), cell);
+        }
         self.add_reads(facts, &mut column);
         self.add_logs(facts, &mut column);
         self.add_assignments(facts, &mut column);
@@ -197,7 +228,7 @@ impl Terms<'_> {
                 counted(generated, "record", "records")
             ));
         }
-        Cell { shown: named.join(" "), compared }
+        Cell::new(named.join(" "), compared)
     }
 
     fn add_reads(&self, facts: &Facts, column: &mut Column) {
@@ -297,7 +328,7 @@ impl Terms<'_> {
             // Random member ids can decide who gets which partition, but not how often each one is owned.
             sizes.sort_unstable();
             owned.sort();
-            column.insert(key, Cell { shown: parts.join("; "), compared: format!("{sizes:?} {owned:?}") });
+            column.insert(key, Cell::new(parts.join("; "), format!("{sizes:?} {owned:?}")));
         }
     }
 }
@@ -306,7 +337,14 @@ impl Terms<'_> {
 fn partitions_where(facts: &Facts, is_damaged: impl Fn(&FinalLogs) -> bool) -> Cell {
     let damaged = facts.partitions.iter().filter(|(_, logs)| is_damaged(logs));
     let shown = Vec::from_iter(damaged.map(|(partition, _)| partition.to_string())).join(" ");
-    Cell { compared: shown.is_empty().to_string(), shown }
+    let compared = shown.is_empty().to_string();
+    Cell::new(shown, compared)
+}
+
+fn failover(span: Micros) -> Cell {
+    let shown = if span == Micros::ZERO { String::new() } else { format!("{} ms", span.millis()) };
+    let amount = Amount { value: span.0, margin: ELECTION_MARGIN.0.max(span.0 / 4) };
+    Cell { shown, compared: String::new(), amount }
 }
 
 /// Returns whether two replicas have different records at one offset.

@@ -2,9 +2,10 @@
 
 use super::ConfirmedCase;
 use super::comparison::compare;
-use crate::harness::run_history::facts::{Facts, Read};
+use crate::harness::run_history::facts::{Facts, Read, Tally};
 use crate::harness::run_history::processing::Reader;
 use crate::input::parse;
+use kafka::time::Micros;
 use simulator::language::builtin::locate;
 use simulator::runner::run;
 
@@ -66,6 +67,37 @@ fn a_workload_must_have_the_same_kinds_of_damage() {
             (|facts| facts.lost.generated += 1, &["lost"]),
             (swap_at_leader, &["diverged", "out of order", "skipped by billing"]),
             (settle, &["assignment of billing"]),
+        ],
+    );
+}
+
+#[test]
+fn failed_sends_and_failovers_must_agree_roughly() {
+    let ready = parse::read(&locate("groups/cooperative-livelock".as_ref()), None, &[]).unwrap();
+    let agree = |[trial, kafka]: [Facts; 2]| {
+        compare(&ready, &trial, &kafka).iter().all(|row| row.agrees != Some(false))
+    };
+    for (counts, expected) in
+        [([1, 2], true), ([29, 20], true), ([29, 1], false), ([1, 7], false), ([0, 1], false)]
+    {
+        let failed = |generated| Facts { failed: Tally { named: Vec::new(), generated }, ..Facts::default() };
+        assert_eq!(agree(counts.map(failed)), expected, "{counts:?}");
+    }
+    for (millis, expected) in
+        [([2500, 5500], true), ([60_000, 50_000], true), ([14_000, 4000], false), ([0, 5000], false)]
+    {
+        let without = |span| Facts { without_controller: Micros::from_millis(span), ..Facts::default() };
+        assert_eq!(agree(millis.map(without)), expected, "{millis:?}");
+    }
+}
+
+#[test]
+fn a_login_must_be_refused_on_both_sides() {
+    check(
+        "security/rotated-password",
+        &[
+            (|facts| *facts.refused_logins.get_mut("shop").unwrap() += 5, &[]),
+            (|facts| facts.refused_logins.clear(), &["refused for shop"]),
         ],
     );
 }

@@ -2,6 +2,7 @@
 
 use crate::host::Container;
 use kafka::collections::SortedSet;
+use kafka::config::USER_SETTING;
 use kafka::era::{Era, Release};
 use kafka::ids::{BrokerId, NodeId};
 use simulator::base::nodes::{ALL_CLIENTS, client_node_name};
@@ -19,6 +20,7 @@ pub(super) const DRIVER_PORT: u16 = 7000;
 pub(super) const ZOOKEEPER_PORT: u16 = 2181;
 const FIRST_BROKER_PORT: u16 = 9092;
 const FIRST_CONTROLLER_PORT: u16 = 9192;
+const FIRST_LOGIN_PORT: u16 = 9292;
 
 const ZOOKEEPER: &str = "zookeeper";
 pub(super) const OPERATOR: &str = "operator";
@@ -33,6 +35,11 @@ pub(super) fn broker_port(node: NodeId) -> u16 {
 
 pub(super) fn controller_port(node: NodeId) -> u16 {
     FIRST_CONTROLLER_PORT + node.0
+}
+
+/// Returns the port of a broker's listener with SASL.
+pub(super) fn login_port(node: NodeId) -> u16 {
+    FIRST_LOGIN_PORT + node.0
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -77,6 +84,8 @@ pub(crate) struct Layout {
     pub has_quorum: bool,
     /// Whether one controller stands for the default quorum, which saves a third of a run's time.
     pub has_fewer_controllers: bool,
+    /// Whether a client ever has a user.
+    pub has_logins: bool,
 }
 
 impl Layout {
@@ -123,7 +132,7 @@ impl Layout {
                 }
             }
         }
-        Layout { nodes, has_quorum, has_fewer_controllers }
+        Layout { nodes, has_quorum, has_fewer_controllers, has_logins: !users_of(ready).is_empty() }
     }
 
     pub fn all(&self) -> impl Iterator<Item = NodeId> + use<> {
@@ -178,13 +187,14 @@ impl Layout {
     }
 
     pub fn ports(&self, node: NodeId) -> Vec<u16> {
-        match self.kind(node) {
-            NodeKind::ZooKeeper => vec![ZOOKEEPER_PORT],
-            NodeKind::Broker(_) => vec![broker_port(node)],
-            NodeKind::Controller(_) => vec![controller_port(node)],
-            NodeKind::Combined(_) => vec![broker_port(node), controller_port(node)],
-            _ => Vec::new(),
-        }
+        let kind = self.kind(node);
+        let all = [
+            (ZOOKEEPER_PORT, kind == NodeKind::ZooKeeper),
+            (broker_port(node), kind.is_broker()),
+            (login_port(node), kind.is_broker() && self.has_logins),
+            (controller_port(node), kind.is_voter()),
+        ];
+        all.into_iter().filter_map(|(port, is_open)| is_open.then_some(port)).collect()
     }
 }
 
@@ -192,8 +202,19 @@ pub(super) fn address(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
-pub(super) fn bootstrap_servers(brokers: &[NodeId]) -> String {
-    Vec::from_iter(brokers.iter().map(|broker| address(broker_port(*broker)))).join(",")
+pub(super) fn bootstrap_servers(brokers: &[NodeId], port: fn(NodeId) -> u16) -> String {
+    Vec::from_iter(brokers.iter().map(|broker| address(port(*broker)))).join(",")
+}
+
+/// Returns every user that a client of a scenario ever has.
+fn users_of(ready: &ValidScenario) -> SortedSet<&str> {
+    let first = ready.names.clients.iter().filter_map(|client| client.spec.settings.get(USER_SETTING));
+    let later = all_steps(ready).into_iter().filter_map(|(_, step)| match step {
+        Step::RestartWith(restart) => restart.settings.get(USER_SETTING)?.as_ref(),
+        Step::RollingRestart(roll) => roll.settings.get(USER_SETTING)?.as_ref(),
+        _ => None,
+    });
+    first.chain(later).map(|user| user.0.trim()).filter(|user| !user.is_empty()).collect()
 }
 
 /// Returns the steps of a scenario with their places, including those inside `when`.

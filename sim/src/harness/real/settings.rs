@@ -3,10 +3,14 @@
 //! A scenario can come from anyone, and Kafka's settings can load classes, write files and open connections. So a
 //! setting passes only with a number or a boolean as its value, or if it is listed here.
 
+use kafka::config::USER_SETTING;
 use simulator::language::syntax::problem::Problem;
 
 /// The settings that the run replaces with directories of its own.
 pub(super) const DIRECTORIES: [&str; 2] = ["log.dirs", "log.dir"];
+
+/// The user of a connection without a login.
+pub(super) const TRUSTED_USER: &str = kafka::security::ANONYMOUS;
 
 /// A setting with one of these words in its name is refused with any value.
 const RESERVED_WORDS: &[&str] = &[
@@ -62,6 +66,7 @@ const WITH_TEXT: &[&str] = &[
     "share.acquire.mode",
     "share.auto.offset.reset",
     "share.isolation.level",
+    "super.users",
     "transactional.id",
 ];
 
@@ -100,6 +105,9 @@ pub(super) fn real_value(name: &str, value: &str) -> Result<String, Problem> {
         Problem::new(format!("the setting `{name}` cannot be given to real Kafka"))
             .help("a scenario may not choose classes, files, addresses or security; remove the setting")
     };
+    if name == USER_SETTING {
+        return real_user(value.trim());
+    }
     if WITH_TEXT.contains(&name) {
         return Ok(value.to_owned());
     }
@@ -123,6 +131,16 @@ pub(super) fn real_value(name: &str, value: &str) -> Result<String, Problem> {
         return Err(refusal());
     }
     Ok(value.to_owned())
+}
+
+/// The name becomes a part of `sasl.jaas.config`, which can load classes.
+fn real_user(name: &str) -> Result<String, Problem> {
+    let is_plain = name.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-@".contains(letter));
+    if is_plain && name != TRUSTED_USER {
+        return Ok(name.to_owned());
+    }
+    Err(Problem::new(format!("this value of `{USER_SETTING}` cannot be given to real Kafka"))
+        .help(format!("expected a name of letters, digits and . _ - @, other than {TRUSTED_USER}")))
 }
 
 /// Returns the value of a setting that [`real_value`] has accepted before the run.
@@ -164,9 +182,13 @@ mod tests {
             ("zookeeper.connect", "2130706433"),
             ("config.providers", "file"),
             ("a.future.setting", "NaN"),
+            ("sasl.jaas.config", "com.example.Login required;"),
+            ("sasl.username", r#"a"; com.example.Login required b="c"#),
+            ("sasl.username", "ANONYMOUS"),
         ] {
             assert!(real_value(name, value).is_err(), "{name}");
         }
+        assert_eq!(checked_value("sasl.username", " shop-1 "), "shop-1");
         assert_eq!(checked_value("log.dir.failure.timeout.ms", "5"), "5");
         assert_eq!(
             checked_value("partition.assignment.strategy", "RangeAssignor"),

@@ -1,7 +1,9 @@
 //! Refuses a scenario that has a step, a condition or a setting without a counterpart on real Kafka.
 
-use super::java::releases::{can_alter_quotas, has_admin_client, has_share_consumer, reports_leader_epochs};
-use super::layout::{Layout, NodeKind, all_steps, only_prints};
+use super::java::releases::{
+    can_alter_quotas, can_check_logins, has_admin_client, has_share_consumer, reports_leader_epochs,
+};
+use super::layout::{Layout, NodeKind, all_steps, only_prints, releases_of};
 use super::settings::{DIRECTORIES, real_value};
 use kafka::era::Era;
 use kafka::ids::Topic;
@@ -11,6 +13,7 @@ use kafka::rules::controller::reassignment_tool::ReassignmentTool;
 use simulator::base::nodes::is_external_name;
 use simulator::language::check::broker_settings::of_broker;
 use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::capacity;
 use simulator::language::grammar::cluster::JournalWord;
 use simulator::language::grammar::condition::Condition;
 use simulator::language::grammar::step::{Fault, RecordTimestamp, SIZE, Step, SurvivesWord};
@@ -51,6 +54,7 @@ pub(crate) fn refusals(ready: &ValidScenario, era: &Era) -> Vec<Found> {
     }
     all.extend(support.keys_of_cluster());
     all.extend(support.nodes().err());
+    all.extend(support.logins().err());
     for (path, step) in all_steps(ready) {
         all.extend(support.step(step).err().map(|problem| (path, problem)));
     }
@@ -90,15 +94,31 @@ impl Support<'_> {
         let cluster = &self.ready.scenario().cluster;
         let path = Path::default().key("cluster");
         let has_dynamic_quorum = cluster.features.get("kraft.version").is_some_and(|level| level.0 != "0");
+        let has_acls = !cluster.acls.0.is_empty();
+        let has_service = self.ready.scenario().service().is_some();
         let keys = [
-            ("machines", "the key `machines`", !cluster.machines.0.is_empty()),
-            ("acls", "the key `acls`", !cluster.acls.0.is_empty()),
+            ("acls", "before 2.4, the key `acls`", has_acls && !has_admin_client(self.era.release)),
+            ("acls", "with a service, the key `acls`", has_acls && has_service),
             ("features", "`kraft.version` 1", has_dynamic_quorum),
             ("disks", "the journal `strict`", cluster.disks.journal == JournalWord::Strict),
             ("disks", "the key `flush`", cluster.disks.flush.is_some()),
         ];
         let present = keys.into_iter().filter(|(.., is_present)| *is_present);
-        present.map(|(key, what, _)| (path.name(key), refusal(what))).collect()
+        let mut all = Vec::from_iter(present.map(|(key, what, _)| (path.name(key), refusal(what))));
+        let of_machines = cluster.machines.0.iter().try_for_each(machines);
+        all.extend(of_machines.err().map(|problem| (path.name("machines"), problem)));
+        all
+    }
+
+    fn logins(&self) -> Result<(), Found> {
+        let has_logins = self.layout.has_logins;
+        let has_old_release = || !releases_of(self.ready, self.era).into_iter().all(can_check_logins);
+        let has_service = self.ready.scenario().service().is_some();
+        refuse_any(&[
+            ("before 2.0, a client with `sasl.username`", has_logins && has_old_release()),
+            ("with a service, a client with `sasl.username`", has_logins && has_service),
+        ])
+        .map_err(|problem| (Path::default().name("cluster"), problem))
     }
 
     fn nodes(&self) -> Result<(), Found> {
@@ -232,6 +252,20 @@ impl Support<'_> {
                 needs_admin_client()
             }
 
+            // The relay of a service has no logins, so these steps would miss its clients.
+            GrantAcl(_)
+            | RevokeAcl(_)
+            | InvalidatePassword(_)
+            | RestorePassword(_)
+            | ExpireUserSessions(_)
+                if self.ready.scenario().service().is_some() =>
+            {
+                Err(refusal(&format!("with a service, the step `{verb}`")))
+            }
+            GrantAcl(_) | RevokeAcl(_) => needs_admin_client(),
+            InvalidatePassword(_) | RestorePassword(_) | ExpireUserSessions(_) => Ok(()),
+            Machines(given) => machines(given),
+
             Kill(_) | Shutdown(_) | Restart(_) | Pause(_) | Resume(_) => Ok(()),
             Fence(_) | ExpireSession(_) | LoseBroker(_) => Ok(()),
             RollingRestart(roll) => changes(&roll.settings),
@@ -346,6 +380,22 @@ fn changes(table: &Table<Option<Setting>>) -> Result<(), Problem> {
         }
     }
     Ok(())
+}
+
+/// Accepts only the time for a segment. No other work of a real broker takes virtual time.
+fn machines(given: &capacity::Machines) -> Result<(), Problem> {
+    let written = serde_json::to_value(given).expect("a step can be written");
+    let keys = |object: &serde_json::Value| {
+        Vec::from_iter(object.as_object().into_iter().flat_map(|all| all.keys().cloned()))
+    };
+    let costs = keys(&written["costs"]).into_iter().map(|key| format!("costs.{key}"));
+    let mut all = keys(&written).into_iter().chain(costs);
+    let what = match all.find(|key| !["of", "costs", "costs.segment"].contains(&key.as_str())) {
+        Some(key) => format!("the key `{key}` of `machines`"),
+        None if given.costs.segment.is_none() => "`machines` without `costs.segment`".to_owned(),
+        None => return Ok(()),
+    };
+    Err(refusal(&what))
 }
 
 /// Refuses the messages of ZooKeeper, which have no API key.

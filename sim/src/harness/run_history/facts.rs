@@ -29,6 +29,10 @@ pub(crate) struct Facts {
     pub shares: SortedMap<(String, TopicPartition), SortedMap<Fate, u64>>,
     /// The nodes that were killed because their grace period had ended.
     pub killed_late: SortedSet<String>,
+    /// The number of logins of each user that a broker has refused, if there were any.
+    pub refused_logins: SortedMap<String, u64>,
+    /// With KRaft, the longest time from the end of the active controller's process to the election of the next one.
+    pub without_controller: Micros,
     /// The longest time from a send to its result, or to the end of the run.
     pub longest_wait: Option<Micros>,
     /// The time at which the run has ended.

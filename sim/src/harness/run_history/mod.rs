@@ -8,6 +8,7 @@ pub(crate) mod conduct;
 pub(crate) mod controls;
 pub(crate) mod coverage;
 pub(crate) mod facts;
+pub(crate) mod failover;
 mod logs;
 pub(crate) mod printed_errors;
 pub(crate) mod processing;

@@ -3,12 +3,14 @@
 use super::session::Session;
 use crate::harness::plan::Setup;
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
+use crate::harness::run_history::failover::Failovers;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::Delivery;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Time;
+use simulator::base::nodes::Status;
 use simulator::history::accounts::audit::AuditedRecord;
 use simulator::history::accounts::ledger::Outcome;
 use simulator::history::accounts::share_fates::Fate;
@@ -38,6 +40,7 @@ pub(crate) struct Simulation {
     /// The records that the running process of each consumer has read.
     polled: SortedMap<NodeId, Polled>,
     assignments_version: u64,
+    failovers: Failovers,
 }
 
 #[derive(Default)]
@@ -57,6 +60,7 @@ impl Simulation {
         let mut on_event = |world: &World| {
             simulation.note_placements(world);
             simulation.note_deliveries(world);
+            simulation.note_controller(world);
             world.now() <= limit
         };
         let result = run_watched(ready, era, seed, false, &mut on_event)?;
@@ -105,6 +109,20 @@ impl Simulation {
             self.placements.entry(*partition).or_default().push_back(replicas);
         }
         self.existing = existing;
+    }
+
+    fn note_controller(&mut self, world: &World) {
+        if world.nodes.has_zookeeper() {
+            return;
+        }
+        if let Some((node, epoch)) = world.nodes.active_controller() {
+            self.failovers.on_controller(node, epoch.0, world.now());
+        }
+        if let Some(node) = self.failovers.controller()
+            && world.nodes.slot(node).status == Status::Down
+        {
+            self.failovers.on_end_of_process(node, world.now());
+        }
     }
 
     fn note_deliveries(&mut self, world: &World) {
@@ -169,6 +187,9 @@ impl Simulation {
         let nodes = &result.world.nodes;
         self.facts.hash = result.hash;
         self.facts.ended = result.ended;
+        self.facts.without_controller = self.failovers.longest(result.ended);
+        let refused = result.world.all_failed_logins();
+        self.facts.refused_logins = refused.map(|(user, count)| (user.to_owned(), count)).collect();
         let killed = result.world.killed_after_grace_period.iter();
         self.facts.killed_late = killed.map(|node| nodes.name(*node).to_owned()).collect();
         for (name, consumed) in &mut self.facts.consumers {

@@ -39,6 +39,9 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
             "t-0/../../../other",
         ),
         (r#""metric.reporters": "com.example.Reporter""#, r#"{"run_for": "1s"}"#, "`metric.reporters`"),
+        ("", r#"{"machines": {"cores": 2, "costs": {"segment": "1s"}}}"#, "the key `cores` of `machines`"),
+        ("", r#"{"machines": {"costs": {"connection": "1s"}}}"#, "the key `costs.connection` of `machines`"),
+        ("", r#"{"machines": {}}"#, "`machines` without `costs.segment`"),
         ("", r#"{"run_for": "2h"}"#, "lasts too long"),
     ] {
         let text = format!(
@@ -49,6 +52,28 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
         std::fs::write(&file, text).unwrap();
         let (code, output) = confirm(&[file.to_str().unwrap()], false);
         assert!(code == 2 && output.contains(expected) && output.contains("real Kafka"), "{output}");
+    }
+}
+
+#[test]
+fn logins_and_acls_are_played_with_a_plain_name_in_a_release_that_can_check_them() {
+    for story in ["security/rotated-password", "security/first-acl", "security/acl-replaced"] {
+        let (code, output) = confirm(&["--check", story, "--era", "4.4"], false);
+        assert_eq!(code, 0, "{output}");
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("own.json");
+    for (user, release, expected) in [
+        ("shop", "1.1", "before 2.0, a client with `sasl.username`"),
+        (r#"a" b="c"#, "4.4", "this value of `sasl.username`"),
+    ] {
+        let scenario = serde_json::json!({
+            "format": 4, "title": "A test", "verdicts": { release: "holds" }, "steps": [{ "run_for": "1s" }],
+            "cluster": { "brokers": 1, "clients": { "producer-1": { "sasl.username": user } } }
+        });
+        std::fs::write(&file, scenario.to_string()).unwrap();
+        let (code, output) = confirm(&["--check", file.to_str().unwrap()], false);
+        assert!(code == 2 && output.contains(expected), "{output}");
     }
 }
 

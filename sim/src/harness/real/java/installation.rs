@@ -3,7 +3,8 @@
 
 use super::jars::{Build, fetched};
 use super::releases::{
-    can_alter_quotas, can_list_transactions, can_update_features, has_admin_client, has_share_consumer,
+    can_alter_quotas, can_check_logins, can_list_transactions, can_update_features, has_admin_client,
+    has_share_consumer,
 };
 use super::tools::{Jdk, of_file, run};
 use crate::host::cache_directory;
@@ -55,8 +56,11 @@ fn sources(release: Release) -> Vec<(&'static str, &'static str)> {
         source!("Transform.java"),
         source!("OperatorDriver.java"),
     ];
+    if can_check_logins(release) {
+        all.push(source!("Accounts.java"));
+    }
     if has_admin_client(release) {
-        all.push(source!("AdminTool.java"));
+        all.extend([source!("AdminTool.java"), source!("AclTool.java")]);
     }
     if can_alter_quotas(release) {
         all.push(source!("QuotaTool.java"));

@@ -3,11 +3,15 @@
 //! A node's directory has its settings, what it prints, and its disk in `disk/`.
 
 use super::installation::{Installation, Installations};
+use super::logins;
 use super::tools::{entries, failure, of_file};
 use crate::harness::real::layout::{
     DRIVER_PORT, Layout, NodeKind, ZOOKEEPER_PORT, address, bootstrap_servers, broker_port, controller_port,
+    login_port,
 };
 use crate::harness::real::settings::{DIRECTORIES, checked_value, properties};
+use kafka::collections::SortedSet;
+use kafka::config::USER_SETTING;
 use kafka::era::{Era, Release};
 use kafka::ids::{DirectoryId, NodeId};
 use kafka::metadata::{features, version::MetadataVersion};
@@ -112,6 +116,9 @@ impl<'a> Launcher<'a> {
                 .write_settings(node)
                 .and_then(|()| launcher.replace_disk(node, 0))
                 .map_err(of_file(&launcher.root))?;
+        }
+        if layout.has_logins {
+            launcher.write_invalid_users(&SortedSet::new()).map_err(of_file(&launcher.root))?;
         }
         Ok(launcher)
     }
@@ -231,6 +238,17 @@ impl<'a> Launcher<'a> {
         self.deployments.borrow()[&node].settings.clone()
     }
 
+    /// Returns the user as which a client logs in.
+    pub fn user(&self, node: NodeId) -> Option<String> {
+        let given = self.given_settings(node).remove(USER_SETTING)?;
+        Some(checked_value(USER_SETTING, &given)).filter(|user| !user.is_empty())
+    }
+
+    /// Tells the brokers whose logins they must refuse from now on.
+    pub fn write_invalid_users(&self, users: &SortedSet<String>) -> io::Result<()> {
+        fs::write(self.root.join(logins::INVALID_USERS), json!(Vec::from_iter(users.iter())).to_string())
+    }
+
     /// Returns as many directories as the scenario's `log.dirs` has, relative to the node's directory.
     fn relative_log_directories(&self, node: NodeId) -> Vec<String> {
         let given = self.given_settings(node);
@@ -277,6 +295,12 @@ impl<'a> Launcher<'a> {
             roles.push("broker");
             listeners.push(format!("PLAINTEXT://{}", address(broker_port(node))));
         }
+        if kind.is_broker() && self.layout.has_logins {
+            listeners.push(format!("{}://{}", logins::LISTENER, address(login_port(node))));
+            for (name, value) in logins::of_broker() {
+                set(name, &value);
+            }
+        }
         if kind.is_voter() {
             roles.push("controller");
             listeners.push(format!("CONTROLLER://{}", address(controller_port(node))));
@@ -296,6 +320,7 @@ impl<'a> Launcher<'a> {
             set("broker.id", &id.to_string());
             set("zookeeper.connect", &address(ZOOKEEPER_PORT));
         }
+        logins::trust_others(&mut settings);
         settings
     }
 
@@ -308,9 +333,13 @@ impl<'a> Launcher<'a> {
             for (name, value) in &self.given_settings(node) {
                 settings.insert(name.clone(), checked_value(name, value));
             }
+            settings.remove(USER_SETTING);
+            let user = self.user(node);
+            let port = if user.is_some() { login_port } else { broker_port };
+            settings.extend(user.iter().flat_map(|user| logins::of_client(user)));
             settings.insert(
                 "bootstrap.servers".to_owned(),
-                bootstrap_servers(&self.layout.select(NodeKind::is_broker)),
+                bootstrap_servers(&self.layout.select(NodeKind::is_broker), port),
             );
         }
         // Before 2.2, a consumer without a group would commit for the group with the empty name.

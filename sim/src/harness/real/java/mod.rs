@@ -3,5 +3,6 @@
 pub(super) mod installation;
 pub(super) mod jars;
 pub(super) mod launcher;
+mod logins;
 pub(super) mod releases;
 pub(super) mod tools;

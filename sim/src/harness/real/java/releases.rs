@@ -11,6 +11,11 @@ pub(crate) fn has_admin_client(release: Release) -> bool {
     is_from(release, Release::new(2, 4, 0))
 }
 
+/// Returns whether a broker takes a class that checks the logins with PLAIN (KIP-86).
+pub(crate) fn can_check_logins(release: Release) -> bool {
+    is_from(release, Release::new(2, 0, 0))
+}
+
 pub(crate) fn can_alter_quotas(release: Release) -> bool {
     is_from(release, Release::new(2, 6, 0))
 }

@@ -64,6 +64,14 @@ impl Player<'_> {
             "every partition has its preferred leader and a full ISR",
             &|cluster| partitions.iter().rev().all(|partition| is_complete(cluster, *partition)),
         )?;
+        let cluster = &self.ready.scenario().cluster;
+        if !cluster.acls.0.is_empty() {
+            self.change_acls(&cluster.acls.0, true)?;
+            self.complete_stages()?;
+        }
+        for machines in &cluster.machines.0 {
+            self.set_segment_cost(machines)?;
+        }
         // A consumer with KIP-848 looks for its coordinator at once, which would create `__consumer_offsets`.
         self.start_and_wait(&layout.select(NodeKind::is_client), "the clients run", &|_| true)?;
         self.run_until(Time((self.cluster.now() + TIME_FOR_MESSAGES).0.div_ceil(ROUND) * ROUND))?;

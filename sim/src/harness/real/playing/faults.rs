@@ -7,11 +7,13 @@ use crate::harness::real::running::network::{Fate, Rule};
 use crate::host::{Signal, Survivors};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
+use simulator::language::grammar::capacity::Machines;
 use simulator::language::grammar::step::{Fault, Messages, Step, SurvivesWord};
 use simulator::language::grammar::words::{Many, Role};
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::path::PathBuf;
+use std::time::Duration;
 
 const CLOCK_ENDS_TIMEOUTS: &str = "on real Kafka, a jump of the wall clock also changes the timeouts of requests, which it does not in Trial";
 const KEEPS_OPEN_FILES: &str =
@@ -167,6 +169,21 @@ impl Player<'_> {
         };
         let rule = AnyRule::OfNetwork(self.cluster.network.add_rule(rule));
         self.message_steps.push(MessageStep { name: messages.name.clone(), rule, origin: origin.clone() });
+        Ok(())
+    }
+
+    pub(super) fn set_segment_cost(&mut self, machines: &Machines) -> Result<(), Stop> {
+        let cost = machines.costs.segment.expect("`machines` without this cost was refused before the run");
+        let brokers = match &machines.of {
+            Some(Many(roles)) => {
+                let each = self.each_node(&Role::List(roles.clone()))?;
+                each.iter().map(|role| self.node(role)).collect::<Result<_, _>>()?
+            }
+            None => self.cluster.layout.select(NodeKind::is_broker),
+        };
+        for broker in brokers {
+            self.cluster.segment_costs.insert(broker, Duration::from_nanos(cost.0));
+        }
         Ok(())
     }
 

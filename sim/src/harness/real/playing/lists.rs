@@ -224,6 +224,12 @@ impl Player<'_> {
             }
             Step::RollingRestart(roll) => self.begin_rolling_restart(roll)?,
             Step::Fence(role) | Step::ExpireSession(role) => self.end_session(role)?,
+            Step::InvalidatePassword(user) => self.set_password(user, false)?,
+            Step::RestorePassword(user) => self.set_password(user, true)?,
+            Step::ExpireUserSessions(user) => self.expire_sessions(user)?,
+            Step::GrantAcl(acl) => self.change_acls(std::slice::from_ref(acl), true)?,
+            Step::RevokeAcl(acl) => self.change_acls(std::slice::from_ref(acl), false)?,
+            Step::Machines(machines) => self.set_segment_cost(machines)?,
             StopPolling(_) | PollAgain(_) | PauseReading(_) | ResumeReading(_) | Close(_)
             | Unsubscribe(_) => self.use_client(step, &origin.path)?,
             _ => match step.kind() {

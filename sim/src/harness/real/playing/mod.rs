@@ -1,7 +1,7 @@
 //! Plays the steps of a scenario on a real cluster.
 //!
-//! `lists` lets time pass, and gives each step to `applications`, `operator`, `faults`, `restarts` or `service`. `boot`
-//! comes before the first step, and `outcome` after the last.
+//! `lists` lets time pass, and gives each step to `applications`, `operator`, `faults`, `restarts`, `security` or
+//! `service`. `boot` comes before the first step, and `outcome` after the last.
 
 mod applications;
 mod boot;
@@ -17,6 +17,7 @@ pub(super) mod player;
 mod quiet;
 mod replica_conditions;
 mod restarts;
+mod security;
 mod service;
 pub(super) mod service_state;
 mod throttles;

@@ -3,7 +3,9 @@
 
 use super::deletions::{is_covered, still_lost};
 use super::player::{BackgroundCommand, DRIVER_PATIENCE, Player, Stop, not_reached};
-use crate::harness::real::layout::{NodeKind, OPERATOR, ZOOKEEPER_PORT, address, bootstrap_servers};
+use crate::harness::real::layout::{
+    NodeKind, OPERATOR, ZOOKEEPER_PORT, address, bootstrap_servers, broker_port,
+};
 use crate::harness::real::running::clients::Returned;
 use crate::harness::real::settings::checked_value;
 use kafka::ids::{BrokerId, Topic, TopicPartition};
@@ -145,11 +147,12 @@ impl Player<'_> {
     fn for_admin_client(&self, mut command: Value) -> Value {
         let all = self.cluster.layout.select(NodeKind::is_broker);
         let mut answering = all.clone();
-        answering.retain(|node| self.cluster.is_listening(*node) && !self.cluster.is_paused(*node));
+        answering.retain(|node| self.cluster.accepts_clients(*node) && !self.cluster.is_paused(*node));
         if command["tool"].is_null() {
             command["tool"] = "AdminTool".into();
         }
-        command["servers"] = bootstrap_servers(if answering.is_empty() { &all } else { &answering }).into();
+        command["servers"] =
+            bootstrap_servers(if answering.is_empty() { &all } else { &answering }, broker_port).into();
         command
     }
 

@@ -47,6 +47,8 @@ impl Player<'_> {
     pub fn facts(&mut self) -> Facts {
         let ended = self.cluster.now();
         let mut facts = Facts { ended, killed_late: self.killed_late.clone(), ..Facts::default() };
+        facts.refused_logins = self.cluster.refused_logins.clone();
+        facts.without_controller = self.cluster.failovers.longest(ended);
         let lost = self.lost_records();
         for (id, sent) in self.cluster.clients.sent.iter().enumerate() {
             // As in Trial's audit, the output of a `transform` counts as generated.

@@ -194,6 +194,8 @@ pub(crate) struct Player<'a> {
     pub(super) generator: Generator,
     pub(super) message_steps: Vec<MessageStep>,
     pub(super) triggers: Vec<Trigger>,
+    /// The users whose logins fail.
+    pub(super) invalid_users: SortedSet<String>,
     /// When each process that is shutting down gets killed.
     pub(super) grace_periods: SortedMap<NodeId, Time>,
     /// The names of those that were killed.
@@ -245,6 +247,7 @@ impl<'a> Player<'a> {
             generator: Generator { styles: Styles::default(), entropy: Entropy::new(simulation.seed) },
             message_steps: Vec::new(),
             triggers: Vec::new(),
+            invalid_users: SortedSet::new(),
             grace_periods: SortedMap::new(),
             killed_late: SortedSet::new(),
             lists: Vec::new(),

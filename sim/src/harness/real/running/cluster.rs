@@ -11,7 +11,8 @@ use super::zookeeper_log::ZooKeeperLog;
 use crate::harness::real::java::installation::OUT_OF_MEMORY;
 use crate::harness::real::java::launcher::Launcher;
 use crate::harness::real::layout::{DRIVER_PORT, Layout, NodeKind, ZOOKEEPER_PORT, broker_port, container};
-use crate::host::{ConnectionId, Event, Exit, Host, ProcessEvent, ProcessId, Signal, Survivors};
+use crate::harness::run_history::failover::Failovers;
+use crate::host::{ConnectionId, Event, Exit, FileAccess, Host, ProcessEvent, ProcessId, Signal, Survivors};
 use bytes::{Bytes, BytesMut};
 use kafka::collections::SortedMap;
 use kafka::ids::{NodeId, TopicId, TopicPartition};
@@ -87,6 +88,11 @@ pub(crate) struct RealCluster<'a> {
     pub(super) generations: SortedMap<String, i32>,
     /// The share-partitions, by group, topic and partition.
     pub shares: SortedMap<(String, TopicId, i32), SharePartition>,
+    /// The number of logins of each user that a broker has refused.
+    pub refused_logins: SortedMap<String, u64>,
+    pub failovers: Failovers,
+    /// The time that each broker needs to load a segment or to close a log, if the scenario gives one.
+    pub segment_costs: SortedMap<NodeId, Duration>,
     /// The number of probes that a running client or a listening broker has not answered.
     pub unanswered_probes: u64,
     /// The hash of all messages and reports, with their times.
@@ -139,6 +145,9 @@ impl<'a> RealCluster<'a> {
             metadata,
             generations: SortedMap::new(),
             shares: SortedMap::new(),
+            refused_logins: SortedMap::new(),
+            failovers: Failovers::default(),
+            segment_costs: SortedMap::new(),
             unanswered_probes: 0,
             hash: Xxh3::new(),
             journal: String::new(),
@@ -180,10 +189,15 @@ impl<'a> RealCluster<'a> {
         self.layout.ports(node).into_iter().any(|port| self.host.is_listening(process.id, port))
     }
 
+    /// Returns whether a node listens as a broker. The controller of a combined node listens earlier.
+    pub fn accepts_clients(&self, node: NodeId) -> bool {
+        self.processes.get(&node).is_some_and(|process| self.host.is_listening(process.id, broker_port(node)))
+    }
+
     /// Returns whether a broker is registered, and listens.
     pub fn is_serving(&self, node: NodeId) -> bool {
         self.layout.kind(node).id().is_some_and(|id| self.metadata.is_registered(id))
-            && self.is_listening(node)
+            && self.accepts_clients(node)
     }
 
     /// Returns whether a server has closed its ports by itself, but has not exited.
@@ -216,6 +230,7 @@ impl<'a> RealCluster<'a> {
         assert!(!self.is_running(node), "a node has one process");
         self.network.power_on(node, self.now());
         self.update_reachability();
+        self.slow_down_logs(node, FileAccess::Open);
         let (command, output) = self.launcher.command(node, &self.seen_root)?;
         let process = Process {
             id: self.host.spawn(command, Some(output), container(node))?,
@@ -251,7 +266,11 @@ impl<'a> RealCluster<'a> {
                 process.is_paused = true;
             }
             Signal::Resume => process.is_paused = false,
-            Signal::Terminate => process.is_terminating = true,
+            Signal::Terminate if process.is_terminating => {}
+            Signal::Terminate => {
+                process.is_terminating = true;
+                self.slow_down_logs(node, FileAccess::Sync);
+            }
         }
     }
 
@@ -260,6 +279,7 @@ impl<'a> RealCluster<'a> {
             self.host.close(connection);
         }
         self.clients.on_end_of_process(node, self.now());
+        self.failovers.on_end_of_process(node, self.now());
     }
 
     pub fn power_off(&mut self, node: NodeId, survivors: Survivors) -> io::Result<()> {
@@ -337,7 +357,14 @@ impl<'a> RealCluster<'a> {
             }
             self.handle(event);
         }
-        self.failure.clone().map_or_else(|| self.metadata.refresh(), Err)
+        self.failure.clone().map_or_else(|| self.metadata.refresh(), Err)?;
+        if self.layout.has_quorum
+            && let Some((id, epoch)) = self.metadata.controller()
+            && let Some(node) = self.layout.with_id(id).filter(|node| self.is_running(*node))
+        {
+            self.failovers.on_controller(node, epoch, self.now());
+        }
+        Ok(())
     }
 
     pub(super) fn next_event(&mut self, until: Time) -> Option<Event> {
@@ -464,7 +491,10 @@ impl<'a> RealCluster<'a> {
         ));
         let is_followed = matches!(
             request.api,
-            ApiKey::JoinGroup | ApiKey::ReadShareGroupState | ApiKey::WriteShareGroupState
+            ApiKey::SaslAuthenticate
+                | ApiKey::JoinGroup
+                | ApiKey::ReadShareGroupState
+                | ApiKey::WriteShareGroupState
         );
         if message.is_response
             && is_followed

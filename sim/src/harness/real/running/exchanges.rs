@@ -20,10 +20,16 @@ fn by_partition(topics: &[Struct]) -> SortedMap<(TopicId, i32), &Struct> {
 }
 
 impl RealCluster<'_> {
-    /// Takes a response to JoinGroup, ReadShareGroupState or WriteShareGroupState.
+    /// Takes a response to SaslAuthenticate, JoinGroup, ReadShareGroupState or WriteShareGroupState.
     pub(super) fn follow(&mut self, request: &Request, response: &Message) -> Result<(), Refusal> {
-        let asked = read_request(request.api, request.frame.clone())?;
         let answer = read_response(request.api, request.version, &response.frame)?;
+        if request.api == ApiKey::SaslAuthenticate {
+            if let Some(user) = self.launcher.user(response.to).filter(|_| answer.i16("ErrorCode") != 0) {
+                *self.refused_logins.entry(user).or_default() += 1;
+            }
+            return Ok(());
+        }
+        let asked = read_request(request.api, request.frame.clone())?;
         let group = asked.str("GroupId").to_string();
         if request.api == ApiKey::JoinGroup {
             if answer.i16("ErrorCode") == 0 {

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Segment {
     pub base_offset: i64,
     pub size: u64,
-    path: PathBuf,
+    pub(super) path: PathBuf,
 }
 
 impl Segment {

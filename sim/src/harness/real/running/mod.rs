@@ -16,4 +16,5 @@ mod network_tests;
 pub(super) mod probes;
 mod quorum_log;
 pub(super) mod shares;
+mod slow_logs;
 mod zookeeper_log;

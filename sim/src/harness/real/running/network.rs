@@ -8,6 +8,7 @@ use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
+use kafka::wire::peer::read_request;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use simulator::base::spec::NetworkSpec;
@@ -51,6 +52,11 @@ impl Request {
             frame: frame.clone(),
         })
     }
+
+    fn gets_response(&self) -> bool {
+        self.api != ApiKey::Produce
+            || read_request(self.api, self.frame.clone()).is_ok_and(|body| body.i16("Acks") != 0)
+    }
 }
 
 /// A message that a process has sent.
@@ -90,8 +96,10 @@ impl Rule {
         let api = message.request.as_ref().map(|request| request.api);
         let [client, server] =
             if message.is_response { [message.to, message.from] } else { [message.from, message.to] };
-        // ApiVersions counts as a part of connecting, because simulated nodes do not send it.
-        let has_api = if self.api.is_some() { api == self.api } else { api != Some(ApiKey::ApiVersions) };
+        // These count as a part of connecting, because simulated nodes do not send them.
+        let connects =
+            matches!(api, Some(ApiKey::ApiVersions | ApiKey::SaslHandshake | ApiKey::SaslAuthenticate));
+        let has_api = if self.api.is_some() { api == self.api } else { !connects };
         has_api
             && self.left > 0
             && self.is_for_responses == message.is_response
@@ -119,6 +127,7 @@ struct End {
     is_server: bool,
     speaks_kafka: bool,
     state: EndState,
+    session: Session,
     /// The beginning of a frame.
     partial: BytesMut,
     /// The packets that wait for a rule or a cut to end.
@@ -139,6 +148,17 @@ enum EndState {
     Forgotten {
         has_packet: bool,
     },
+}
+
+/// The SASL session of a broker's end.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Session {
+    None,
+    LoggedIn,
+    /// The next request closes the connection.
+    Expired,
+    /// The request with this correlation id has arrived since. A broker would read it after its earlier responses.
+    Closing(i32),
 }
 
 /// One direction between two machines.
@@ -210,6 +230,7 @@ impl Network {
                 } else {
                     EndState::Open
                 },
+                session: Session::None,
                 partial: BytesMut::new(),
                 backlog: VecDeque::new(),
                 last_arrival: first_arrival,
@@ -227,6 +248,7 @@ impl Network {
             if self.end(id).state == EndState::Open {
                 let message = self.identify(id, frame);
                 self.apply_rules(id, &message, now);
+                self.close_expired_session(id, now);
                 messages.push(message);
             }
         }
@@ -244,6 +266,11 @@ impl Network {
                 unanswered.iter().position(|one| Some(one.correlation_id) == correlation_id)
             {
                 request = unanswered.drain(..=position).next_back();
+            }
+            // After a refusal, the broker closes the connection by itself.
+            let is_login = request.as_ref().is_some_and(|it| it.api == ApiKey::SaslAuthenticate);
+            if is_login && self.end(id).session == Session::None {
+                self.end(id).session = Session::LoggedIn;
             }
         } else if speaks_kafka {
             request = Request::of(&frame);
@@ -276,6 +303,30 @@ impl Network {
                 end.backlog.retain(|waiting| waiting.held_by.is_none());
             }
             self.close(id, now);
+        }
+    }
+
+    /// Ends the sessions of a client, and returns their number. A broker cannot be told to do that, so the network
+    /// closes each connection when the broker would: in place of handling the next request.
+    pub fn expire_sessions(&mut self, client: NodeId) -> usize {
+        let ids = self.ends_where(|end| {
+            end.session == Session::LoggedIn
+                && end.state == EndState::Open
+                && self.ends[&end.peer].node == client
+        });
+        for id in &ids {
+            self.end(*id).session = Session::Expired;
+        }
+        ids.len()
+    }
+
+    /// Closes a connection whose session is [`Session::Closing`], unless the broker still owes a response.
+    fn close_expired_session(&mut self, id: ConnectionId, now: Time) {
+        let End { session: Session::Closing(refused), peer, .. } = *self.end(id) else { return };
+        let mut earlier = self.ends[&peer].unanswered.iter().take_while(|one| one.correlation_id != refused);
+        if !earlier.any(Request::gets_response) {
+            self.close(id, now);
+            self.close(peer, now);
         }
     }
 
@@ -334,12 +385,21 @@ impl Network {
     pub fn take_arrived(&mut self, now: Time) -> Option<(ConnectionId, NodeId, Packet)> {
         while self.next_arrival() <= now {
             let (_, (id, packet)) = self.in_flight.pop_first()?;
-            let End { node, state, .. } = *self.end(id);
+            let End { node, state, session, .. } = *self.end(id);
+            let is_expired = matches!(session, Session::Expired | Session::Closing(_));
             match state {
                 EndState::Forgotten { .. } if self.without_power.contains(&node) => {
                     self.end(id).state = EndState::Forgotten { has_packet: true };
                 }
                 EndState::Forgotten { .. } => self.send_close(id, now),
+                EndState::Open | EndState::Closed if is_expired && packet != Packet::Close => {
+                    if let (Session::Expired, Packet::Frame(frame)) = (session, &packet)
+                        && let Some(request) = Request::of(frame)
+                    {
+                        self.end(id).session = Session::Closing(request.correlation_id);
+                        self.close_expired_session(id, now);
+                    }
+                }
                 EndState::Open | EndState::Closed => {
                     if packet == Packet::Close {
                         self.end(id).state = EndState::Closed;

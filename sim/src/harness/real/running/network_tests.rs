@@ -90,3 +90,18 @@ fn a_machine_without_power_is_silent_and_resets_when_it_returns() {
     network.power_on(NodeId(1), NOW);
     assert_eq!(arrived(&mut network, LATER), [(CLIENT, None)]);
 }
+
+#[test]
+fn an_expired_session_closes_at_the_next_request_after_the_earlier_responses() {
+    let mut network = connected();
+    request(&mut network, ApiKey::SaslAuthenticate, 1);
+    assert_eq!(network.expire_sessions(NodeId(0)), 0, "the login is not complete");
+    network.receive(SERVER, &[0, 0, 0, 4, 0, 0, 0, 1], NOW);
+    request(&mut network, ApiKey::Fetch, 2);
+    assert_eq!(arrived(&mut network, LATER).len(), 3);
+    assert_eq!([NodeId(1), NodeId(0)].map(|client| network.expire_sessions(client)), [0, 1]);
+    request(&mut network, ApiKey::Metadata, 3);
+    assert_eq!(arrived(&mut network, LATER), []);
+    network.receive(SERVER, &[0, 0, 0, 4, 0, 0, 0, 2], NOW);
+    assert_eq!(arrived(&mut network, LATER), [(CLIENT, Some(2)), (CLIENT, None), (SERVER, None)]);
+}

@@ -24,6 +24,9 @@ const PATIENCE: Micros = Micros(10_000);
 /// The timestamp with which ListOffsets asks for the latest offset.
 const LATEST: i64 = -1;
 
+/// The code with which a field of an ACL filter matches everything.
+const ANY: i32 = 1;
+
 const CONSUMER: i32 = -1;
 /// The replica id of Kafka's verification tool, which old followers answer too.
 const DEBUGGING_CONSUMER: i32 = -2;
@@ -76,7 +79,7 @@ impl RealCluster<'_> {
     /// Sends a request in the newest version up to `highest`.
     fn ask(&mut self, broker: NodeId, api: ApiKey, highest: i16, body: &Struct) -> Option<Struct> {
         let answer = self.exchange(broker, api, highest, body);
-        self.unanswered_probes += u64::from(answer.is_none() && self.is_listening(broker));
+        self.unanswered_probes += u64::from(answer.is_none() && self.accepts_clients(broker));
         answer
     }
 
@@ -175,6 +178,21 @@ impl RealCluster<'_> {
         let response = self.ask(broker, ApiKey::Metadata, 7, &fields([("Topics", Value::Null)]))?;
         let entry = entry_of(response.structs("Topics"), partition)?;
         Some((BrokerId(entry.i32("LeaderId")), Some(entry.i32("LeaderEpoch")).filter(|epoch| *epoch >= 0)))
+    }
+
+    /// Returns the number of ACLs that a broker has applied.
+    pub fn acl_count(&mut self, broker: NodeId) -> Option<usize> {
+        let filter = fields([
+            ("ResourceTypeFilter", ANY.into()),
+            ("ResourceNameFilter", Value::Null),
+            ("PatternTypeFilter", ANY.into()),
+            ("PrincipalFilter", Value::Null),
+            ("HostFilter", Value::Null),
+            ("Operation", ANY.into()),
+            ("PermissionType", ANY.into()),
+        ]);
+        let response = self.ask(broker, ApiKey::DescribeAcls, 1, &filter)?;
+        Some(response.structs("Resources").iter().map(|resource| resource.structs("Acls").len()).sum())
     }
 
     fn coordinator(&self, group: &str) -> Option<NodeId> {

@@ -12,6 +12,9 @@ use serde_json::Value;
 use simulator::language::syntax::problem::Problem;
 use std::path::PathBuf;
 
+/// The name of the metadata log's directory.
+pub(super) const METADATA_LOG: &str = "__cluster_metadata-0";
+
 struct Voter {
     files: LogFiles,
     batches: SortedMap<Offset, RecordBatch>,
@@ -30,7 +33,7 @@ impl QuorumLog {
     pub fn new(directories: SortedMap<BrokerId, PathBuf>) -> QuorumLog {
         let mut voters = SortedMap::new();
         for (id, directory) in directories {
-            let files = LogFiles::list(directory.join("__cluster_metadata-0"));
+            let files = LogFiles::list(directory.join(METADATA_LOG));
             voters.insert(id, Voter { files, batches: SortedMap::new() });
         }
         QuorumLog { voters, image: MetadataImage::default(), end: Offset(0), epoch: LeaderEpoch(0) }
