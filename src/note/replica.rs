@@ -271,6 +271,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
+            /// Whether the change is the leader's accepted proposal. Otherwise it has come from the metadata log.
+            is_own: bool,
         },
         /// The ISR gained members.
         IsrExpanded {
@@ -278,6 +280,8 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
+            /// Whether the change is the leader's accepted proposal. Otherwise it has come from the metadata log.
+            is_own: bool,
             /// The condition that a follower must meet to join the ISR, which depends on the Kafka release (rule
             /// `isr-admission`).
             decided: Decided,
@@ -303,6 +307,10 @@ notes! {
             from: NodeId,
             /// The offset of the original batch in the log.
             offset: Offset,
+            /// The number of records in the batch.
+            records: u64,
+            /// The size of the batch.
+            bytes: u64,
         },
         /// The replica rejected a Fetch, ListOffsets or OffsetsForLeaderEpoch request.
         ReadRefused {

@@ -301,20 +301,27 @@ impl ReplicaManager {
         let leader = partition.leader_mut().expect("only a leader commits an ISR change");
         transition(tp, leader, None);
         let from = std::mem::replace(&mut leader.isr, isr);
-        self.note_isr(tp, from, env);
+        self.note_isr(tp, from, true, env);
         env.mark(tp);
     }
 
-    /// Reports to the simulator that the ISR has expanded or shrunk. `from` is the previous ISR.
-    pub(in crate::broker) fn note_isr(&self, tp: TopicPartition, from: Vec<BrokerId>, env: &mut Env<'_>) {
+    /// Reports to the simulator that the ISR has expanded or shrunk. `from` is the previous ISR. `is_own` says whether
+    /// the change is the accepted proposal of this leader.
+    pub(in crate::broker) fn note_isr(
+        &self,
+        tp: TopicPartition,
+        from: Vec<BrokerId>,
+        is_own: bool,
+        env: &mut Env<'_>,
+    ) {
         let admission = self.era.rules.isr_admission;
         let Some(leader) = self.partition(tp).and_then(Partition::leader) else { return };
         env.note(|| {
             let to = leader.isr.clone();
             let note = if to.len() > from.len() {
-                ReplicaNote::IsrExpanded { from, to, decided: Decided::by(admission) }
+                ReplicaNote::IsrExpanded { from, to, is_own, decided: Decided::by(admission) }
             } else {
-                ReplicaNote::IsrShrunk { from, to }
+                ReplicaNote::IsrShrunk { from, to, is_own }
             };
             Note::Replica(tp, note)
         });

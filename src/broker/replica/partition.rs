@@ -45,6 +45,8 @@ pub struct Partition {
     pub zk_version: ZkVersion,
     /// Assigned replicas, preferred leader first.
     pub replicas: Vec<BrokerId>,
+    /// Those of `replicas` that a reassignment is adding.
+    pub adding: Vec<BrokerId>,
     /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
     /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
@@ -101,6 +103,7 @@ impl Partition {
             controller_epoch: ControllerEpoch(0),
             zk_version: ZkVersion(0),
             replicas: Vec::new(),
+            adding: Vec::new(),
             hosted: false,
             last_cut: None,
             role: PartitionRole::Idle,
@@ -235,6 +238,8 @@ impl Partition {
             isr: leader.map_or(&[], |leader| &leader.isr),
             maximal_isr: leader.map_or(&[], LeaderState::maximal_isr),
             followers: leader.map_or(&[], |leader| &leader.followers),
+            replicas: &self.replicas,
+            adding: &self.adding,
             zk_version: self.zk_version,
             min_insync_replicas: self.min_insync_replicas(rules),
             last_cut: self.last_cut,

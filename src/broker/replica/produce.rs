@@ -290,6 +290,7 @@ impl ReplicaManager {
         let afterwards =
             matches!(ready, Err(ErrorCode::NOT_ENOUGH_REPLICAS)) && rules.planted.refuses_after_the_append();
         let planted = afterwards.then(|| records.clone());
+        let bytes = if env.notes_wanted { records.size() } else { 0 };
         let accepted = ready
             .map_err(Rejection::from)
             .and_then(|hosted| hosted.log.accept_records(records, env.wall, &self.era));
@@ -314,7 +315,10 @@ impl ReplicaManager {
                 (base_offset, next_offset, largest)
             }
             AppendResult::Duplicate { first, last, timestamp } => {
-                env.note(|| Note::Replica(tp, ReplicaNote::DuplicateProduced { from, offset: first }));
+                let records = (last + 1 - first) as u64;
+                env.note(|| {
+                    Note::Replica(tp, ReplicaNote::DuplicateProduced { from, offset: first, records, bytes })
+                });
                 (first, last + 1, timestamp)
             }
         });

@@ -135,7 +135,7 @@ impl ReplicaManager {
         leader.update(own, &state.replicas, &state.isr);
         leader.pending = pending;
         if from != state.isr {
-            self.note_isr(tp, from, env);
+            self.note_isr(tp, from, false, env);
         }
         env.mark(tp);
         self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
@@ -256,5 +256,6 @@ fn apply_state(partition: &mut Partition, state: &LeaderAndIsrPartition, topic: 
     partition.controller_epoch = state.controller_epoch;
     partition.zk_version = state.zk_version;
     partition.replicas.clone_from(&state.replicas);
+    partition.adding.clone_from(&state.adding);
     partition.log.set_config(topic);
 }

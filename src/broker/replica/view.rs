@@ -34,6 +34,10 @@ pub struct ReplicaView<'a> {
     pub maximal_isr: &'a [BrokerId],
     /// The leader's state for each follower. Empty unless the replica is the leader.
     pub followers: &'a [RemoteReplica],
+    /// The assigned replicas.
+    pub replicas: &'a [BrokerId],
+    /// Those of `replicas` that a reassignment is adding.
+    pub adding: &'a [BrokerId],
     /// The version of the partition state (the partition epoch) that the replica has.
     pub zk_version: ZkVersion,
     /// The effective `min.insync.replicas` of the topic.

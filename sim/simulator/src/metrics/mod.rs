@@ -128,6 +128,7 @@ pub fn names_of(process: &Process) -> Vec<&'static str> {
     match process {
         Process::Producer(_) => OF_PRODUCERS.to_vec(),
         Process::Consumer(_) => OF_CONSUMERS.to_vec(),
+        Process::Broker(broker) if broker.as_controller().is_some() => of_combined_nodes(),
         Process::Broker(broker) if broker.metadata_log().is_some() => of_brokers(true),
         Process::Broker(_) => of_brokers(false),
         Process::Controller(_) => of_controllers(),
@@ -139,6 +140,12 @@ pub fn names_of(process: &Process) -> Vec<&'static str> {
 pub fn of_brokers(has_quorum: bool) -> Vec<&'static str> {
     let of_readers = [quorum::OF_READERS, quorum::OF_MEMBERS].concat();
     OF_BROKERS.iter().copied().chain(of_readers.into_iter().filter(|_| has_quorum)).collect()
+}
+
+/// Returns the names of the metrics of a node that is both broker and KRaft controller.
+pub fn of_combined_nodes() -> Vec<&'static str> {
+    let of_controller = quorum::OF_CONTROLLERS.iter().copied().filter(|name| !OF_BROKERS.contains(name));
+    of_brokers(true).into_iter().chain(of_controller).collect()
 }
 
 /// Returns the names of a KRaft controller's metrics.
@@ -382,8 +389,9 @@ impl Metrics {
 
     /// Updates a node's metrics with something that has happened on that node. For example, the node sent a request or
     /// its process started.
-    pub fn take(&mut self, at: Time, node: NodeId, fact: &Fact<'_>, ledger: &Ledger) {
+    pub fn take(&mut self, nodes: &Nodes, node: NodeId, fact: &Fact<'_>, ledger: &Ledger) {
         let Some(sensors) = self.nodes.get_mut(usize::from(node.0)) else { return };
+        let (at, release) = (nodes.now, nodes.slot(node).era.release);
         match fact {
             Fact::Life(LifeEvent::Started, _) => *sensors = Sensors { started: at, ..Sensors::default() },
             Fact::Request { to, request, event: MessageEvent::Sent, .. } => match request {
@@ -408,9 +416,16 @@ impl Metrics {
             Fact::Response { to, response: Response::Fetch(fetch), event: MessageEvent::Sent } => {
                 let records = fetch.partitions.iter().flat_map(|fetched| &fetched.records);
                 let bytes = records.map(RecordBatch::size).sum::<u64>() + fetch.cut_off;
-                let broker::Meters { bytes_out, replication_out, .. } = &mut sensors.meters;
-                let meter = if self.brokers.contains(to) { replication_out } else { bytes_out };
-                meter.mark(bytes, sensors.started, at);
+                sensors.meters.on_fetched(bytes, self.brokers.contains(to), release, (sensors.started, at));
+            }
+            Fact::Response { response: Response::ShareFetch(fetch), event: MessageEvent::Sent, .. } => {
+                let batches = fetch.fetched.values().flatten().flat_map(|records| &records.batches);
+                sensors.meters.bytes_out.mark(batches.map(RecordBatch::size).sum(), sensors.started, at);
+            }
+            Fact::Note(Note::Replica(_, note)) => {
+                sensors.meters.on_note(note, release, (sensors.started, at));
+                self.isr_changes.shrinks += u64::from(matches!(note, ReplicaNote::IsrShrunk { .. }));
+                self.isr_changes.expansions += u64::from(matches!(note, ReplicaNote::IsrExpanded { .. }));
             }
             Fact::Delivery(delivery) => self.on_delivery(at, node, delivery, ledger),
             Fact::Note(note) => self.on_note(at, node, note, ledger),
@@ -488,22 +503,6 @@ impl Metrics {
             }
             Note::Client(ClientNote::Polls) => sensors.group.on_poll_start(at),
             Note::Client(ClientNote::PollReturned { .. }) => sensors.group.on_poll_end(at),
-            Note::Replica(_, ReplicaNote::AppendedAsLeader { records, .. }) => {
-                sensors.meters.messages_in.mark(records.count(), sensors.started, at);
-                sensors.meters.bytes_in.mark(records.size(), sensors.started, at);
-            }
-            Note::Replica(_, ReplicaNote::AppendedAsFollower { batches, .. }) => {
-                let bytes = batches.iter().map(RecordBatch::size).sum();
-                sensors.meters.replication_in.mark(bytes, sensors.started, at);
-            }
-            Note::Replica(_, ReplicaNote::IsrShrunk { .. }) => {
-                sensors.meters.shrinks.mark(1, sensors.started, at);
-                self.isr_changes.shrinks += 1;
-            }
-            Note::Replica(_, ReplicaNote::IsrExpanded { .. }) => {
-                sensors.meters.expansions.mark(1, sensors.started, at);
-                self.isr_changes.expansions += 1;
-            }
             _ => {}
         }
     }
@@ -571,14 +570,16 @@ impl Metrics {
                 None => load::MachineSensors::default().value(usage, uptime, name),
             });
         }
+        let is_of_controller = slot.process.as_controller().is_some() && of_controllers().contains(&name);
+        if is_of_controller {
+            return Some(quorum::of_controller(nodes.quorum_controller(node)?, &sensors.quorum, now, name));
+        }
         if let Process::Broker(_) = &*slot.process {
             let broker = nodes.broker(node)?;
             let of_reader = quorum::of_reader(broker, name);
-            return of_reader
-                .or_else(|| Some(broker::value(broker, &sensors.meters, sensors.started, now, name)));
-        }
-        if let Process::Controller(_) = &*slot.process {
-            return Some(quorum::of_controller(nodes.quorum_controller(node)?, &sensors.quorum, now, name));
+            return of_reader.or_else(|| {
+                Some(broker::value(broker, slot.era.release, &sensors.meters, (sensors.started, now), name))
+            });
         }
         let Sensors { records, bytes, errors, retries, latency, lag, group, .. } = sensors;
         let assigned = || match &*slot.process {

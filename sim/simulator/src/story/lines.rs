@@ -178,7 +178,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
             let (old_isr, new_isr) = (isr(from), isr(to));
             plain(Zoom::Story, format!("{prefix}proposes ISR {old_isr} → {new_isr}"))
         }
-        ReplicaNote::IsrShrunk { from, to } => {
+        ReplicaNote::IsrShrunk { from, to, .. } => {
             let gone: Vec<BrokerId> = from.iter().filter(|id| !to.contains(id)).copied().collect();
             let (old_isr, new_isr, brokers) = (isr(from), isr(to), context.brokers(&gone));
             plain(Zoom::Story, format!("{prefix}shrinks ISR {old_isr} → {new_isr}: removes {brokers}"))
@@ -204,7 +204,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, context: &LineContext<
             let text = format!("rejects Produce from {sender}: {error}{reason}");
             context.ongoing(partition, plain(Zoom::Story, text))
         }
-        ReplicaNote::DuplicateProduced { from, offset } => {
+        ReplicaNote::DuplicateProduced { from, offset, .. } => {
             let sender = context.nodes.name(*from);
             plain(
                 Zoom::Story,

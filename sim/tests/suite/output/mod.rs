@@ -1,5 +1,6 @@
 //! Tests what is printed about a run.
 
+mod broker_metrics;
 pub mod damage;
 pub mod metrics;
 #[cfg(unix)]
