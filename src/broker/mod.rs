@@ -221,11 +221,10 @@ impl Broker {
         self.data.is_shutting_down
     }
 
-    /// Tells a starting broker that it needs `time` to load its logs. Kafka registers with the KRaft controller first,
-    /// so that time does not count towards `initial.broker.registration.timeout.ms`.
-    pub fn allow_for_loading(&mut self, time: Micros) {
+    /// Tells a KRaft broker whether the time that it needs to load or close its logs is still passing.
+    pub fn set_busy_with_logs(&mut self, is_busy: bool, now: Time) {
         if let ControlPlane::KRaft(control) = &mut self.control {
-            control.postpone_registration_timeout(time);
+            control.set_busy_with_logs(is_busy, now);
         }
     }
 
@@ -513,7 +512,7 @@ impl Node for Broker {
                 self.on_request(RequestContext { reply_to, from, version }, request, env);
             }
             Input::Answer { call, answer } => self.on_answer(call, answer, env),
-            Input::Wake if self.control.is_only_controller() => self.control.on_wake(&mut self.data, env),
+            Input::Wake if self.control.is_data_plane_idle() => self.control.on_wake(&mut self.data, env),
             Input::Wake => {
                 self.end_throttles(env);
                 self.end_failed_logins(env);
@@ -544,7 +543,7 @@ impl Node for Broker {
 
     fn deadline(&self) -> Option<Time> {
         let or_never = |deadline: Option<Time>| deadline.unwrap_or(Time::NEVER);
-        let of_data = self.data.deadline().filter(|_| !self.control.is_only_controller());
+        let of_data = self.data.deadline().filter(|_| !self.control.is_data_plane_idle());
         let earliest = or_never(of_data).min(or_never(self.control.deadline()));
         (earliest != Time::NEVER).then_some(earliest)
     }

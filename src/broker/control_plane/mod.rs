@@ -49,9 +49,9 @@ impl ControlPlane {
         }
     }
 
-    /// Returns whether the broker has shut down, so that the process runs only as a KRaft controller.
-    pub fn is_only_controller(&self) -> bool {
-        matches!(self, ControlPlane::KRaft(control) if control.is_closing())
+    /// Returns whether a KRaft broker is loading its logs or has stopped, so that only its control plane works.
+    pub fn is_data_plane_idle(&self) -> bool {
+        matches!(self, ControlPlane::KRaft(control) if control.is_data_plane_idle())
     }
 
     /// Returns the newest controller epoch that this incarnation of the broker has accepted.

@@ -191,7 +191,7 @@ impl DataPlane {
 impl Broker {
     /// Does the work of share groups that has become possible in this step.
     pub(super) fn serve_shares(&mut self, env: &mut Env<'_>) {
-        if self.control.is_only_controller() {
+        if self.control.is_data_plane_idle() {
             return;
         }
         self.data.with_shares(env, Shares::serve);

@@ -233,6 +233,14 @@ impl World {
                     None => world.kernel.network.greet(&mut world.kernel.scheduler, id, now),
                 }))
             }
+            Action::Send { connection, cause, request } => {
+                // The request may have timed out while the fetcher waited, which has closed the connection.
+                self.kernel.network.as_opened(connection)?;
+                Some(self.machine_event(node, cause, connection.0, |world, event| {
+                    world.apply_effect(node, event, now, *request);
+                }))
+            }
+            Action::LogsDone => Some(self.finish_log_work(node)),
             Action::Close(id) => Some(self.machine_event(node, self.kernel.cause, id.0, |world, _| {
                 world.kernel.network.hang_up(&mut world.kernel.scheduler, node, id, now);
             })),

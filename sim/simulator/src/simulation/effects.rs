@@ -88,7 +88,7 @@ impl World {
             }
             Effect::Deliver(delivery) => self.deliver(node, id, delivery),
             Effect::Note(note) => self.take_note(node, id, &note),
-            Effect::Exit(reason) => self.end_process(node, id, LifeEvent::Ended, Some(reason)),
+            Effect::Exit(reason) => self.exit(node, id, reason),
         }
     }
 
@@ -297,7 +297,7 @@ impl World {
             signals.add(id, node, &fact);
         }
         if self.metrics.is_on() {
-            self.metrics.take(self.nodes.now, node, &fact, &self.checks.ledger);
+            self.metrics.take(&self.nodes, node, &fact, &self.checks.ledger);
         }
         let cause = self.kernel.cause;
         if let Some((timeline, context)) = self.timeline_mut() {

@@ -455,8 +455,10 @@ impl World {
             self.checks.before_step(node, slot, &input, now);
         }
         let mut process = Arc::make_mut(&mut slot.process);
-        let phase = Phase::before(process, machine, &input);
-        let mut recording = None;
+        let (phase, began, mut recording) = match machine.take_ongoing_log_work() {
+            Some(work) => (Some(Phase::of(&work)), work.began, Some(work.recording)),
+            None => (Phase::before(process, machine, &input), now, None),
+        };
         {
             let mut recorded = RecordingDisk { disk: &mut machine.disk, recording: &mut recording };
             let disk: &mut dyn Disk = if phase.is_some() { &mut recorded } else { recorded.disk };
@@ -509,7 +511,7 @@ impl World {
             self.checks.after_step(id, &step, &self.nodes);
             process = Arc::make_mut(&mut self.nodes.slots[index].process);
         }
-        machine.blocked.by_logs = recording.and_then(|recording| phase?.work(process, recording, now));
+        machine.blocked.by_logs = recording.and_then(|recording| phase?.work(process, recording, began));
         let disk_cost = machine.disk.take_cost();
         // A simulated process always takes at least one microsecond of virtual time to handle an input, such as a
         // request.
@@ -532,6 +534,13 @@ impl World {
         scratch.spun = spin.map(|spin| (node, spin.turns(now)));
         machine.cpu = machine.cpu + skipped + cost;
         machine.busy_until = now + cost;
+        if machine.blocked.by_logs.is_some() && machine.server.is_some() {
+            machine.blocked.by_disk_until = now + delays.for_disk;
+        }
+        if machine.slow > 1 && !effects.is_empty() {
+            machine.blocked.late_steps.retain(|(_, leaves)| *leaves > now);
+            machine.blocked.late_steps.push((id, now + delays.leaves));
+        }
         machine.set_deadline(process.deadline(), woken, id);
         let process_role = process.process_role();
         changes.roles +=

@@ -155,6 +155,12 @@ impl Lifecycle {
         }
     }
 
+    /// Handles a successful heartbeat response while the logs are loading. The broker stays in its phase.
+    pub fn on_heartbeat_while_loading(&mut self, now: Time, interval: Micros) -> HeartbeatAction {
+        (self.failures, self.next_heartbeat_at) = (0, now + interval);
+        HeartbeatAction::Continue
+    }
+
     /// Starts a controlled shutdown on SIGTERM. Returns false if the broker is not running yet and can stop
     /// immediately.
     pub fn begin_shutdown(&mut self, now: Time) -> bool {

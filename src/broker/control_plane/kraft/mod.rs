@@ -11,6 +11,8 @@
 //! A node can be both broker and controller (`process.roles=broker,controller`). Both then read the log through the
 //! same [`RaftClient`], which is a voter. Such a process shuts down its broker first, then its controller.
 //!
+//! The Raft client, the controller and the heartbeats continue while the broker loads or closes its logs (`log_work`).
+//!
 //! Left out: the separate connection for AssignReplicasToDirs. That request has its own queue, but uses the connection
 //! of AlterPartition.
 
@@ -18,6 +20,7 @@ mod clean_stop;
 mod controller_channel;
 mod directories;
 mod lifecycle;
+mod log_work;
 mod publisher;
 
 use crate::broker::apis::RequestContext;
@@ -80,6 +83,10 @@ pub(in crate::broker) struct KRaftControl {
     snapshots: SnapshotGenerator,
     network: NetworkClient,
     lifecycle: Lifecycle,
+    /// Whether the time that the broker needs to load or close its logs is still passing.
+    is_busy_with_logs: bool,
+    /// The time from which the controller in this process may shut down, if its broker has stopped and it has not.
+    controller_stops_at: Option<Time>,
     directories: DirectoryIds,
     /// The time of the next AssignReplicasToDirs request. `Time::NEVER` if no request is needed, because the metadata
     /// log names the correct log directory for every replica.
@@ -128,6 +135,8 @@ impl KRaftControl {
             network: NetworkClient::new((**era).clone(), settings, Vec::new())
                 .of_part(Component::KRaftControllerChannels.number()),
             lifecycle: Lifecycle::new(),
+            is_busy_with_logs: false,
+            controller_stops_at: None,
             directories: DirectoryIds::default(),
             assigns_at: Time::NEVER,
             previous_epoch: None,
@@ -187,13 +196,6 @@ impl KRaftControl {
     /// Returns whether the broker has stopped serving requests because it is shutting down.
     pub(in crate::broker) fn is_closing(&self) -> bool {
         self.lifecycle.phase == Phase::ShuttingDown
-    }
-
-    /// Gives the broker more time to register with the KRaft controller, unless the broker has registered already.
-    pub(in crate::broker) fn postpone_registration_timeout(&mut self, time: Micros) {
-        if self.lifecycle.must_register_by != Time::NEVER {
-            self.lifecycle.must_register_by += time;
-        }
     }
 
     pub(in crate::broker) fn set_raft_blocked(&mut self, is_blocked: bool) {
@@ -376,7 +378,10 @@ impl KRaftControl {
                 env.now + self.era.rules.heartbeat_retry.wait(self.lifecycle.failures, interval, session);
             return;
         };
-        let action = self.lifecycle.on_heartbeat(state, env.now, interval);
+        let action = match self.is_busy_with_logs {
+            true => self.lifecycle.on_heartbeat_while_loading(env.now, interval),
+            false => self.lifecycle.on_heartbeat(state, env.now, interval),
+        };
         self.on_directories_reported(env.now);
         match action {
             HeartbeatAction::Continue | HeartbeatAction::Unfenced => {}
@@ -396,8 +401,11 @@ impl KRaftControl {
         if let Some(controller) = &mut self.controller {
             controller.on_wake(&mut self.raft, env);
         }
+        if self.is_closing() {
+            return self.maybe_stop_controller(env);
+        }
         self.network.poll(env);
-        if data.config.log_dirs.are_several() && !self.is_closing() {
+        if data.config.log_dirs.are_several() && !self.is_busy_with_logs {
             self.report_directories(data, env);
         }
         if self.lifecycle.must_register_by <= env.now {
@@ -425,6 +433,9 @@ impl KRaftControl {
 
     /// Returns the next time at which the control plane has work to do.
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
+        if self.is_closing() {
+            return self.deadline_after_broker();
+        }
         let deadlines = [
             Some(self.lifecycle.deadline(self.heartbeats.is_idle())),
             self.raft.deadline(),
@@ -468,7 +479,7 @@ impl KRaftControl {
             }
         }
         match &self.controller {
-            Some(_) => self.raft.shut_down(env),
+            Some(_) => self.controller_stops_at = Some(env.now),
             None => env.push(Effect::Exit(ExitReason::ShutDown)),
         }
     }
@@ -489,7 +500,7 @@ impl KRaftControl {
         }
         self.replay_committed(data, env);
         if self.is_closing() {
-            if self.controller.is_some() && self.raft.is_shut_down(env.now) {
+            if self.has_controller_stopped(env.now) {
                 env.push(Effect::Exit(ExitReason::ShutDown));
             }
             return;
@@ -636,7 +647,7 @@ impl KRaftControl {
         if let Some(controller) = &mut self.controller {
             controller.register(&mut self.raft, env);
         }
-        if self.lifecycle.phase > Phase::Starting && !self.is_closing() {
+        if self.lifecycle.phase > Phase::Starting && !self.is_data_plane_idle() {
             self.publish(false, data, env);
         }
         if has_read {

@@ -55,17 +55,19 @@ pub struct Machine {
     pub(crate) blocked: Blocked,
 }
 
-/// The long work for which a whole process is blocked until [`Machine::busy_until`].
+/// The long work that a process has begun, and whose time is still passing.
 #[derive(Clone, Default)]
 pub(crate) struct Blocked {
-    /// The time until which the process waits for a slow disk.
+    /// The time until which the whole process waits for a slow disk, or for the disk's part of `by_logs`.
     pub by_disk_until: Time,
     /// Whether a wait for the disk has been reported since the disk's speed last changed.
     pub is_reported: bool,
     pub by_logs: Option<LogWork>,
+    /// The steps whose messages wait for a slow CPU, each with the time at which they leave.
+    pub late_steps: Vec<(EventId, Time)>,
 }
 
-/// The loading or closing of its logs that a broker has done in its latest step.
+/// The loading or closing of its logs that a broker has done in one step.
 #[derive(Clone)]
 pub(crate) struct LogWork {
     pub began: Time,
@@ -152,10 +154,30 @@ impl Machine {
         }
     }
 
-    /// Shortens the time for which the process is busy with its latest input.
-    pub(crate) fn finish_earlier(&mut self, saved: Micros) {
-        self.busy_until = self.busy_until - saved;
+    /// Changes the length of a part of the work on the latest input, from `old` to `new`.
+    pub(crate) fn change_busy_time(&mut self, old: Micros, new: Micros) {
+        self.busy_until = self.busy_until + new - old;
         self.due = self.deadline.map(|deadline| deadline.max(self.busy_until));
+        self.inbox.iter_mut().for_each(|item| item.at = item.at.min(self.busy_until));
+    }
+
+    /// Returns the time at which the latest loading or closing of the logs ends.
+    pub(crate) fn logs_done_at(&self) -> Time {
+        self.server.as_ref().and_then(|server| server.logs_done_at()).unwrap_or(self.busy_until)
+    }
+
+    /// Removes and returns the loading or closing of the logs, if it continues while the process handles other inputs.
+    #[inline]
+    pub(crate) fn take_ongoing_log_work(&mut self) -> Option<LogWork> {
+        self.server.as_ref()?.logs_done_at()?;
+        self.blocked.by_logs.take()
+    }
+
+    /// Returns the time until which the whole process, or the whole broker in it, waits for a slow disk.
+    pub(crate) fn waits_for_slow_disk_until(&self) -> Time {
+        let of_logs = self.server.as_ref().and_then(|server| server.logs_wait_for_disk_until());
+        let until = self.blocked.by_disk_until.max(of_logs.unwrap_or(Time::ZERO));
+        if self.disk.is_slow() { until } else { Time::ZERO }
     }
 
     /// Returns whether the process must handle its timer before the inputs, such as requests, that wait in its inbox.

@@ -52,7 +52,7 @@ impl DiskUser {
 /// How much the process of one node has waited for its disk.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct DiskSample {
-    /// Whether the whole process waits at this moment.
+    /// Whether the whole process, or the whole broker in it, waits at this moment.
     pub blocks_process: bool,
     /// The time that each kind of thread has waited since the process started, in the order of [`DiskUser::ALL`].
     pub waited: [Micros; DiskUser::ALL.len()],
@@ -119,11 +119,17 @@ impl BrokerMachine {
     /// Lets the disk do its remaining work at a new speed. `old` and `new` are slowdown factors.
     pub fn change_disk_speed(&mut self, old: u64, new: u64, now: Time) {
         self.storage.slowdown = new;
-        self.disk.scale_jobs(new, old, now);
-        self.storage.scale_background_jobs(new, old);
+        self.scale_disk_work(old, new, now);
         for waiting in &mut self.disk_waits.waiting {
             waiting.is_reported = false;
         }
+    }
+
+    /// Multiplies the time of all the disk's remaining work by `new / old`.
+    pub(super) fn scale_disk_work(&mut self, old: u64, new: u64, now: Time) {
+        self.disk.scale_jobs(new, old, now);
+        self.storage.scale_background_jobs(new, old);
+        self.scale_log_disk_time(old, new, now);
     }
 
     /// Returns whether a thread of this kind waits for the disk.

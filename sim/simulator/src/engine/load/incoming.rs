@@ -12,6 +12,7 @@ use crate::engine::packet::{Direction, Packet};
 use crate::engine::schedule::work::{Item, Work};
 use kafka::collections::SortedMap;
 use kafka::ids::ConnectionId;
+use kafka::node::Effect;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -36,6 +37,8 @@ struct Fetcher {
     /// The Fetch response that the fetcher thread is processing on the CPU. `None` while the thread waits for the disk.
     current: Option<Item>,
     waiting: VecDeque<Item>,
+    /// The request that the thread sends when it has written to a slow disk, and the event that has produced it.
+    next_request: Option<(EventId, Box<Effect>)>,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -99,7 +102,8 @@ impl BrokerMachine {
         if let Some(fetcher) = self.incoming.fetchers.get_mut(&id) {
             return fetcher.waiting.push_back(item);
         }
-        let fetcher = Fetcher { busy_since: self.now, current: None, waiting: VecDeque::from([item]) };
+        let waiting = VecDeque::from([item]);
+        let fetcher = Fetcher { busy_since: self.now, current: None, waiting, next_request: None };
         self.incoming.fetchers.insert(id, fetcher);
         self.on_fetcher_ready(id);
     }
@@ -109,6 +113,9 @@ impl BrokerMachine {
         let fetcher = self.incoming.fetchers.get_mut(&id).expect("the fetcher thread is busy");
         if let Some(item) = fetcher.current.take() {
             return self.actions.push_back(Action::Append(id, item));
+        }
+        if let Some((cause, request)) = fetcher.next_request.take() {
+            self.actions.push_back(Action::Send { connection: id, cause, request });
         }
         fetcher.current = fetcher.waiting.pop_front();
         match &fetcher.current {
@@ -124,6 +131,13 @@ impl BrokerMachine {
                 self.incoming.fetchers.remove(&id);
             }
         }
+    }
+
+    /// Keeps the next request of a replica fetcher thread until that thread's write has finished.
+    pub fn hold_request(&mut self, id: ConnectionId, cause: EventId, request: Effect) {
+        let fetcher = self.incoming.fetchers.get_mut(&id).expect("the fetcher thread waits for the disk");
+        let earlier = fetcher.next_request.replace((cause, Box::new(request)));
+        assert!(earlier.is_none(), "a replica fetcher sends one request at a time");
     }
 
     /// Records that the broker handles its next input on the replica fetcher thread of the given connection.

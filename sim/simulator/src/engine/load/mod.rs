@@ -26,6 +26,7 @@ mod disk_waits;
 mod footprint;
 mod handlers;
 mod incoming;
+mod log_work;
 pub mod page_cache;
 mod pool;
 mod processors;
@@ -59,11 +60,13 @@ use handlers::{Handler, RequestQueue};
 use incoming::{Incoming, LaneId};
 use kafka::broker::Broker;
 use kafka::collections::{SortedMap, SortedSet};
+use kafka::command::NodeCommand;
 use kafka::config::ThreadConfig;
 use kafka::ids::{ConnectionId, NodeId, TopicPartition};
 use kafka::messages::Request;
-use kafka::node::Channel;
+use kafka::node::{Channel, Effect};
 use kafka::time::{Micros, Time};
+use log_work::LogThreads;
 use page_cache::PageCache;
 use pool::Pool;
 use processors::Processor;
@@ -86,6 +89,10 @@ pub(crate) enum Action {
     RepeatSyn(ConnectionId, u32),
     /// Send a response.
     Respond(ConnectionId, Outgoing),
+    /// Send the request that the replica fetcher thread of a connection has kept while it waited for the disk.
+    Send { connection: ConnectionId, cause: EventId, request: Box<Effect> },
+    /// Tell a KRaft broker that its logs are loaded or closed.
+    LogsDone,
     /// Close a connection.
     Close(ConnectionId),
     /// End the broker's process, whose shutdown is complete.
@@ -117,6 +124,7 @@ enum Timer {
     Syn(ConnectionId, u32),
     Unmute(ConnectionId),
     DirtyDataExpires,
+    LogsDone,
     Exit,
 }
 
@@ -155,6 +163,7 @@ pub(crate) struct BrokerMachine {
     reports: Reports,
     storage: Storage,
     disk_waits: DiskWaits,
+    log_threads: Option<LogThreads>,
     incoming: Incoming,
     acceptor: Acceptor,
     peers: SortedMap<ConnectionId, Peer>,
@@ -219,6 +228,7 @@ impl BrokerMachine {
             reports: Reports::default(),
             storage: Storage::new(cache),
             disk_waits: DiskWaits::default(),
+            log_threads: None,
             incoming: Incoming::default(),
             acceptor,
             peers: SortedMap::new(),
@@ -244,10 +254,19 @@ impl BrokerMachine {
         &self.spec
     }
 
-    /// Changes the hardware limits. Work that has already begun keeps the cost that was computed for it.
+    /// Changes the hardware limits. The transfers in progress continue with the new bandwidths, and other work keeps
+    /// the cost that was computed for it.
     pub fn set_spec(&mut self, spec: MachineSpec, now: Time) {
         self.now = now;
         self.cores.set_units(spec.cores, now);
+        if spec.network != self.spec.network {
+            self.network_in.scale_jobs(self.spec.network, spec.network, now);
+            self.network_out.scale_jobs(self.spec.network, spec.network, now);
+        }
+        // A job of the disk includes the fixed time of a seek or a flush, which a lower bandwidth must not multiply.
+        if spec.disk > self.spec.disk {
+            self.scale_disk_work(spec.disk, self.spec.disk, now);
+        }
         self.storage.cache.set_capacity(spec.page_cache);
         self.spec = spec;
         self.write_back();
@@ -264,6 +283,7 @@ impl BrokerMachine {
     pub fn change_cpu_speed(&mut self, old: u64, new: u64, now: Time) {
         self.cpu_slowdown = new;
         self.cores.scale_jobs(new, old, now);
+        self.scale_log_cpu_time(old, new, now);
     }
 
     /// Applies the broker's current settings. As in Kafka, removing a network thread closes its connections.
@@ -331,6 +351,10 @@ impl BrokerMachine {
         self.now = now;
         match (&item.work, channel) {
             _ if self.is_exiting => {}
+            (Work::Command(command), _) if matches!(**command, NodeCommand::ShutDown) => {
+                let Some(threads) = &mut self.log_threads else { return Some(item) };
+                threads.shutdowns.push(item);
+            }
             (&Work::Request { reply_to: kafka::node::ReplyTo { connection, .. }, .. }, _)
             | (&Work::Greet(connection) | &Work::PeerGone(connection), _)
                 if self.peers.contains_key(&connection) =>
@@ -426,6 +450,7 @@ impl BrokerMachine {
             Timer::Syn(id, attempts) => self.actions.push_back(Action::RepeatSyn(id, attempts)),
             Timer::Unmute(id) => self.read_next(id),
             Timer::DirtyDataExpires => self.on_dirty_data_expired(),
+            Timer::LogsDone => self.on_logs_done(),
             Timer::Exit => self.actions.push_back(Action::Exit),
         }
     }

@@ -59,7 +59,7 @@ impl BrokerMachine {
 
     /// Lets the network thread read the next request of a connection, unless the connection is muted.
     pub(super) fn read_next(&mut self, id: ConnectionId) {
-        let Some(peer) = self.peers.get_mut(&id) else { return };
+        let Some(peer) = self.peers.get_mut(&id).filter(|_| self.log_threads.is_none()) else { return };
         let Some(processor) = peer.processor.filter(|_| peer.call.is_none() && peer.muted_until <= self.now)
         else {
             return;

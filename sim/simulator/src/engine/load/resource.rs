@@ -31,6 +31,11 @@ pub(super) fn scaled(nanos: u64, numerator: u64, denominator: u64) -> u64 {
     u64::try_from(exact).unwrap_or(u64::MAX).min(LONGEST_JOB)
 }
 
+/// Returns a duration multiplied by `numerator / denominator`, rounded up.
+pub(crate) fn rescaled(time: Micros, numerator: u64, denominator: u64) -> Micros {
+    to_micros(scaled(time.0.saturating_mul(NANOS_PER_MICRO), numerator, denominator))
+}
+
 /// A shared resource, such as the cores or the disk. `W` identifies the thread or task that waits for a job.
 #[derive(Clone, Debug)]
 pub struct Resource<W> {

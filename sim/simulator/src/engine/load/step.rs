@@ -13,10 +13,9 @@
 //! then locked until the broker has spent the CPU time for all the changes that this input caused.
 //!
 //! Logs are loaded and closed in one step, and the time for that passes afterwards. A kill during that time undoes the
-//! rest of the work ([`crate::engine::disk::replay`]).
+//! rest of the work ([`crate::engine::disk::replay`]). A KRaft broker's control plane continues ([`super::log_work`]).
 //!
-//! Left out: Kafka's KRaft controller and ZooKeeper client keep running while logs are loaded or closed. In the
-//! simulation they wait too.
+//! Left out: Kafka's ZooKeeper client keeps running while logs are loaded. In the simulation it waits too.
 
 use super::call::{Outgoing, has_old_format, response_size};
 use super::resource::to_micros;
@@ -55,8 +54,8 @@ pub(crate) struct Delays {
     pub leaves: Micros,
     /// The part of `blocks` in which the whole process waits for its disk.
     pub for_disk: Micros,
-    /// The time until a replica fetcher on a slow disk sends its next request, if it has handled the input.
-    pub next_fetch: Option<Micros>,
+    /// The connection of the replica fetcher that has handled the input, if it now waits for a slow disk.
+    pub waiting_fetcher: Option<ConnectionId>,
 }
 
 impl Delays {
@@ -64,7 +63,7 @@ impl Delays {
     #[inline]
     pub fn of_one_thread(cpu: Micros, disk: Micros) -> Delays {
         let cost = (cpu + disk).max(BETWEEN_STEPS);
-        Delays { blocks: cost, leaves: cost, for_disk: disk, next_fetch: None }
+        Delays { blocks: cost, leaves: cost, for_disk: disk, waiting_fetcher: None }
     }
 }
 
@@ -73,6 +72,8 @@ struct LoadingTime {
     total: Micros,
     /// The part of `total` in which the broker waits for its disk.
     for_disk: Micros,
+    /// The number of segments that it opens or flushes.
+    segments: u64,
 }
 
 /// The time between two inputs that different threads handle. The simulated broker handles only one input at a time.
@@ -100,14 +101,24 @@ impl BrokerMachine {
         }
         let mut delays = Delays::of_one_thread(BETWEEN_STEPS, Micros::ZERO);
         if is_loading {
-            // Only opening and closing the logs holds up the whole process. On a slow disk, any other work of a
+            // A KRaft broker closes its logs in the step in which it stops.
+            let closes_logs = step.broker.is_closing() && !(self.is_kraft && self.is_closing);
+            // Only opening and closing the logs holds up the whole broker. On a slow disk, any other work of a
             // starting broker is left to its thread, so that the broker's heartbeats go on.
-            let is_of_one_thread = self.storage.slowdown > 1 && disk.opened == 0 && !step.broker.is_closing();
+            let is_of_one_thread = self.storage.slowdown > 1 && disk.opened == 0 && !closes_logs;
             let of_process = if is_of_one_thread { DiskWork::default() } else { std::mem::take(&mut disk) };
             let loading = self.loading_time(&step, of_process);
-            delays.blocks = BETWEEN_STEPS + loading.total;
-            delays.for_disk = loading.for_disk;
-            step.broker.allow_for_loading(delays.blocks);
+            let control_plane_continues = match step.broker.is_closing() {
+                true => closes_logs && step.broker.as_controller().is_some(),
+                false => self.is_kraft && !self.is_serving && loading.segments > 0,
+            };
+            if control_plane_continues {
+                self.add_log_work(loading.total, loading.for_disk);
+                step.broker.set_busy_with_logs(true, now);
+            } else {
+                delays.blocks = BETWEEN_STEPS + loading.total;
+                delays.for_disk = loading.for_disk;
+            }
             self.delay_exit(step.effects);
             if step.broker.is_closing() && !std::mem::replace(&mut self.is_closing, true) {
                 // Kafka closes its connections before it flushes and closes the logs.
@@ -133,12 +144,11 @@ impl BrokerMachine {
                 );
             }
             Thread::Fetcher(id) => {
-                let written = delays.leaves + self.disk.estimate(disk_nanos);
-                // A heartbeat that is due in the same step must not wait for a slow disk.
+                // The speed of a slow disk may change, and a heartbeat that is due in the same step must not wait.
                 if self.storage.slowdown > 1 {
-                    delays.next_fetch = Some(written);
+                    delays.waiting_fetcher = (disk_nanos > 0).then_some(id);
                 } else {
-                    delays.leaves = written;
+                    delays.leaves = delays.leaves + self.disk.estimate(disk_nanos);
                 }
                 match disk_nanos {
                     0 => self.on_fetcher_ready(id),
@@ -248,7 +258,7 @@ impl BrokerMachine {
         } else if segments > 0 && step.broker.is_closing() {
             self.report(BrokerNote::LogsClosed { took });
         }
-        LoadingTime { total: took, for_disk: to_micros(read.saturating_add(disk.write)) }
+        LoadingTime { total: took, for_disk: to_micros(read.saturating_add(disk.write)), segments }
     }
 
     /// Postpones the end of a clean shutdown until the broker is no longer blocked by closing its logs.

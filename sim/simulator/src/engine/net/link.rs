@@ -14,8 +14,11 @@
 //! and routes that share a bottleneck.
 
 use crate::base::spec::NetworkSpec;
+use crate::engine::schedule::queue::Key;
+use kafka::collections::SortedMap;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::time::{Micros, Time};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The latency from a machine to itself.
@@ -36,13 +39,15 @@ pub struct Links {
 }
 
 /// The send queue of a link with a bandwidth limit.
-#[derive(Copy, Clone, Default)]
+#[derive(Clone, Default)]
 struct Queue {
     /// The time at which the link will have transmitted all bytes in its send queue, and is free for the next message.
     free_at: Time,
     /// The connection whose messages are last in this link's send queue. The time is when the link starts to transmit
     /// those messages. If that connection is closed, its unsent bytes are removed from the queue.
     last: Option<(ConnectionId, Time)>,
+    /// The messages that may not be transmitted yet: the key of each one's arrival, and when its last byte leaves.
+    unsent: VecDeque<(Key, Time)>,
 }
 
 /// The parameters of one direction of a link.
@@ -108,6 +113,43 @@ impl Links {
         }
         queue.free_at = begins + transmission(bytes(), bytes_per_second);
         queue.free_at
+    }
+
+    /// Remembers a message in a link's send queue, whose arrival has the key `key` and whose last byte leaves at
+    /// `leaves`. Forgets the messages that have left by `now`.
+    pub(super) fn keep_unsent(&mut self, (from, to): (NodeId, NodeId), key: Key, leaves: Time, now: Time) {
+        let index = self.index(from, to);
+        let unsent = &mut self.queues[index].unsent;
+        while unsent.pop_front_if(|(_, left)| *left <= now).is_some() {}
+        unsent.push_back((key, leaves));
+    }
+
+    /// Changes the times of a link's send queue to those of another bandwidth. Forgets the messages that have not left
+    /// by `now`, and returns the old and the new time at which each leaves.
+    pub(super) fn scale_queue(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+        new: u64,
+        now: Time,
+    ) -> SortedMap<Key, (Time, Time)> {
+        let index = self.index(from, to);
+        let mut moved = SortedMap::new();
+        let Some(old) = self.shapes[index].bytes_per_second.filter(|old| *old != new && (*old).min(new) > 0)
+        else {
+            return moved;
+        };
+        let scaled = |time: Time| {
+            let micros = (u128::from(time.max(now).since(now).0) * u128::from(old)).div_ceil(u128::from(new));
+            time.min(now) + Micros(u64::try_from(micros).unwrap_or(u64::MAX))
+        };
+        let queue = &mut self.queues[index];
+        queue.free_at = scaled(queue.free_at);
+        queue.last = queue.last.map(|(connection, begins)| (connection, scaled(begins)));
+        for (key, leaves) in queue.unsent.drain(..).filter(|(_, leaves)| *leaves > now) {
+            moved.insert(key, (leaves, scaled(leaves)));
+        }
+        moved
     }
 
     /// Discards the unsent bytes of a connection from a link's send queue, because the receiver has closed the
@@ -231,7 +273,7 @@ impl Links {
             };
             self.shapes = Arc::new((0..new * new).map(|index| self.shapes[old_index(index)]).collect());
             self.queues =
-                (0..new * new).filter_map(|index| self.queues.get(old_index(index)).copied()).collect();
+                (0..new * new).filter_map(|index| self.queues.get(old_index(index)).cloned()).collect();
             self.nodes = new;
         }
         for other in (0..node.0).map(NodeId) {

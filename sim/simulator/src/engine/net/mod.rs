@@ -29,6 +29,7 @@ pub mod ends;
 pub(crate) mod idle;
 pub mod link;
 pub mod rules;
+mod speed_changes;
 
 use super::schedule::entropy::{Domain, up_to};
 use super::schedule::scheduler::{Pending, Scheduler};
@@ -262,5 +263,9 @@ fn dispatch(
     if tracing_log::is_on() {
         tracing::trace!(target: "trial::net", connection = id.0, from = from.0, to = to.0, ?arrival, ?packet, "sent");
     }
-    scheduler.schedule(arrival, tie, cause, Pending::Packet { connection: id, direction, packet });
+    let key = scheduler.key(arrival, tie);
+    if leaves > at {
+        links.keep_unsent((from, to), key, leaves, at);
+    }
+    scheduler.queue.push(key, (cause, Pending::Packet { connection: id, direction, packet }));
 }

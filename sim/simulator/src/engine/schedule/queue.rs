@@ -143,6 +143,21 @@ impl<T> Queue<T> {
         Some(self.slab[slot as usize].take().expect("every key in the event queue has a payload"))
     }
 
+    /// Removes the items for which `is_wanted` holds, and returns them with their keys, the earliest first.
+    pub(crate) fn take_all(&mut self, mut is_wanted: impl FnMut(&T) -> bool) -> Vec<(Key, T)> {
+        let mut taken = Vec::new();
+        for entry in std::mem::take(&mut self.heap).into_sorted_vec().into_iter().rev() {
+            match self.slab[entry.slot as usize].take_if(|payload| is_wanted(payload)) {
+                Some(payload) => {
+                    self.free.push(entry.slot);
+                    taken.push((entry.key, payload));
+                }
+                None => self.heap.push(entry),
+            }
+        }
+        taken
+    }
+
     /// Returns all items in the priority queue, in no particular order.
     pub fn payloads(&self) -> impl Iterator<Item = &T> {
         self.slab.iter().flatten()

@@ -76,14 +76,14 @@ impl<'a> Scene<'a> {
             .server
             .as_ref()
             .is_some_and(|server| users.iter().any(|user| server.waits_for_disk(*user)));
-        let waits = has_waiting_thread || machine.blocked.by_disk_until > self.nodes.now;
+        let waits = has_waiting_thread || machine.waits_for_slow_disk_until() > self.nodes.now;
         waits.then(|| CauseKind::SlowDisk.at(node))
     }
 
     /// Returns the cause if a broker is loading or closing its logs.
     pub(super) fn log_work(self, broker: NodeId) -> Option<Cause> {
         let machine = self.machine(broker);
-        let work = machine.blocked.by_logs.as_ref().filter(|_| machine.busy_until > self.nodes.now)?;
+        let work = machine.blocked.by_logs.as_ref().filter(|_| machine.logs_done_at() > self.nodes.now)?;
         let kind = if work.is_closing { CauseKind::BrokerShutdown } else { CauseKind::LogLoading };
         Some(kind.at(broker))
     }

@@ -1,15 +1,16 @@
 //! The end of a process that has not finished shutting down or starting: the end of a grace period, and the work on
 //! its logs that a broker leaves undone.
 
-use crate::base::facts::EventId;
+use crate::base::facts::{EventId, LifeEvent};
 use crate::base::nodes::{Process, Status};
 use crate::engine::disk::replay::Recording;
+use crate::engine::kernel::encoding::EventKind;
 use crate::engine::kernel::machine::{LogWork, Machine};
 use crate::engine::schedule::scheduler::Pending;
 use crate::simulation::World;
 use crate::story::duration::elapsed;
 use kafka::ids::NodeId;
-use kafka::node::Input;
+use kafka::node::{ExitReason, Input};
 use kafka::note::{BrokerNote, Note};
 use kafka::time::{Micros, Time};
 
@@ -32,7 +33,12 @@ impl Phase {
         (machine.server.is_some() && !broker.is_serving()).then_some(Phase::Loading)
     }
 
-    /// Returns the work of a step that has begun at `began`. `process` is the process after the step.
+    /// Returns the kind of work that is in progress.
+    pub fn of(work: &LogWork) -> Phase {
+        if work.is_closing { Phase::Closing } else { Phase::Loading }
+    }
+
+    /// Returns the work that has begun at `began`. `process` is the process after the step.
     #[cold]
     pub fn work(self, process: &Process, recording: Box<Recording>, began: Time) -> Option<LogWork> {
         let Process::Broker(broker) = process else { return None };
@@ -72,11 +78,33 @@ impl World {
         Some(event)
     }
 
+    /// Tells a KRaft broker that the time for loading or closing its logs has passed.
+    #[cold]
+    pub(in crate::simulation) fn finish_log_work(&mut self, node: NodeId) -> EventId {
+        let now = self.nodes.now;
+        let id = self.begin(EventKind::Wake, node, self.kernel.cause, 0);
+        if let Process::Broker(broker) = self.process_mut(node) {
+            broker.set_busy_with_logs(false, now);
+        }
+        self.run(node, id, Input::Wake);
+        id
+    }
+
+    /// Ends a process that exits by itself. A KRaft broker may do so while it is still loading or closing its logs.
+    #[cold]
+    pub(in crate::simulation) fn exit(&mut self, node: NodeId, id: EventId, reason: ExitReason) {
+        let work = self.kernel.machines[usize::from(node.0)].blocked.by_logs.as_ref();
+        if work.is_some_and(|work| work.began < self.nodes.now) {
+            self.interrupt_log_work(node, id);
+        }
+        self.end_process(node, id, LifeEvent::Ended, Some(reason));
+    }
+
     /// Undoes the part of loading or closing its logs for which a broker that ends now has not had the time.
     pub(super) fn interrupt_log_work(&mut self, node: NodeId, id: EventId) {
         let now = self.nodes.now;
         let machine = &mut self.kernel.machines[usize::from(node.0)];
-        let would_finish = machine.busy_until;
+        let would_finish = machine.logs_done_at();
         if machine.blocked.by_disk_until > now {
             // The connections of a process that waits for a slow disk close at once.
             machine.busy_until = now;

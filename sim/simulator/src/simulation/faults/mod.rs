@@ -262,7 +262,7 @@ impl World {
     }
 
     /// Sets the latency, jitter and bandwidth from `from` to `to`. `None` leaves a parameter unchanged. A bandwidth of
-    /// 0 blocks all traffic.
+    /// 0 blocks all traffic. Any other bandwidth also applies to the messages that are waiting for the link.
     pub fn shape_link(
         &mut self,
         from: NodeId,
@@ -278,7 +278,11 @@ impl World {
             bytes_per_second.unwrap_or(u64::MAX),
         ];
         let id = self.fault(Code::ShapeLink, from, &numbers);
-        self.kernel.network.links.shape(from, to, latency, jitter, bytes_per_second);
+        let Kernel { network, scheduler, .. } = &mut self.kernel;
+        if let Some(bytes_per_second) = bytes_per_second {
+            network.prepare_for_bandwidth(scheduler, (from, to), bytes_per_second, self.nodes.now);
+        }
+        network.links.shape(from, to, latency, jitter, bytes_per_second);
         self.finish(id);
     }
 

@@ -8,7 +8,9 @@
 
 use crate::base::facts::EventId;
 use crate::base::nodes::{Process, Status};
+use crate::engine::kernel::Kernel;
 use crate::engine::kernel::encoding::EventKind;
+use crate::engine::load::resource::rescaled;
 use crate::engine::load::{Delays, DiskSample, DiskUser, LONG_DISK_WAIT};
 use crate::engine::schedule::work::{Item, Work};
 use crate::simulation::World;
@@ -17,29 +19,48 @@ use kafka::node::{Channel, Effect, Input};
 use kafka::note::{BrokerNote, Note};
 use kafka::time::{Micros, Time};
 
-/// Returns how much sooner work of the length `remaining` ends if its slowdown factor falls from `old` to `new`.
-fn time_saved(remaining: Micros, old: u64, new: u64) -> Micros {
-    Micros(remaining.0 - remaining.0 / old * new)
-}
-
 impl World {
-    /// Sets the slowdown factor of a machine's CPU, also for the work that a broker's threads have already begun.
+    /// Sets the slowdown factor of a machine's CPU, also for the work that its process has already begun.
     pub(super) fn change_cpu_speed(&mut self, node: NodeId, new: u32) {
-        let now = self.nodes.now;
-        let machine = &mut self.kernel.machines[usize::from(node.0)];
-        let old = std::mem::replace(&mut machine.slow, new);
-        if let Some(server) = machine.server.as_mut().filter(|_| new != old) {
-            server.change_cpu_speed(u64::from(old), u64::from(new), now);
-            let cpu_begins = machine.blocked.by_disk_until.max(now);
-            if new < old && machine.busy_until > cpu_begins {
-                let remaining = machine.busy_until.since(cpu_begins);
-                machine.finish_earlier(time_saved(remaining, u64::from(old), u64::from(new)));
-            }
+        let old = std::mem::replace(&mut self.kernel.machines[usize::from(node.0)].slow, new);
+        if new != old {
+            self.scale_cpu_work(node, u64::from(old), u64::from(new));
             self.reschedule(node);
         }
         if new > 1 {
             self.simulate_threads(node);
         }
+    }
+
+    /// Multiplies the time of a process's remaining work on the CPU by `new / old`.
+    fn scale_cpu_work(&mut self, node: NodeId, old: u64, new: u64) {
+        let now = self.nodes.now;
+        let Kernel { machines, network, scheduler, .. } = &mut self.kernel;
+        let machine = &mut machines[usize::from(node.0)];
+        if let Some(server) = &mut machine.server {
+            server.change_cpu_speed(old, new, now);
+        }
+        // At normal speed, only the work on the logs lasts longer than some microseconds.
+        if old == 1 && machine.blocked.by_logs.is_none() {
+            return;
+        }
+        machine.interrupt(now);
+        machine.spin = None;
+        let cpu_begins = machine.blocked.by_disk_until.max(now);
+        if machine.busy_until > cpu_begins {
+            let remaining = machine.busy_until.since(cpu_begins);
+            machine.change_busy_time(remaining, rescaled(remaining, new, old));
+        }
+        let scaled = |leaves: Time| cpu_begins + rescaled(leaves.since(cpu_begins), new, old);
+        let steps = &mut machine.blocked.late_steps;
+        steps.retain(|(_, leaves)| *leaves > cpu_begins);
+        if !steps.is_empty() {
+            network.move_arrivals(scheduler, &|from, _| from == node, &|key, cause| {
+                let step = steps.iter().find(|(id, leaves)| *id == cause && *leaves <= key.at);
+                step.map_or(key.at, |(_, leaves)| scaled(*leaves) + key.at.since(*leaves))
+            });
+        }
+        steps.iter_mut().for_each(|(_, leaves)| *leaves = scaled(*leaves));
     }
 
     /// Applies a disk's new speed to the work that it has already begun. `old` is the previous slowdown factor.
@@ -51,10 +72,11 @@ impl World {
             server.change_disk_speed(old, new, now);
         }
         machine.blocked.is_reported = false;
-        if new < old && machine.blocked.by_disk_until > now {
-            let saved = time_saved(machine.blocked.by_disk_until.since(now), old, new);
-            machine.blocked.by_disk_until = machine.blocked.by_disk_until - saved;
-            machine.finish_earlier(saved);
+        if machine.blocked.by_disk_until > now {
+            let remaining = machine.blocked.by_disk_until.since(now);
+            let scaled = rescaled(remaining, new, old);
+            machine.blocked.by_disk_until = now + scaled;
+            machine.change_busy_time(remaining, scaled);
         }
         if new > 1 {
             self.simulate_threads(node);
@@ -85,13 +107,17 @@ impl World {
         if is_controller && delays.for_disk > Micros::ZERO {
             self.block_controller(node, id, delays.for_disk, effects);
         }
+        let route = delays.waiting_fetcher.and_then(|connection| self.kernel.network.as_opened(connection));
         for effect in effects.drain(..) {
-            let channel = self.channel_of(&effect);
-            let server = self.kernel.machines[index].server.as_mut();
-            match (channel, server.filter(|server| server.is_raft_blocked())) {
-                (Some(Channel::Raft), Some(server)) => server.hold_raft_output(id, effect),
-                (Some(Channel::Fetcher(_)), _) if !matches!(effect, Effect::Reply { .. }) => {
-                    self.apply_effect(node, id, now + delays.next_fetch.unwrap_or(delays.leaves), effect);
+            let is_of_raft = self.channel_of(&effect) == Some(Channel::Raft);
+            let is_of_fetcher =
+                matches!(&effect, Effect::Send { to, channel, .. } if route == Some((*to, *channel)));
+            match (self.kernel.machines[index].server.as_mut(), delays.waiting_fetcher) {
+                (Some(server), _) if is_of_raft && server.is_raft_blocked() => {
+                    server.hold_raft_output(id, effect)
+                }
+                (Some(server), Some(connection)) if is_of_fetcher => {
+                    server.hold_request(connection, id, effect)
                 }
                 _ => self.apply_effect(node, id, now + delays.leaves, effect),
             }
@@ -159,7 +185,7 @@ impl World {
         let now = self.nodes.now;
         let mut samples = Vec::new();
         for (node, machine) in (0..).map(NodeId).zip(&self.kernel.machines) {
-            let blocks_process = machine.blocked.by_disk_until >= now + LONG_DISK_WAIT;
+            let blocks_process = machine.waits_for_slow_disk_until() >= now + LONG_DISK_WAIT;
             let waited =
                 machine.server.as_ref().map(|server| DiskUser::ALL.map(|user| server.time_waited(user, now)));
             if blocks_process || waited.is_some() {

@@ -107,6 +107,43 @@ fn a_flush_that_has_begun_ends_when_the_disk_is_fast_again() {
     story(&[&topics], &steps);
 }
 
+/// Returns steps in which `fault` keeps a record from being acknowledged for 3 s, and `end` lets it through at once.
+fn stall_until(fault: Value, end: Value) -> Value {
+    json!([
+        { "produce": { "to": "t-0", "value": "m0" } },
+        { "run_until": { "acked": "m0" } },
+        fault,
+        { "produce": { "to": "t-0", "value": "m1" } },
+        { "run_for": "3s" },
+        { "expect": { "not": { "acked": "m1" } } },
+        end,
+        { "run_until": { "acked": "m1", "within": "100ms" } },
+    ])
+}
+
+#[test]
+fn the_write_of_a_follower_ends_when_its_disk_is_fast_again() {
+    let topics = json!({ "topics": { "t": { "assignment": [[0, 1]], "flush.messages": 1 } } });
+    let steps = stall_until(slow_disk("broker-1", 100_000), slow_disk("broker-1", 1));
+    for control_plane in control_planes() {
+        story(&[&control_plane, &topics], &steps);
+    }
+}
+
+#[test]
+fn a_message_that_waits_for_a_link_leaves_when_the_link_is_fast_again() {
+    let link =
+        |rate: u64| json!({ "slow_link": { "from": "producer-1", "to": "broker-0", "bandwidth": rate } });
+    story(&[], &stall_until(link(10), link(100_000_000)));
+}
+
+#[test]
+fn a_client_continues_when_its_cpu_is_fast_again() {
+    let slow = |factor: u32| json!({ "slow_cpu": { "node": "producer-1", "factor": factor } });
+    let producer = json!({ "clients": { "producer-1": { "acks": "all", "linger.ms": 0 } } });
+    story(&[&producer], &stall_until(slow(1_000_000), slow(1)));
+}
+
 #[test]
 fn a_start_that_has_begun_speeds_up_with_the_cpu() {
     let slow = |factor: u32| json!({ "slow_cpu": { "node": "broker-1", "factor": factor } });

@@ -132,3 +132,87 @@ fn an_invalid_grace_period_gets_an_error_that_says_what_is_valid() {
         assert_fails(validated("3.9", &json!({}), &[step]), expected);
     }
 }
+
+#[test]
+fn the_controller_of_a_combined_node_votes_while_its_broker_loads_or_closes_its_logs() {
+    let [.., combined] = control_planes();
+    let loads = json!([{ "kill": "broker-1" }, { "run_for": "12s" }, { "restart": "broker-1" }]);
+    let closes = json!([{ "shutdown": "broker-1" }, { "run_for": "2s" }]);
+    for (start, unfinished) in [(loads, "has NOT FINISHED loading"), (closes, "has NOT FINISHED closing")] {
+        let election = json!([
+            { "run_for": "1s" },
+            { "kill": "broker-2" },
+            // Without the vote of broker-1, broker-0 has no majority.
+            { "run_until": { "controller": {}, "within": "5s" } },
+            { "kill": "broker-1" },
+            { "restart": "broker-1" },
+            { "restart": "broker-2" },
+            { "run_for": "40s" },
+            { "expect": { "replica": { "at": "broker-1", "of": "t-0", "log": ["m1@0"] } } },
+        ]);
+        let steps = [start, election].map(|steps| steps.as_array().expect("a list of steps").clone());
+        assert_has(&story(&[&combined, &slow_logs()], &after_a_write(&json!(steps.concat()))), unfinished);
+    }
+}
+
+#[test]
+fn an_active_controller_resigns_only_when_its_broker_has_closed_its_logs() {
+    let [.., combined] = control_planes();
+    let steps = after_a_write(&json!([
+        { "shutdown": "broker-2" },
+        { "run_for": "9s" },
+        { "expect": { "controller": { "is": "broker-2" } } },
+        { "set": { "topic": "t", "settings": { "retention.ms": 1_000_000 } } },
+        { "expect": { "controller": { "is": "broker-2" } } },
+        { "run_until": { "not": { "alive": "broker-2" }, "within": "5s" } },
+        { "run_until": { "controller": {}, "within": "1s" } },
+        { "restart": "broker-2" },
+        { "run_for": "1s" },
+    ]));
+    assert_has(&story(&[&combined, &slow_logs()], &steps), CLEAN);
+}
+
+#[test]
+fn a_kraft_broker_stays_out_of_the_isr_and_ignores_sigterm_until_its_logs_are_loaded() {
+    let [_, separate, combined] = control_planes();
+    let isr = |members: Value| json!({ "of": "t-0", "is": members });
+    let steps = after_a_write(&json!([
+        { "kill": "broker-1" },
+        { "run_for": "12s" },
+        { "restart": "broker-1" },
+        { "run_for": "9s" },
+        { "expect": { "isr": isr(json!(["broker-0", "broker-2"])) } },
+        { "run_until": { "isr": isr(json!(["broker-0", "broker-1", "broker-2"])), "within": "3s" } },
+        { "kill": "broker-1" },
+        { "restart": "broker-1" },
+        { "run_for": "1s" },
+        { "shutdown": "broker-1" },
+        { "run_for": "8s" },
+        { "expect": { "alive": "broker-1" } },
+        { "run_until": { "not": { "alive": "broker-1" }, "within": "15s" } },
+    ]));
+    for control_plane in [separate, combined] {
+        assert_lacks(&story(&[&control_plane, &slow_logs()], &steps), "NOT FINISHED");
+    }
+}
+
+#[test]
+fn the_loading_of_logs_slows_down_and_speeds_up_with_the_cpu() {
+    let slow = |factor: u32| json!({ "slow_cpu": { "node": "broker-1", "factor": factor } });
+    let steps = after_a_write(&json!([
+        { "kill": "broker-1" },
+        { "run_for": "20s" },
+        { "restart": "broker-1" },
+        { "run_for": "5s" },
+        slow(10),
+        { "run_for": "20s" },
+        slow(1),
+        // 5 s and 2 s of the work are done, so 3 s are left.
+        { "run_for": "2s" },
+        { "expect": { "isr": { "of": "t-0", "is": ["broker-0", "broker-2"] } } },
+        { "run_until": { "isr": { "of": "t-0", "is": ["broker-0", "broker-1", "broker-2"] }, "within": "6s" } },
+    ]));
+    for control_plane in control_planes() {
+        story(&[&control_plane, &slow_logs()], &steps);
+    }
+}
