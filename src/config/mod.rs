@@ -1,11 +1,12 @@
 //! Settings of brokers, topics, producers and consumers, with Kafka's own names and the defaults of each release.
 //!
-//! Each setting that a user gives is handled in one of three ways:
+//! A setting that the release has is in one of three classes ([`class_of`]):
 //!
-//! - If the simulation uses the setting, it sets a field of [`BrokerConfig`], [`TopicConfig`], [`ProducerConfig`] or
-//!   [`ConsumerConfig`].
-//! - If the Kafka release has the setting but the simulation does not use it, it is accepted ([`has_no_effect`]).
-//! - If the release does not have the setting, or the value is invalid, the result is an error ([`ConfigError`]).
+//! - A *modelled* setting sets a field of [`BrokerConfig`], [`TopicConfig`], [`ProducerConfig`] or [`ConsumerConfig`].
+//! - A *harmless* setting does not change the outcome: it is listed in [`HARMLESS`], or has Kafka's default.
+//! - Any other setting is *refused*.
+//!
+//! If the release does not have the setting, or the value is invalid, the result is an error ([`ConfigError`]).
 //!
 //! Settings are read as follows:
 //!
@@ -18,6 +19,7 @@
 //! is always a mistake.
 
 mod broker;
+mod class;
 mod cleaner;
 mod consumer;
 mod counterpart;
@@ -28,6 +30,7 @@ mod group;
 mod internal;
 mod log_dirs;
 mod near;
+mod partitioner;
 mod prefixed;
 mod producer;
 mod quorum;
@@ -39,9 +42,11 @@ mod throttle;
 mod topic;
 mod topic_validation;
 mod transaction;
+mod unmodelled;
 mod values;
 
 pub use broker::BrokerConfig;
+pub use class::{Refusal, SettingClass, class_of, is_modelled, refusal_in_request};
 pub use cleaner::{CleanerConfig, Ratio};
 pub use consumer::{ConsumerConfig, GroupConfig, OffsetReset};
 pub use counterpart::{counterpart, is_of_other_control_plane};
@@ -56,6 +61,8 @@ pub(crate) use group::GroupTime;
 pub use group::{CoordinatorConfig, ServerAssignor};
 pub use log_dirs::LogDirsConfig;
 pub(crate) use log_dirs::ONLY_DIRECTORY;
+pub use near::is_foreign;
+pub use partitioner::PartitionerClass;
 pub use prefixed::USER_SETTING;
 pub use prefixed::is_passed_on;
 pub use producer::ProducerConfig;
@@ -70,6 +77,7 @@ pub use throttle::{ThrottleSide, ThrottledReplicas};
 pub use topic::{CleanupPolicy, TopicConfig};
 pub(crate) use topic_validation::{InvalidTopicConfig, TieredStorage};
 pub use transaction::TransactionConfig;
+pub use unmodelled::{HARMLESS, REFUSED, SettingGroup};
 pub(crate) use values::{parse_boolean, parse_number};
 
 use crate::era::Era;
@@ -164,11 +172,6 @@ impl fmt::Display for ConfigError {
 }
 
 impl std::error::Error for ConfigError {}
-
-/// Returns whether this release has the setting but the simulation does not use it.
-pub fn has_no_effect(kind: ConfigKind, era: &Era, name: &str) -> bool {
-    (is_passed_on(kind, name) || default_of(kind, era, name).is_some()) && !has_an_effect(kind, name)
-}
 
 /// Returns the names of the settings that this release has, sorted.
 pub fn names(kind: ConfigKind, era: &Era) -> impl Iterator<Item = &'static str> {
@@ -366,12 +369,8 @@ mod tests {
     }
 
     #[test]
-    fn settings_without_effect_are_still_known() {
+    fn every_setting_with_an_effect_has_a_definition() {
         let era = era("2.8");
-        assert!(has_no_effect(ConfigKind::Producer, &era, "send.buffer.bytes"));
-        assert!(!has_no_effect(ConfigKind::Producer, &era, "acks"));
-        assert!(!has_no_effect(ConfigKind::Producer, &era, "block.on.buffer.full"), "0.10.2 only");
-        assert!(!has_no_effect(ConfigKind::Producer, &era, "colour"));
         assert!(names(ConfigKind::Broker, &era).any(|name| name == "log.cleaner.threads"));
         assert_eq!(default_of(ConfigKind::Producer, &era, "acks"), Some(DefaultValue::Value("1")));
         for kind in ConfigKind::ALL {

@@ -1,7 +1,16 @@
 //! Suggests the most similar Kafka setting name for a misspelt one.
 
-use super::ConfigKind;
 use super::definition::Definition;
+use super::{ConfigKind, is_passed_on};
+
+/// Returns whether a name is neither a setting of this kind in any release, nor an evident typo of one. Java's clients
+/// ignore such a name, or hand it to a plugin such as a serializer.
+pub fn is_foreign(kind: ConfigKind, name: &str) -> bool {
+    let is_of_any_kind = ConfigKind::ALL.iter().any(|other| Definition::find(*other, name).is_some());
+    Definition::find(kind, name).is_none()
+        && !is_passed_on(kind, name)
+        && (is_of_any_kind || nearest(kind, name).is_none())
+}
 
 /// Returns the setting that the user probably meant by the unknown name `name`.
 pub(super) fn nearest(kind: ConfigKind, name: &str) -> Option<&'static str> {
@@ -47,6 +56,13 @@ fn edits(one: &str, other: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_settings_of_plugins_and_of_other_clients_are_foreign() {
+        let is_foreign = |name| is_foreign(ConfigKind::Producer, name);
+        assert!(["schema.registry.url", "group.id", "fetch.max.bytes"].into_iter().all(is_foreign));
+        assert!(!["acks", "ack", "linger.msec", "timeout.ms", "sasl.username"].into_iter().any(is_foreign));
+    }
 
     #[test]
     fn a_typo_gets_a_suggestion_and_an_unrelated_name_does_not() {

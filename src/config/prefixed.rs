@@ -40,7 +40,7 @@ pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
             is_common
                 || has_prefix(BROKER_PREFIXES)
                 || AUTHORIZER_SETTINGS.contains(&name)
-                || is_listener_override(name)
+                || overridden_for_listener(name).is_some()
         }
         ConfigKind::Producer => is_common || name == USER_SETTING || SERIALIZER_SETTINGS.contains(&name),
         ConfigKind::Consumer => is_common || name == USER_SETTING || DESERIALIZER_SETTINGS.contains(&name),
@@ -49,10 +49,11 @@ pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
     is_read && Definition::find(kind, name).is_none()
 }
 
-fn is_listener_override(name: &str) -> bool {
-    let Some(rest) = name.strip_prefix(LISTENER_PREFIX) else { return false };
+/// Returns the broker setting that `name` overrides for one listener, if it is such an override.
+pub(super) fn overridden_for_listener(name: &str) -> Option<&str> {
+    let rest = name.strip_prefix(LISTENER_PREFIX)?;
     // The text after `listener.name.` has the form `<listener>.<setting>` or `<listener>.<SASL mechanism>.<setting>`.
     // So look for a known broker setting after the first dot and after the second.
     let mut settings = rest.match_indices('.').take(2).map(|(dot, _)| &rest[dot + 1..]);
-    settings.any(|setting| Definition::find(ConfigKind::Broker, setting).is_some())
+    settings.find(|setting| Definition::find(ConfigKind::Broker, setting).is_some())
 }

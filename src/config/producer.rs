@@ -12,7 +12,7 @@
 //! `transactional.id` enables idempotence, and is rejected together with `enable.idempotence=false`.
 
 use super::values::{Values, settings};
-use super::{ConfigError, ConfigKind};
+use super::{ConfigError, ConfigKind, PartitionerClass};
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
 use crate::messages::produce::Acks;
@@ -53,6 +53,8 @@ pub struct ProducerConfig {
     pub max_request_size: u32,
     /// The producer setting `buffer.memory`; `None` is unlimited.
     pub buffer_memory: Option<u64>,
+    /// The producer setting `partitioner.class`; `None` is the default partitioner of the release.
+    pub partitioner: Option<PartitionerClass>,
     /// The producer setting `partitioner.ignore.keys` (from 3.3 on).
     pub ignores_keys: bool,
     /// The producer setting `partitioner.adaptive.partitioning.enable` (from 3.3 on).
@@ -118,6 +120,7 @@ settings! {
         compression: compression("compression.type") else CompressionType::None,
         max_request_size: number("max.request.size") else 0,
         buffer_memory: number_if_known("buffer.memory") else None,
+        partitioner: partitioner("partitioner.class") else None,
         ignores_keys: boolean("partitioner.ignore.keys") else false,
         adapts_partitions: boolean("partitioner.adaptive.partitioning.enable") else false,
         metadata_max_age: span("metadata.max.age.ms") else Micros::ZERO,

@@ -15,7 +15,7 @@ const ALLOWS_WITHOUT_ACL: &str = "allow.everyone.if.no.acl.found";
 const HAS_FIXED_LIMIT: &[ReleaseRange] = &[(Release::new_0(11, 0, 0), Release::NEXT)];
 
 /// Kafka's own authorizers. Each is accepted in every release, so that one scenario can run in several.
-const AUTHORIZERS: &[&str] = &[
+pub(super) const AUTHORIZERS: &[&str] = &[
     "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",

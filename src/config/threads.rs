@@ -10,6 +10,9 @@ use crate::ids::BrokerId;
 use crate::time::Micros;
 use std::sync::Arc;
 
+/// The default of the limits on connections.
+const NO_LIMIT: u32 = i32::MAX as u32;
+
 /// The settings of a broker's socket server and thread pools.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ThreadConfig {
@@ -62,6 +65,22 @@ impl ThreadConfig {
     /// The settings that limit connections. They can be changed on a running broker.
     pub const CONNECTION_LIMITS: &[&str] =
         &["max.connections", "max.connections.per.ip", "max.connection.creation.rate"];
+
+    /// Returns whether `max.connections` or `max.connections.per.ip` is set.
+    pub fn limits_connections(&self) -> bool {
+        self.max_connections.min(self.max_connections_per_ip) < NO_LIMIT
+    }
+
+    /// Returns whether `max.connection.creation.rate` is set.
+    pub fn limits_connection_rate(&self) -> bool {
+        self.max_connection_creation_rate < NO_LIMIT
+    }
+
+    /// Returns whether `connections.max.idle.ms` is below Kafka's default. A client with its own default closes an idle
+    /// connection before any other broker does.
+    pub fn closes_idle_connections_early(&self) -> bool {
+        self.connections_max_idle.is_some_and(|limit| limit < Micros::from_millis(600_000))
+    }
 
     /// Returns whether `name` is the size of a thread pool or a connection limit, which can change without a restart.
     pub fn is_dynamic(name: &str) -> bool {

@@ -8,6 +8,7 @@
 use super::definition::{DefaultValue, Definition};
 use super::group::{MigrationPolicy, ServerAssignor};
 use super::near::nearest;
+use super::partitioner::PartitionerClass;
 use super::topic::{CleanupPolicy, SMALL_SEGMENTS};
 use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, Ratio, ThrottledReplicas, is_passed_on};
 use crate::common::Assignor;
@@ -369,6 +370,15 @@ impl<'a> Values<'a> {
             let classes = text.trim_matches(['[', ']']).split(',').map(|item| item.trim().trim_matches('\''));
             classes.map(known).collect::<Option<Vec<Assignor>>>()
         })
+    }
+
+    /// Reads `partitioner.class`, if the user has given one of the classes that come with the release.
+    pub(super) fn partitioner(
+        &self,
+        names: &[&str],
+    ) -> Result<Option<Option<PartitionerClass>>, ConfigError> {
+        let class = self.without_defaults().text(names)?.flatten();
+        Ok(Some(class.and_then(|class| PartitionerClass::named(&class, self.release))))
     }
 
     /// Reads a duration, unless it has its default.

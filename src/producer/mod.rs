@@ -330,7 +330,7 @@ impl Producer {
     /// partition if `batch.size` is 0 (rule `empty-batch-size`).
     fn never_returns(&self, to: TopicPartition, records: &[ProducerRecord]) -> bool {
         let hangs = self.empty_batch_size.never_returns(self.config.batch_size);
-        hangs && self.partitioner.is_free(to, records[0].key.as_deref())
+        hangs && self.config.partitioner.is_none() && self.partitioner.is_free(to, records[0].key.as_deref())
     }
 
     /// Retries the `send()` calls that are waiting for metadata or buffer memory. If the wait is over, a call appends

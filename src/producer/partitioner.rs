@@ -7,28 +7,54 @@
 //!    partitioner switches to another partition (see `rules::keyless_records`).
 //! 4. From 3.3 on, once every partition has had a batch, partitions with short queues are more likely to be chosen
 //!    (`partitioner.adaptive.partitioning.enable`).
+//! 5. With a `partitioner.class`, the other `partitioner.*` settings do not apply. `DefaultPartitioner` behaves as it
+//!    did up to 3.2. `UniformStickyPartitioner` does too, but ignores keys. `RoundRobinPartitioner` ignores keys, and
+//!    takes the partitions that have a leader in turn (see `rules::round_robin_batch`).
 //!
-//! Left out: custom partitioners and Kafka's other partitioners (`partitioner.class`), and
-//! `partitioner.availability.timeout.ms`, which is off by default. Partitions are listed in the order of their numbers,
-//! whereas Kafka's order comes from a hash map.
+//! Left out: `partitioner.availability.timeout.ms`, which is off by default. Partitions are listed in the order of
+//! their numbers, whereas Kafka's order comes from a hash map.
 
 use crate::collections::SortedMap;
-use crate::config::ProducerConfig;
+use crate::config::{PartitionerClass, ProducerConfig};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 use crate::node::{Entropy, Purpose};
 use crate::rules::client::keyless_records::{KeylessRecords, SoFar};
+use crate::rules::client::round_robin_batch::RoundRobinBatch;
 
 /// Chooses the partition for records for which the application has not specified one.
 #[derive(Clone, Debug)]
 pub struct Partitioner {
     rule: KeylessRecords,
-    /// `partitioner.ignore.keys`.
+    /// `partitioner.ignore.keys`, or a class that ignores keys.
     ignores_keys: bool,
     /// `partitioner.adaptive.partitioning.enable`.
     adapts: bool,
     batch_size: u64,
     topics: SortedMap<Topic, KeylessState>,
+    round_robin: Option<RoundRobin>,
+}
+
+/// `RoundRobinPartitioner`.
+#[derive(Clone, Debug)]
+struct RoundRobin {
+    rule: RoundRobinBatch,
+    /// The number of turns that each topic has had.
+    turns: SortedMap<Topic, i32>,
+}
+
+impl RoundRobin {
+    fn choose(&mut self, topic: Topic, choice: &Choice, last_batch: impl FnOnce(i32) -> LastBatch) -> i32 {
+        let available = Vec::from_iter(choice.queues.iter().map(|(partition, _)| *partition));
+        let turns = self.turns.entry(topic).or_default();
+        let mut next = || {
+            let turn = *turns;
+            *turns = turn.wrapping_add(1);
+            next_partition(&available, choice.count, None, turn)
+        };
+        let partition = next();
+        if self.rule.skips(last_batch(partition).has_room) { next() } else { partition }
+    }
 }
 
 /// The partitioner's state for the records of one topic that have no key.
@@ -66,12 +92,15 @@ pub struct LastBatch {
 impl Partitioner {
     /// Creates the partitioner for a producer with these settings and this release.
     pub fn new(config: &ProducerConfig, era: &Era) -> Partitioner {
+        let (class, rule) = (config.partitioner, era.rules.keyless_records);
         Partitioner {
-            rule: era.rules.keyless_records,
-            ignores_keys: config.ignores_keys,
-            adapts: config.adapts_partitions,
+            rule: if class.is_some() { rule.of_partitioner_class() } else { rule },
+            ignores_keys: class.map_or(config.ignores_keys, |class| class != PartitionerClass::Default),
+            adapts: config.adapts_partitions && class.is_none(),
             batch_size: u64::from(config.batch_size),
             topics: SortedMap::new(),
+            round_robin: (class == Some(PartitionerClass::RoundRobin))
+                .then(|| RoundRobin { rule: era.rules.round_robin_batch, turns: SortedMap::new() }),
         }
     }
 
@@ -87,6 +116,9 @@ impl Partitioner {
     ) -> i32 {
         if let Some(key) = key.filter(|_| !self.ignores_keys) {
             return partition_for_key(key, choice().count);
+        }
+        if let Some(round_robin) = &mut self.round_robin {
+            return round_robin.choose(topic, &choice(), last_batch);
         }
         let former = self.topics.get(&topic).copied();
         if let Some(KeylessState { partition, bytes, is_left, .. }) = former {
@@ -208,4 +240,48 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     hash ^= hash >> 13;
     hash = hash.wrapping_mul(M);
     (hash ^ hash >> 15) as i32
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Counting(u64);
+
+    impl Entropy for Counting {
+        fn draw(&mut self, _: Purpose) -> u64 {
+            self.0 += 1;
+            self.0
+        }
+    }
+
+    /// Returns the partitions of six small records with one key, of which each needs a new batch.
+    fn chosen(release: &str, class: &str, with_leader: &[i32]) -> Vec<i32> {
+        let era = Era::parse(release).expect("a release");
+        let class = [("partitioner.class".to_owned(), format!("org.apache.kafka.clients.producer.{class}"))];
+        let mut partitioner = Partitioner::new(&ProducerConfig::new(&era, &class).expect("valid"), &era);
+        let choice = || Choice { count: 4, queues: with_leader.iter().map(|it| (*it, None)).collect() };
+        let last_batch = |_| LastBatch { is_open: false, has_room: false };
+        let entropy = &mut Counting(0);
+        (0..6)
+            .map(|_| partitioner.choose(Topic::new("t"), Some(b"key"), choice, last_batch, entropy))
+            .collect()
+    }
+
+    #[test]
+    fn round_robin_takes_the_partitions_with_a_leader_in_turn() {
+        assert_eq!(chosen("4.4", "RoundRobinPartitioner", &[0, 1, 2, 3]), [0, 1, 2, 3, 0, 1]);
+        assert_eq!(chosen("4.4", "RoundRobinPartitioner", &[0, 3]), [0, 3, 0, 3, 0, 3]);
+        assert_eq!(chosen("3.9.1", "RoundRobinPartitioner", &[0, 1, 2, 3]), [1, 3, 1, 3, 1, 3]);
+    }
+
+    #[test]
+    fn of_the_sticky_classes_only_the_default_one_uses_keys() {
+        assert_eq!(
+            chosen("3.9", "internals.DefaultPartitioner", &[0, 1, 2, 3]),
+            [partition_for_key(b"key", 4); 6]
+        );
+        let partitions = chosen("3.9", "UniformStickyPartitioner", &[0, 1, 2, 3]);
+        assert!(partitions.windows(2).all(|pair| pair[0] != pair[1]), "{partitions:?}");
+    }
 }

@@ -511,6 +511,7 @@ rules! {
     cleanable_start: log::cleanable_start::CleanableStart,
     abandoned_reassignment: controller::abandoned_reassignment::AbandonedReassignment,
     [minor]
+    round_robin_batch: client::round_robin_batch::RoundRobinBatch,
     client_append_time: leader::client_append_time::ClientAppendTime,
     offset_gaps: leader::offset_gaps::OffsetGaps,
     invalid_timestamp: leader::invalid_timestamp::InvalidTimestamp,

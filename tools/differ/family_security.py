@@ -381,7 +381,7 @@ class Security(Script):
             )
 
         def quotas() -> Struct:
-            keys = ["producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"]
+            keys = ["producer_byte_rate", "consumer_byte_rate", "request_percentage"]
             values = {"Value": self.mostly(1000, 0, 0.5, rate=0.2), "Remove": self.chance(0.2)}
             operations = [values | {"Key": self.mostly(key, "speed")} for key in self.some(keys)]
             return {"Entries": [{"Entity": entity(), "Ops": operations}], "ValidateOnly": self.chance(0.1)}

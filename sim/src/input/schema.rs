@@ -1,7 +1,7 @@
 //! The JSON Schema of scenario files, as editors get it: with the alternative spellings, and with Kafka's settings.
 
 use super::spelling::widen;
-use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
+use kafka::config::{ConfigKind, DefaultValue, Definition, HARMLESS, REFUSED};
 use schemars::transform::transform_subschemas;
 use schemars::{Schema, json_schema};
 use serde_json::{Map, Value, json};
@@ -90,8 +90,17 @@ fn describe(kind: ConfigKind, setting: &Definition) -> Option<String> {
     let (release, default) =
         can_run().rev().find_map(|release| Some((release, setting.default_in(release)?)))?;
     let releases = setting.known_in_words();
-    if !has_an_effect(kind, setting.name) {
-        return Some(format!("Kafka {releases}. No effect in Trial."));
+    if let Some(group) = HARMLESS.iter().find(|group| group.has(kind, setting.name)) {
+        return Some(format!(
+            "Kafka {releases}. One of the settings that are harmless, because {}.",
+            group.reason
+        ));
+    }
+    if let Some(group) = REFUSED.iter().find(|group| group.has(kind, setting.name)) {
+        return Some(format!(
+            "Kafka {releases}. Refused unless it changes nothing, because {}.",
+            group.reason
+        ));
     }
     let default = match default {
         DefaultValue::Value("") | DefaultValue::Null | DefaultValue::Required => "none".to_owned(),

@@ -271,6 +271,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "linger-and-batch",
             "compression",
             "record-without-a-key",
+            "round-robin-skips-partitions",
             "five-in-flight",
             "unknown-producer",
             "deleted-topic-comes-back",

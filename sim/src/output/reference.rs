@@ -6,7 +6,7 @@
 
 use crate::input::suggestions;
 use kafka::collections::{Collect, SortedMap};
-use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
+use kafka::config::{ConfigKind, DefaultValue, Definition, HARMLESS, REFUSED, SettingGroup, is_modelled};
 use serde_json::{Map, Value, json};
 use simulator::base::layout::{PAGE, table, wrapped};
 use simulator::language::builtin;
@@ -30,8 +30,9 @@ const STEPS: &str = "Steps: each step of a scenario is one name and its argument
 const CONDITIONS: &str = "Conditions: a `run_until` step waits for a condition, an `expect` step checks it, and a \
      `when` step runs other steps once it holds. A field that is omitted from a condition matches any value.";
 const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides a setting without \
-     editing the file. Kafka settings that are not listed here are accepted, but have no effect on the \
-     simulation.";
+     editing the file. Each Kafka setting is in one of three classes. A modelled setting is listed with its \
+     default. A harmless one is accepted, and does not change the outcome. Any other is refused, unless it has \
+     Kafka's default or a value with the same effect.";
 
 /// Help texts for the options of scenario steps that wait for a condition, such as the timeout `within`. The JSON
 /// Schema does not describe these options. Each tuple has the step's action (such as `run_until`), the option's key and
@@ -160,9 +161,12 @@ fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
     kinds.iter().map(part).collect()
 }
 
-/// Returns the help text for the simulated settings whose names contain `wanted`, or `None` if none matches.
+/// Returns the help text for the settings whose names contain `wanted`, or `None` if none matches.
 pub fn settings(wanted: &str) -> Option<String> {
-    text(setting_parts(), wanted)
+    let mut parts = setting_parts();
+    parts.extend(HARMLESS.iter().map(|group| group_part("Harmless", group)));
+    parts.extend(REFUSED.iter().map(|group| group_part("Refused", group)));
+    text(parts, wanted)
 }
 
 /// Returns the help for every step, condition, setting and key of a scenario file that is called `word`. If there is
@@ -230,7 +234,7 @@ fn plain(name: &str, about: &str) -> Entry {
 fn setting_parts() -> Vec<Part> {
     let schema = strict_schema();
     let of_kafka = |kind: ConfigKind| {
-        let all = Definition::all(kind).iter().filter(move |known| has_an_effect(kind, known.name));
+        let all = Definition::all(kind).iter().filter(move |known| is_modelled(kind, known.name));
         all.map(|known| plain(known.name, &default_of(known)))
     };
     let ours = |all: &[(&str, &str)]| all.iter().map(|(name, about)| plain(name, about)).collect::<Vec<_>>();
@@ -270,6 +274,22 @@ fn setting_parts() -> Vec<Part> {
             keys_of("Application"),
         ),
     ]
+}
+
+/// Builds the help section that lists settings which are harmless or refused for one reason.
+fn group_part(class: &str, group: &SettingGroup) -> Part {
+    let entry = |name: &&str| {
+        if name.ends_with('.') {
+            return plain(&format!("{name}*"), "unless it is listed above");
+        }
+        let kinds = ConfigKind::ALL.into_iter();
+        let kinds = kinds.filter(|kind| Definition::find(*kind, name).is_some() && group.has(*kind, name));
+        plain(name, &Vec::from_iter(kinds.map(ConfigKind::name)).join(", "))
+    };
+    Part {
+        head: format!("{class}, because {}:", group.reason),
+        entries: group.names.iter().map(entry).collect(),
+    }
 }
 
 /// Builds the help entry for one scenario action (such as `kill`) or condition from the JSON Schema.
@@ -337,7 +357,8 @@ fn default_of(known: &Definition) -> String {
         DefaultValue::Value(value) => value
             .replace(['[', ']', '\''], "")
             .replace(',', ", ")
-            .replace("org.apache.kafka.coordinator.group.assignor.", ""),
+            .replace("org.apache.kafka.coordinator.group.assignor.", "")
+            .replace("org.apache.kafka.clients.producer.internals.", ""),
         DefaultValue::Required => "required".to_owned(),
     };
     let mut runs: Vec<(String, String)> = Vec::new();

@@ -5,7 +5,7 @@
 //! omitted. A setting that has no effect on the run is marked as ignored.
 
 use super::grouping::grouped;
-use kafka::config::{ConfigKind, has_no_effect, is_missing_from};
+use kafka::config::{ConfigKind, class_of, has_an_effect, is_missing_from};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use serde_json::Value;
@@ -47,12 +47,12 @@ impl Ignored<'_> {
     fn marked(&self, mut items: Vec<String>, kind: ConfigKind, node: &str) -> Vec<String> {
         let era = of_node(self.ready.scenario(), self.era, node);
         for item in &mut items {
-            let Some((name, _)) = item.split_once('=') else { continue };
+            let Some((name, value)) = item.split_once('=') else { continue };
             let is_of_other_release = kind == ConfigKind::Broker
                 && self.ready.names.controllers.iter().any(|controller| controller == node)
                 && is_missing_from(kind, &era, name);
-            if has_no_effect(kind, &era, name) || is_of_other_release || self.in_this_scenario.contains(name)
-            {
+            let is_unread = class_of(kind, &era, name, value).is_some() && !has_an_effect(kind, name);
+            if is_unread || is_of_other_release || self.in_this_scenario.contains(name) {
                 item.push_str(IGNORED);
             }
         }

@@ -41,6 +41,12 @@ pub struct SoFar {
 }
 
 impl KeylessRecords {
+    /// Returns the behaviour of the classes `DefaultPartitioner` and `UniformStickyPartitioner`, which KIP-794 has left
+    /// as they were.
+    pub fn of_partitioner_class(self) -> KeylessRecords {
+        if self == KeylessRecords::UniformSticky { KeylessRecords::Sticky } else { self }
+    }
+
     /// Returns whether the next record without a key goes to another partition.
     pub fn goes_on(self, so_far: SoFar, batch_size: u64) -> bool {
         match self {

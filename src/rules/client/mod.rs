@@ -42,6 +42,7 @@ pub mod repeated_call;
 pub mod repeated_connection;
 pub mod retry_at_new_leader;
 pub mod reused_sequence;
+pub mod round_robin_batch;
 pub mod same_sequence;
 pub mod setup_timeout;
 pub mod silent_broker;

@@ -8,7 +8,7 @@ use crate::admin::config_alteration::check_operation;
 use crate::admin::validate_topic_name;
 use crate::collections::{Collect, SortedMap, SortedSet};
 use crate::command::OperatorError;
-use crate::config::ConfigKind;
+use crate::config::{ConfigKind, refusal_in_request};
 use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
@@ -187,6 +187,12 @@ fn alter_each(
             return Ok(AlterGroupConfigsRequest { group, operations, deletes_others, validate_only }.into());
         }
         let resource = altered_resource(&key(fields), &operations, context)?;
+        let kind = if key(fields).0 == TOPIC { ConfigKind::Topic } else { ConfigKind::Broker };
+        for (name, operation) in &operations {
+            if let ConfigOperation::Set(value) = operation {
+                check_class(kind, name, value, context)?;
+            }
+        }
         Ok(build(resource, operations, request.bool("ValidateOnly")))
     };
     let (mut requests, mut checked) = (Vec::new(), Vec::new());
@@ -199,6 +205,21 @@ fn alter_each(
             checked.into_iter().map(|(key, checked)| result(key, checked.err().or_else(|| refusals.next()?)));
         fields! { Responses: results.collect::<Vec<_>>() }
     }))
+}
+
+/// Rejects a setting that Kafka would apply and that Trial does not model. The user is told too, because a client may
+/// hide the error.
+pub(super) fn check_class(
+    kind: ConfigKind,
+    name: &str,
+    value: &str,
+    context: &mut Context<'_>,
+) -> Result<(), OperatorError> {
+    let Some(refusal) = refusal_in_request(kind, &context.era, name, value) else { return Ok(()) };
+    context.warn(format!("a request was refused, because Trial does not simulate its value of `{name}`"));
+    let message =
+        format!("Trial does not simulate this value of {name}: {}; {}.", refusal.reason, refusal.instead);
+    Err(OperatorError::new(ErrorCode::POLICY_VIOLATION, message))
 }
 
 fn key(resource: &Struct) -> ResourceKey {
@@ -339,6 +360,22 @@ mod tests {
     fn context(cluster: &mut Cluster) -> Context<'_> {
         let era = Arc::new(Era::of(Release::new(3, 9, 0)));
         Context::new(Origin { broker: BrokerId(1), era, version: 1, client_id: "test".into() }, cluster)
+    }
+
+    #[test]
+    fn a_setting_that_trial_refuses_does_not_reach_the_broker() {
+        for (value, is_sent) in [("true", true), ("false", false)] {
+            let config =
+                fields! { Name: "message.downconversion.enable", ConfigOperation: SET, Value: value };
+            let resource = fields! { ResourceType: TOPIC, ResourceName: "t", Configs: vec![config] };
+            let request = fields! { Resources: vec![resource], ValidateOnly: false };
+            let mut cluster = Cluster::default();
+            let translation = alter_incrementally(&request, &mut context(&mut cluster)).unwrap();
+            assert_eq!(
+                (translation.requests.len(), cluster.warning.is_none()),
+                (usize::from(is_sent), is_sent)
+            );
+        }
     }
 
     #[test]

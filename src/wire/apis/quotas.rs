@@ -3,6 +3,7 @@
 use super::{Translation, error_fields, limited};
 use crate::collections::Collect;
 use crate::common::entity::QuotaEntity;
+use crate::error::ErrorCode;
 use crate::messages::alter_client_quotas::{
     AlterClientQuotasRequest, AlterClientQuotasResponse, QuotaAlteration,
 };
@@ -36,6 +37,20 @@ pub(super) fn describe(request: &Struct, _: &mut Context<'_>) -> Result<Translat
     }))
 }
 
+/// Rejects a request that sets a quota which Trial does not enforce.
+fn check_enforced(entries: &[QuotaAlteration], context: &mut Context<'_>) -> Result<(), ApiError> {
+    const UNENFORCED: [&str; 2] = ["controller_mutation_rate", "connection_creation_rate"];
+    let mut settings = entries.iter().flat_map(|entry| &entry.settings);
+    let Some((name, _)) =
+        settings.find(|(name, value)| value.is_some() && UNENFORCED.contains(&name.as_str()))
+    else {
+        return Ok(());
+    };
+    context.warn(format!("a request was refused, because Trial does not simulate the quota `{name}`"));
+    let message = format!("Trial does not simulate the quota {name}. Leave it out of the request.");
+    Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
+}
+
 pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Translation, Refusal> {
     let entry = |entry: &Struct| {
         let parts =
@@ -50,24 +65,41 @@ pub(super) fn alter(request: &Struct, context: &mut Context<'_>) -> Result<Trans
     };
     let entries = Vec::from_iter(limited(request, "Entries")?.iter().map(entry));
     let entities = Vec::from_iter(entries.iter().map(|entry| entry.entity.clone()));
-    let is_enforced = |name: &str| crate::broker::ClientQuota::named(name).is_some();
-    if let Some((name, _)) =
-        entries.iter().flat_map(|it| &it.settings).find(|it| it.1.is_some() && !is_enforced(&it.0))
-        && ["controller_mutation_rate", "connection_creation_rate"].contains(&&**name)
-    {
-        context.warn(format!("Trial stores the quota `{name}`, but does not enforce it"));
-    }
     let respond = move |errors: Result<Vec<Option<ApiError>>, ApiError>| {
         let errors = errors.unwrap_or_else(|error| vec![Some(error); entities.len()]);
         let results =
             entities.into_iter().zip(errors).map(|(it, error)| entity_fields(it).and(error_fields(error)));
         fields! { Entries: Vec::from_iter(results) }
     };
-    if let Err(error) = context.check_memory() {
+    if let Err(error) = context.check_memory().and_then(|()| check_enforced(&entries, context)) {
         return Ok(Translation::immediate(respond(Err(error))));
     }
     let alter = AlterClientQuotasRequest { entries, validate_only: request.bool("ValidateOnly") };
     Ok(Translation::forwarded(alter, |response: Result<AlterClientQuotasResponse, ApiError>, _| {
         respond(response.and_then(|response| response.outcome.map_err(Into::into)))
     }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::era::{Era, Release};
+    use crate::ids::BrokerId;
+    use crate::wire::context::{Cluster, Origin};
+    use std::sync::Arc;
+
+    #[test]
+    fn a_quota_that_is_not_enforced_can_only_be_removed() {
+        let is_sent = |quota: &str, removes: bool| {
+            let operation = fields! { Key: quota, Value: 5.0_f64.to_bits() as i64, Remove: removes };
+            let entity = fields! { EntityType: "user", EntityName: "shop" };
+            let entry = fields! { Entity: vec![entity], Ops: vec![operation] };
+            let era = Arc::new(Era::of(Release::new(3, 9, 0)));
+            let origin = Origin { broker: BrokerId(1), era, version: 1, client_id: "test".into() };
+            let request = fields! { Entries: vec![entry], ValidateOnly: false };
+            !alter(&request, &mut Context::new(origin, &mut Cluster::default())).unwrap().requests.is_empty()
+        };
+        assert!(is_sent("producer_byte_rate", false) && is_sent("controller_mutation_rate", true));
+        assert!(!is_sent("controller_mutation_rate", false));
+    }
 }

@@ -3,11 +3,12 @@
 //! An entry that the broker's request cannot represent, such as a duplicate or an illegal name, gets its error here.
 //! The other entries are sent to the broker in one request.
 
-use super::configs::config_fields;
+use super::configs::{check_class, config_fields};
 use super::{Translation, default_message, error_fields, topic_id, without_default_message};
 use crate::admin::new_topic::check_before_name;
 use crate::admin::validate_topic_name;
 use crate::collections::{Collect, SortedMap, SortedSet};
+use crate::config::ConfigKind;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Topic, TopicId};
 use crate::messages::api_error::ApiError;
@@ -112,6 +113,9 @@ pub(super) fn create_topics(request: &Struct, context: &mut Context<'_>) -> Resu
                     check_before_name(&new, context.broker_count(), &era)?;
                 }
                 return Err(illegal.into());
+            }
+            for (setting, value) in &new.settings {
+                check_class(ConfigKind::Topic, setting, value, context)?;
             }
             context.check_memory()?;
             let topic = context.topic(name).map_err(|error| {

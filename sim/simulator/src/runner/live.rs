@@ -465,7 +465,7 @@ impl<'a> Runner<'a> {
             self.world.metrics.begin(self.world.nodes.now);
         }
         self.add_named_clients(&steps);
-        let warnings = unused.iter().map(|setting| format!("the setting {setting} has no effect in Trial"));
+        let warnings = unused.iter().map(|setting| format!("the new release ignores the setting {setting}"));
         Ok(List { id: Some(id), path, steps, index: 0, wait: None, task: None, warnings: warnings.collect() })
     }
 

@@ -46,8 +46,7 @@ pub fn validate_served(
     asked: Option<&Era>,
     given: &[Given],
 ) -> Result<ValidScenario, Problem> {
-    let mut ready = validate_for(parsed, asked, &[], given, true, gets_its_violation)?;
-    ready.unused.retain(|name| !kafka::config::affects_only_real_clients(name));
+    let ready = validate_for(parsed, asked, &[], given, true, gets_its_violation)?;
     // With `is_changed`, a step that has no effect is not an error, because `--set` may be the cause. In `trial serve`,
     // `--set` only configures the user's cluster, so such a step remains an error.
     Ok(ValidScenario { is_changed: false, ..ready })

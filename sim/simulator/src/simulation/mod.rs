@@ -2,6 +2,7 @@
 
 mod accounts;
 pub mod application_log;
+mod connection_limits;
 mod deploy;
 mod described;
 mod dispatch;

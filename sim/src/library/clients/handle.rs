@@ -5,7 +5,7 @@ use super::process::{ClientNode, Process, Reply, Request};
 use kafka::common::calls::Returned;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
-use simulator::language::check::settings::check_own_client;
+use simulator::language::check::settings::{check_own_client, remove_foreign_settings};
 use simulator::language::grammar::step::calls::{ADMIN, Method, NewClient, OwnKind};
 use simulator::language::grammar::words::{LONGEST_SPAN, Partition, Span};
 use simulator::runner::driven::callers::Membership;
@@ -42,7 +42,8 @@ impl Client {
     }
 
     /// Checks the settings of a client, and starts it.
-    pub(super) fn create(process: &Rc<Process>, description: NewClient) -> Result<Rc<Client>, Error> {
+    pub(super) fn create(process: &Rc<Process>, mut description: NewClient) -> Result<Rc<Client>, Error> {
+        remove_foreign_settings(&mut description);
         let environment = &process.environment;
         let mut nodes = environment.nodes.borrow_mut();
         let is_free = |node: &&mut ClientNode| {

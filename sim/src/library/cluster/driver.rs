@@ -132,9 +132,8 @@ impl<'a> Cluster<'a> {
         match self.judge(&self.run.ended(), 0) {
             Ok(mut warnings) => {
                 let unused = self.run.unused_settings().iter();
-                warnings.extend(
-                    unused.map(|setting| format!("the setting {setting} has no effect in the simulation")),
-                );
+                warnings
+                    .extend(unused.map(|setting| format!("the new release ignores the setting {setting}")));
                 warnings.extend(self.remarks());
                 Ending::Passed { warnings }
             }

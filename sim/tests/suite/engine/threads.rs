@@ -128,3 +128,21 @@ fn a_resize_is_validated_against_the_previous_resize() {
         assert!(told(release, 1, &json!({}), &steps).contains("num.io.threads=32"));
     }
 }
+
+#[test]
+fn limits_on_connections_need_no_machine() {
+    let send = |by: &str| json!({ "produce": { "by": by, "to": "t-0", "value": by } });
+    let acked = |by: &str| json!({ "acked": by });
+    let first = [send("producer-1"), json!({ "run_until": acked("producer-1") })];
+    let second = |is_acked: bool| {
+        let wanted = if is_acked { acked("producer-2") } else { json!({ "not": acked("producer-2") }) };
+        [send("producer-2"), json!({ "run_for": "3s" }), json!({ "expect": wanted })]
+    };
+    for (limit, is_acked) in [(1, false), (100, true)] {
+        told("4.4", 1, &json!({ "max.connections": limit }), &[&first[..], &second(is_acked)].concat());
+    }
+    let lower =
+        [json!({ "set_broker": { "settings": { "max.connections": 1 } } }), json!({ "run_for": "1s" })];
+    let text = told("4.4", 1, &json!({}), &[&first[..], &second(true), &lower].concat());
+    assert!(text.contains("closes its connection from"), "{text}");
+}

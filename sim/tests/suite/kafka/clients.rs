@@ -85,18 +85,13 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ("producer/open_batch.rs", "KAFKA-9700", Effect::Documented("compression ratio")),
     (
         "producer/partitioner.rs",
-        "partitioner.class",
-        Effect::Setting(ConfigKind::Producer, "partitioner.class"),
-    ),
-    (
-        "producer/partitioner.rs",
         "availability",
         Effect::Setting(ConfigKind::Producer, "partitioner.availability.timeout.ms"),
     ),
     (
         "producer/partitioner.rs",
         "order of their numbers",
-        Effect::None("the first partition is random in both"),
+        Effect::None("the same partitions get records, under other numbers"),
     ),
     (
         "producer/drain_order.rs",

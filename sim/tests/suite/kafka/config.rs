@@ -8,6 +8,7 @@ use kafka::config::{
     BrokerConfig, CleanupPolicy, ConfigKind, ConsumerConfig, DefaultValue, Definition, OffsetReset,
     ProducerConfig, Ratio, ThrottledReplicas, TopicConfig, default_of, has_an_effect, names,
 };
+use kafka::config::{HARMLESS, REFUSED, SettingClass, SettingGroup, class_of, is_modelled};
 use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
 use kafka::messages::fetch::IsolationLevel;
@@ -373,7 +374,8 @@ fn every_config_field_has_kafkas_default() {
             "socket.connection.setup.timeout.ms" => producer.connection_setup_timeout.written(),
             "socket.connection.setup.timeout.max.ms" => producer.connection_setup_timeout_max.written(),
         };
-        complete(ConfigKind::Producer, &checked, &["enable.idempotence"]);
+        assert_eq!(producer.partitioner, None, "{version}");
+        complete(ConfigKind::Producer, &checked, &["enable.idempotence", "partitioner.class"]);
 
         let consumer = ConsumerConfig::new(&era, &[]).expect("defaults");
         let checked = fields! { ConfigKind::Consumer, version;
@@ -446,6 +448,32 @@ fn complete(kind: ConfigKind, checked: &[&str], others: &[&str]) {
         let is_of_shares = name.starts_with("share.") || name.starts_with("group.share.");
         assert!(checked.contains(&name) || others.contains(&name) || is_of_shares, "{kind:?} {name}");
     }
+}
+
+#[test]
+fn every_setting_of_the_newest_release_is_in_exactly_one_class() {
+    let (version, mut counts) = ("4.4.0", [0; 3]);
+    for kind in ConfigKind::ALL {
+        for (name, default) in table(kind).iter().filter_map(|(name, cell)| Some((name, at(cell, version)?)))
+        {
+            let groups = |all: &[SettingGroup]| all.iter().filter(|group| group.has(kind, name)).count();
+            let found = [usize::from(is_modelled(kind, name)), groups(HARMLESS), groups(REFUSED)];
+            assert_eq!(found.iter().sum::<usize>(), 1, "{kind:?} {name}: {found:?}");
+            let index = found.iter().position(|count| *count == 1).expect("it is in one class");
+            counts[index] += 1;
+            let class =
+                |value: &str| class_of(kind, &era(version), name, value).expect("4.4 has the setting");
+            let default =
+                if default == "null" { String::new() } else { default.replace(['[', ']', '\''], "") };
+            assert!(!matches!(class(&default), SettingClass::Refused(_)), "{kind:?} {name}={default}");
+            match index {
+                0 => assert_eq!(class(&default), SettingClass::Modelled, "{kind:?} {name}"),
+                1 => assert!(matches!(class("7"), SettingClass::Harmless { .. }), "{kind:?} {name}"),
+                _ => assert!(matches!(class("7"), SettingClass::Refused(_)), "{kind:?} {name}"),
+            }
+        }
+    }
+    assert!(counts.iter().all(|count| *count > 30), "{counts:?}");
 }
 
 #[test]

@@ -129,7 +129,7 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
     (
         "controllers do not take the id or the release of the brokers from `settings`",
         &["4.4"],
-        r#""brokers": 1, "settings": { "broker.id": 0, "log.message.downconversion.enable": false },
+        r#""brokers": 1, "settings": { "broker.id": 0, "auto.include.jmx.reporter": false },
            "eras": { "brokers": "3.9" }, "features": { "metadata.version": "3.9" }"#,
         r#"{ "run_for": "1s" }, { "expect": { "controller": {} } }"#,
     ),
@@ -241,10 +241,7 @@ fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
             &["3.9"],
             r#""brokers": 1,
                "settings": { "listener.name.internal.plain.sasl.jaas.config": "x", "super.users": "User:a" }"#,
-            &[
-                "sasl.jaas.config has no effect here",
-                "super.users has no effect: authorizer.class.name is not set",
-            ],
+            &["super.users has no effect: authorizer.class.name is not set"],
         ),
     ];
     for (releases, cluster, wanted) in cases {

@@ -5,10 +5,10 @@
 //! 2. The acceptor takes connections from the backlog in order. It waits at `max.connections` and at
 //!    `max.connection.creation.rate`, and closes a connection above `max.connections.per.ip`.
 //! 3. It assigns the connections to the network threads in turn, and waits if each has 20 connections to set up.
+//! 4. If `max.connections` is lowered, the broker closes the connections that have been unused for longest.
 //!
 //! Left out: a separate inter-broker listener, which Kafka exempts from `max.connections`; the unbounded queue of new
-//! connections before 2.2; closing an idle connection whose request is in a purgatory; closing connections when
-//! `max.connections` is lowered.
+//! connections before 2.2; closing an idle connection whose request is in a purgatory.
 
 use super::call::{Client, Peer};
 use super::pool::CONTROL_PLANE;
@@ -135,6 +135,7 @@ impl BrokerMachine {
 
     /// Accepts connections from the backlog until it is empty or the acceptor must wait.
     pub(super) fn accept(&mut self) {
+        self.close_excess_connections();
         while let Some(&id) = self.acceptor.backlog.front() {
             let allowed_at = self.acceptor.allowed_at(id, self.config.max_connection_creation_rate, self.now);
             if self.acceptor.open >= u64::from(self.config.max_connections) {
@@ -156,6 +157,16 @@ impl BrokerMachine {
                 self.report(BrokerNote::ConnectionAccepted { client, thread: processor - 1, connections });
             }
             self.set_up(id, processor);
+        }
+    }
+
+    fn close_excess_connections(&mut self) {
+        while self.acceptor.open > u64::from(self.config.max_connections) {
+            let is_counted = |peer: &Peer| peer.processor.is_some_and(|processor| processor != CONTROL_PLANE);
+            let counted = self.peers.iter().filter(|(_, peer)| is_counted(peer));
+            let (&id, _) =
+                counted.min_by_key(|(_, peer)| peer.last_used).expect("an open connection is tracked");
+            self.close(id, "max.connections");
         }
     }
 

@@ -1,6 +1,7 @@
 //! Reports client quotas and quota settings that have no effect in a scenario.
 
 use super::names::ClientKind;
+use super::notes::UnusedSetting;
 use super::valid::ValidScenario;
 use crate::language::grammar::step::{Step, bare_steps};
 use kafka::broker::ClientQuota;
@@ -17,8 +18,8 @@ impl ValidScenario {
         })
     }
 
-    /// Returns a message for each setting that only client quotas use, if the scenario has no client quota.
-    pub(super) fn unused_quota_settings(&self) -> Vec<String> {
+    /// Returns each setting that only client quotas use, if the scenario has no client quota.
+    pub(super) fn unused_quota_settings(&self) -> Vec<UnusedSetting> {
         let cluster = &self.scenario().cluster;
         let of_brokers = |name: &&str| {
             cluster.settings.get(name).is_some()
@@ -36,7 +37,7 @@ impl ValidScenario {
         {
             return Vec::new();
         }
-        given.iter().map(|name| format!("{name} has no effect: the scenario sets no client quota")).collect()
+        given.iter().map(|name| UnusedSetting::new(name, "the scenario sets no client quota")).collect()
     }
 
     /// Returns whether any step of the scenario sets one of the given client quotas.

@@ -12,7 +12,7 @@ use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use kafka::collections::SortedMap;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig, ProducerConfig};
-use kafka::era::Era;
+use kafka::era::{Era, Release};
 use kafka::ids::BrokerId;
 use kafka::log::batch::MessageFormat;
 use kafka::messages::ApiKey;
@@ -77,6 +77,8 @@ pub struct Deployed {
     pub kind: NodeKind,
     /// The node's earlier settings that its new release does not have. Kafka ignores them.
     pub ignored: Vec<String>,
+    /// The settings that the node has now.
+    pub(super) settings: Vec<(String, String)>,
 }
 
 /// Why a change is not possible.
@@ -161,6 +163,18 @@ impl Deployments {
         })
     }
 
+    /// Returns the release of a broker and its value of a setting, or `None` if a later step adds the broker.
+    pub(super) fn release_and_setting(
+        &self,
+        start: Start<'_>,
+        broker: &str,
+        setting: &str,
+    ) -> Option<(Release, Option<String>)> {
+        let exists = self.0.get(broker).is_some() || start.names.brokers.iter().any(|it| it.name == broker);
+        let Deployment { era, settings } = exists.then(|| self.of(start, broker))?;
+        Some((era.release, settings.into_iter().find(|(name, _)| name == setting).map(|(_, value)| value)))
+    }
+
     /// Applies a change to a node. `path` is the argument of the step.
     pub fn apply(
         &mut self,
@@ -204,9 +218,9 @@ impl Deployments {
             let help = "declare the new version as a second producer, and `close` the first";
             return Err(Refused::Other((path.clone(), problem.help(help))));
         }
-        let era = new.era.clone();
+        let Deployment { era, settings } = new.clone();
         self.0.insert(node.to_owned(), new);
-        Ok(Deployed { era, kind: built, ignored })
+        Ok(Deployed { era, kind: built, ignored, settings })
     }
 
     /// Checks that a node can run the release `new` in this cluster.

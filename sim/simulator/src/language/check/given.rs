@@ -9,9 +9,11 @@
 //!
 //! Limitation: `--set` does not override a `set` step that changes the setting later.
 
+use super::eras::{has_quorum, of_node};
 use super::given_fields::{self, Entry};
 use super::members::check_client;
 use super::names::{Client, ClientKind, Names};
+use super::refusals;
 use crate::language::grammar::cluster::OF_APPLICATIONS;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::{Application, Machines, Produce, Step, each_step};
@@ -112,6 +114,12 @@ pub fn apply(
                 check(*kind, era, &[(setting.to_owned(), value.clone())])
                     .map_err(|error| problem(names, &target, name, era, &error, target == Target::All))?;
             }
+            for kind in &here {
+                let of_owner = of_node(scenario, era, release_owner(names, &target, *kind));
+                let refused =
+                    refusals::of_setting(*kind, &of_owner, has_quorum(scenario, era), (setting, value));
+                refused.map_or(Ok(()), |problem| Err(problem.help(CAUSED_BY_SET)))?;
+            }
             everywhere.retain(|kind| here.contains(kind));
         }
         // A `--set` argument that names no node or topic can apply to brokers, topics, producers and consumers. Apply
@@ -141,6 +149,17 @@ pub fn apply(
         }
     }
     scenario.cluster.check_initial(names).map_err(|(_, problem)| problem.help(CAUSED_BY_SET))
+}
+
+/// Returns a node whose release decides what a setting of this kind means for the target.
+fn release_owner<'a>(names: &'a Names, target: &'a Target, kind: ConfigKind) -> &'a str {
+    match target {
+        Target::Broker(name) | Target::Client(name, _) => name,
+        Target::All | Target::Topic(_) => {
+            let client = names.clients.iter().find(|client| client.kind.config_kind() == kind);
+            client.map_or(&names.brokers[0].name, |client| &client.name).as_str()
+        }
+    }
 }
 
 /// Removes the file's settings of the classic protocol from the consumers that now have `group.protocol=consumer`.

@@ -25,6 +25,7 @@ pub mod notes;
 pub mod order;
 pub mod plan;
 pub(crate) mod posted;
+mod refusals;
 pub(crate) mod security;
 pub mod settings;
 pub mod several;

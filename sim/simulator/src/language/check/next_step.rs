@@ -11,7 +11,7 @@ use super::settings::LaterSettings;
 use super::size::{self, Size};
 use super::steps::{self, picture, questions};
 use super::valid::ValidScenario;
-use super::{destinations, order, worlds};
+use super::{destinations, order, refusals, worlds};
 use crate::language::grammar::step::{Sentence, Step};
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
@@ -51,7 +51,7 @@ impl StepValidator {
     }
 
     pub fn unused_settings(&self) -> &BTreeSet<String> {
-        &self.settings.findings.unused
+        &self.settings.unused
     }
 
     /// Validates the step that follows `earlier`, and adds what it defines to `names`. The step is normalized as the
@@ -89,7 +89,9 @@ impl StepValidator {
         worlds::steps(std::slice::from_ref(step), era, has_quorum(ready.scenario(), era), &path)?;
         step.size(&mut Size::default(), names, &path)?;
         step.names(names, &path)?;
-        step.check(names, &path)
+        step.check(names, &path)?;
+        let Step::Call(call) = step else { return Ok(()) };
+        refusals::of_call(call, Start { scenario: ready.scenario(), names, era }, &path).map_or(Ok(()), Err)
     }
 
     /// Checks that no consumer both subscribes and is assigned partitions.

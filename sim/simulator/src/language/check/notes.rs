@@ -4,7 +4,7 @@
 //! Notes are not errors. They are computed on demand, so that they do not slow down runs of randomly generated
 //! scenarios.
 
-use super::broker_settings::all_of_broker;
+use super::broker_settings::{all_of_broker, log_directories};
 use super::eras::{has_quorum, of_node, why_impossible};
 use super::given::changed_later;
 use super::internal_topics;
@@ -16,7 +16,7 @@ use crate::language::grammar::cluster::Controllers;
 use crate::language::grammar::words::Setting;
 use crate::language::syntax::slips::MACHINES;
 use kafka::collections::{Collect, SortedSet};
-use kafka::config::{ConfigKind, LogDirsConfig, ThreadConfig, ThrottleSide, is_passed_on};
+use kafka::config::{LogDirsConfig, counterpart};
 use kafka::era::Era;
 use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
 use std::collections::BTreeSet;
@@ -47,8 +47,18 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
     "unclean.leader.election.interval.ms",
 ];
 
-/// Broker settings that Trial reads only from `cluster.settings`, and not from the entry of a single broker.
-const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
+/// A setting that Trial models, but that has no effect in a scenario, as it would have none in Kafka.
+pub(super) struct UnusedSetting {
+    pub name: String,
+    /// The reason, as a clause.
+    pub reason: String,
+}
+
+impl UnusedSetting {
+    pub(super) fn new(name: &str, reason: impl Into<String>) -> UnusedSetting {
+        UnusedSetting { name: name.to_owned(), reason: reason.into() }
+    }
+}
 
 impl ValidScenario {
     /// Returns whether the steps repeat the calls of a Rust test's own clients.
@@ -60,17 +70,8 @@ impl ValidScenario {
     /// has no effect, and for each default that Trial has chosen.
     pub fn notes(&self) -> Vec<String> {
         let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
-        let mut notes = self.unused_settings();
-        notes.extend(self.unused_quota_settings());
-        notes.extend(eras.first().into_iter().flat_map(|era| self.unused_authorizer_settings(era)));
-        for name in READ_FROM_THE_CLUSTER {
-            notes.extend(self.broker_with(name).map(|broker| {
-                format!(
-                    "the setting {name} of {broker} has no effect: Trial reads the defaults for new topics \
-                     only from `cluster.settings`"
-                )
-            }));
-        }
+        let mut notes = self.unused_setting_notes(eras);
+        notes.extend(eras.first().and_then(|era| self.odd_super_user(era)));
         for (name, _) in self.set.iter().filter_map(|given| given.split_once('=')) {
             notes.extend(changed_later(self.scenario(), &self.names, name).map(|index| {
                 format!("`--set {name}` applies only until step {}, which sets the value again", index + 1)
@@ -84,10 +85,7 @@ impl ValidScenario {
         }
         notes.extend(self.ambiguous_destinations());
         notes.extend(self.automatic_topic_notes());
-        notes.extend(self.unused_load_buffer(eras));
-        notes.extend(self.unused_group_settings(eras));
-        notes.extend(self.unused_share_settings());
-        notes.extend(self.unused_throttles(eras));
+        notes.extend(self.ignored_default_rates(eras));
         let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
         if with_quorum.is_empty() {
             notes.extend(self.quorum_keys_with_zookeeper());
@@ -124,51 +122,66 @@ impl ValidScenario {
 
     /// Returns the names of the settings that Trial simulates, but that have no effect in this scenario and release.
     pub fn settings_without_effect(&self, era: &Era) -> BTreeSet<String> {
-        let eras = std::slice::from_ref(era);
-        let notes = [
-            self.unused_quota_settings(),
-            self.unused_authorizer_settings(era),
-            Vec::from_iter(self.unused_load_buffer(eras)),
-            self.unused_group_settings(eras),
-            self.unused_share_settings(),
-            self.unused_throttles(eras),
-        ];
-        // A note about a setting without any effect has the form `NAME has no effect: …` or `NAME=VALUE has no …`.
-        let of_notes = notes.iter().flatten().filter_map(|note| Some(note.split_once(" has no effect: ")?.0));
-        let of_other_control_plane = of_others(self.scenario(), &self.names, era);
-        let of_directories =
-            self.unused.iter().filter(|name| LogDirsConfig::SETTINGS.contains(&name.as_str()));
-        let all = of_notes.chain(of_other_control_plane.iter().chain(of_directories).map(String::as_str));
         let mut names = without_machine(self.scenario(), &self.names);
-        names.extend(all.filter_map(|text| text.split([' ', '=']).next()).map(str::to_owned));
+        names.extend(self.unused_settings(std::slice::from_ref(era)).into_iter().map(|unused| unused.name));
         names
     }
 
-    fn unused_settings(&self) -> Vec<String> {
-        let is_for_plugins = |name: &&str| ConfigKind::ALL.iter().any(|kind| is_passed_on(*kind, name));
-        // `unused_throttles` explains why a static throttle rate has no effect.
-        let unused =
-            self.unused.iter().map(String::as_str).filter(|name| !ThrottleSide::is_rate_setting(name));
-        let (of_plugins, others): (Vec<&str>, Vec<&str>) = unused.partition(is_for_plugins);
-        let (of_threads, others): (Vec<&str>, Vec<&str>) =
-            others.into_iter().partition(|name| ThreadConfig::SETTINGS.contains(name));
-        let of_threads = (!of_threads.is_empty())
-            .then(|| format!("no effect from {}: {UNLIMITED}; {MACHINES}", of_threads.join(", ")));
-        let others = (!others.is_empty()).then(|| {
-            format!(
-                "no effect from {settings}: these Kafka settings are valid, but this simulation ignores them",
-                settings = others.join(", ")
-            )
-        });
-        let of_plugins = of_plugins
-            .iter()
-            .map(|setting| format!("{setting} has no effect here: listeners and plugins are not simulated"));
-        others.into_iter().chain(of_threads).chain(of_plugins).collect()
+    /// Returns the settings that have no effect in these releases, apart from those of threads. For the settings of
+    /// the other control plane only the first release counts, because a file may run in both modes.
+    fn unused_settings(&self, eras: &[Era]) -> Vec<UnusedSetting> {
+        let mut unused = eras.first().map_or(Vec::new(), |era| self.of_other_control_plane(era));
+        unused.extend(self.unused_authorizer_settings());
+        unused.extend(self.unused_directory_settings());
+        unused.extend(self.unused_quota_settings());
+        unused.extend(self.unused_load_buffer(eras));
+        unused.extend(self.unused_group_settings(eras));
+        unused.extend(self.unused_share_settings());
+        unused.extend(self.unused_throttles());
+        unused
     }
 
-    /// Returns a message for the scenario's author if `offsets.load.buffer.size` is set but has no effect. The setting
-    /// has no effect in Kafka releases in which the buffer for loading offsets grows as needed.
-    fn unused_load_buffer(&self, eras: &[Era]) -> Option<String> {
+    fn unused_setting_notes(&self, eras: &[Era]) -> Vec<String> {
+        let (mut unused, of_threads) =
+            (self.unused_settings(eras), without_machine(self.scenario(), &self.names));
+        let is_explained =
+            |name: &String| of_threads.contains(name) || unused.iter().any(|it| it.name == *name);
+        let missing = Vec::from_iter(self.unused.iter().filter(|name| !is_explained(name)));
+        let reason = "it is given to a node whose release does not have it, and Kafka ignores it there";
+        unused.extend(missing.into_iter().map(|name| UnusedSetting::new(name, reason)));
+        let of_threads = (!of_threads.is_empty()).then(|| {
+            format!("no effect from {}: {UNLIMITED}; {MACHINES}", Vec::from_iter(of_threads).join(", "))
+        });
+        let others =
+            unused.iter().map(|UnusedSetting { name, reason }| format!("{name} has no effect: {reason}"));
+        of_threads.into_iter().chain(others).collect()
+    }
+
+    /// Returns the ZooKeeper settings that a KRaft run ignores, or the KRaft settings that a ZooKeeper run ignores.
+    fn of_other_control_plane(&self, era: &Era) -> Vec<UnusedSetting> {
+        let mode = if has_quorum(self.scenario(), era) { "KRaft" } else { "ZooKeeper" };
+        let unused = |name: &String| {
+            let equivalent = counterpart(name).filter(|other| !other.is_empty());
+            let equivalent = equivalent.map_or(String::new(), |other| format!("; its equivalent is {other}"));
+            UnusedSetting::new(name, format!("Kafka {era} ignores it in {mode} mode{equivalent}"))
+        };
+        of_others(self.scenario(), &self.names, era).iter().map(unused).collect()
+    }
+
+    /// Returns the settings of log directories, if no broker has several.
+    fn unused_directory_settings(&self) -> Vec<UnusedSetting> {
+        let (scenario, brokers) = (self.scenario(), &self.names.brokers);
+        if brokers.iter().any(|broker| log_directories(scenario, &broker.name).len() > 1) {
+            return Vec::new();
+        }
+        let given = brokers.iter().flat_map(|broker| all_of_broker(scenario, &broker.name));
+        let given: BTreeSet<String> = given.map(|(name, _)| name).collect_btree_set();
+        let unused = LogDirsConfig::SETTINGS.iter().filter(|name| given.contains(**name));
+        unused.map(|name| UnusedSetting::new(name, "no broker has several log directories")).collect()
+    }
+
+    /// Returns `offsets.load.buffer.size` if it is set, but the buffer for loading offsets grows as needed.
+    fn unused_load_buffer(&self, eras: &[Era]) -> Option<UnusedSetting> {
         const SETTING: &str = "offsets.load.buffer.size";
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
         scenario.cluster.settings.get(SETTING).map(drop).or(self.broker_with(SETTING).map(drop))?;
@@ -177,16 +190,12 @@ impl ValidScenario {
                 .iter()
                 .all(|broker| of_node(scenario, era, &broker.name).rules.load_buffer.fits(u64::MAX, 1))
         };
-        eras.iter().all(grows).then(|| {
-            format!(
-                "{SETTING} has no effect: since Kafka 2.0.1, the buffer for loading committed offsets \
-                 grows as needed"
-            )
-        })
+        let reason = "since Kafka 2.0.1, the buffer for loading committed offsets grows as needed";
+        eras.iter().all(grows).then(|| UnusedSetting::new(SETTING, reason))
     }
 
-    /// Returns a message about each setting for the new group coordinator, if no broker starts as Kafka 4.0 or later.
-    fn unused_group_settings(&self, eras: &[Era]) -> Vec<String> {
+    /// Returns each setting for the new group coordinator, if no broker starts as Kafka 4.0 or later.
+    fn unused_group_settings(&self, eras: &[Era]) -> Vec<UnusedSetting> {
         const OTHERS: [&str; 3] = [
             "group.coordinator.append.linger.ms",
             "group.coordinator.rebalance.protocols",
@@ -205,11 +214,11 @@ impl ValidScenario {
         let given: BTreeSet<&str> = scenario.cluster.settings.names().chain(of_clients).collect_btree_set();
         let unused =
             given.into_iter().filter(|name| name.starts_with("group.consumer.") || OTHERS.contains(name));
-        unused.map(|name| format!("{name} has no effect: no broker starts as Kafka 4.0 or later")).collect()
+        unused.map(|name| UnusedSetting::new(name, "no broker starts as Kafka 4.0 or later")).collect()
     }
 
-    /// Returns a note for each setting of share groups that applies to no share consumer.
-    fn unused_share_settings(&self) -> Vec<String> {
+    /// Returns each setting of share groups that applies to no share consumer.
+    fn unused_share_settings(&self) -> Vec<UnusedSetting> {
         let (shared, is_own) = (&self.names.share_consumers, |name: &&str| {
             name.starts_with("share.") || name.starts_with("group.share.")
         });
@@ -224,7 +233,7 @@ impl ValidScenario {
         });
         let is_unused = shared.is_empty() && !self.names.has_real_clients;
         unused.extend(self.scenario().cluster.settings.names().filter(is_own).filter(|_| is_unused));
-        unused.iter().map(|name| format!("{name} has no effect: it applies to no share consumer")).collect()
+        unused.iter().map(|name| UnusedSetting::new(name, "it applies to no share consumer")).collect()
     }
 
     /// Returns the first broker that has its own value for `setting`, different from the shared value in

@@ -45,7 +45,7 @@ pub type ParseList = fn(&str) -> Result<Parsed, Problem>;
 /// A validated list of steps.
 pub(crate) struct Posted {
     pub steps: Vec<Step>,
-    /// The Kafka settings in the steps that have no effect in the simulation.
+    /// The settings that Kafka ignores once the steps have changed the release of a node.
     pub unused: BTreeSet<String>,
 }
 
@@ -107,6 +107,11 @@ fn check(scenario: &mut Scenario, era: &Era, mut names: Names) -> Result<BTreeSe
     let (mut all, mut known) = (settings::Findings::default(), settings::Findings::default());
     settings::check(scenario, &names, era, &mut all)?;
     settings::check(&Scenario { steps: Vec::new(), ..scenario.clone() }, &names, era, &mut known)?;
+    if let Some(refused) =
+        all.unmodelled.into_iter().find(|(path, _)| known.unmodelled.iter().all(|it| it.0 != *path))
+    {
+        return Err(refused);
+    }
     Ok(&all.unused - &known.unused)
 }
 

@@ -1,6 +1,7 @@
 //! Checks the users that a scenario names, and reports the settings for SASL, TLS and ACLs that have no effect.
 
 use super::names::{Client, Names};
+use super::notes::UnusedSetting;
 use super::plan::plan;
 use super::valid::ValidScenario;
 use crate::base::nodes::{Nodes, Process};
@@ -87,26 +88,30 @@ impl ValidScenario {
         cluster.settings.get(name).or_else(own).map(|value| value.0.trim()).filter(|value| !value.is_empty())
     }
 
-    /// Returns a note for each setting of the authorizer that has no effect.
-    pub(super) fn unused_authorizer_settings(&self, era: &Era) -> Vec<String> {
-        let given = OF_AUTHORIZER.into_iter().filter(|name| self.of_some_broker(name).is_some());
-        let Some(class) = self.of_some_broker(AUTHORIZER) else {
-            return given.map(|name| format!("{name} has no effect: {AUTHORIZER} is not set")).collect();
-        };
+    /// Returns each setting of the authorizer that has no effect.
+    pub(super) fn unused_authorizer_settings(&self) -> Vec<UnusedSetting> {
+        if self.of_some_broker(AUTHORIZER).is_none() {
+            let given = OF_AUTHORIZER.into_iter().filter(|name| self.of_some_broker(name).is_some());
+            return given.map(|name| UnusedSetting::new(name, format!("{AUTHORIZER} is not set"))).collect();
+        }
+        let reason = format!("ACLs apply only to clients with the setting {USER_SETTING}");
+        Vec::from_iter((!self.has_users()).then(|| UnusedSetting::new(AUTHORIZER, reason)))
+    }
+
+    fn has_users(&self) -> bool {
+        self.names.has_real_clients || !self.names.users().is_empty()
+    }
+
+    /// Returns a note on an entry of `super.users` that cannot match a user.
+    pub(super) fn odd_super_user(&self, era: &Era) -> Option<String> {
+        self.of_some_broker(AUTHORIZER).filter(|_| self.has_users())?;
         let brokers = self.security_of_brokers(era);
         let mut principals = brokers.values().flat_map(|config| &config.super_users);
-        let note = if brokers.values().all(|config| !config.has_authorizer) {
-            format!("{AUTHORIZER}={class} has no effect: only Kafka's own authorizers are simulated")
-        } else if self.names.users().is_empty() && !self.names.has_real_clients {
-            format!("{AUTHORIZER} has no effect: ACLs apply only to clients with the setting {USER_SETTING}")
-        } else if let Some(odd) =
-            principals.find(|it| !it.is_empty() && (!it.starts_with("User:") || it.contains(",User:")))
-        {
-            format!("`{odd}` in super.users matches no user: expected a list such as User:admin;User:orders")
-        } else {
-            return Vec::new();
-        };
-        vec![note]
+        let odd =
+            principals.find(|it| !it.is_empty() && (!it.starts_with("User:") || it.contains(",User:")))?;
+        Some(format!(
+            "`{odd}` in super.users matches no user: expected a list such as User:admin;User:orders"
+        ))
     }
 
     /// Returns warnings about the brokers' settings, for real clients that log in as `users` if there are any.

@@ -1,13 +1,15 @@
 //! Validates the settings of brokers, topics and clients in every release that will run.
 //!
 //! Kafka's own config definitions ([`kafka::config`]) find the errors. This module adds the position in the scenario
-//! file and the Kafka release to each error. A valid Kafka setting that Trial does not model is accepted, and the user
-//! is informed.
+//! file and the Kafka release to each error. A valid setting that Trial refuses does not end the check, because a stored
+//! file with one must still play: the caller finds it in [`Findings`].
 
 use super::broker_settings::{all_of_broker, is_of_others, of_broker, pairs};
 use super::deployments::{Change, Deployments, Refused, Start};
 use super::eras::{has_quorum, of_node};
 use super::names::{ClientKind, Names};
+use super::refusals::{self, PROTOCOL_VERSION};
+use super::threads;
 use super::valid::ValidScenario;
 use super::worlds::controller_entry;
 use crate::language::grammar::cluster::Controllers;
@@ -18,20 +20,17 @@ use crate::language::grammar::words::{Setting, Table};
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::slips;
 use crate::language::syntax::source::Path;
+use kafka::collections::Collect;
 use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConfigProblem};
-use kafka::config::{ConsumerConfig, LogDirsConfig, ProducerConfig, TopicConfig};
+use kafka::config::{ConsumerConfig, ProducerConfig, SettingClass, TopicConfig};
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use std::collections::BTreeSet;
 
-/// The note on an upgrade with ZooKeeper, in which Trial's brokers negotiate the versions of their requests.
-const PROTOCOL_VERSION: &str = "inter.broker.protocol.version (a real upgrade must keep it at the old release, and \
-    raise it in a second rolling restart)";
-
 /// The valid settings of a scenario that do not act as its author would expect.
 #[derive(Clone, Default)]
 pub struct Findings {
-    /// The settings that have no effect, in Kafka or on the outcome of a run.
+    /// The names of the settings that Kafka ignores on a node, because the node's release does not have them.
     pub unused: BTreeSet<String>,
     /// The error for each setting that would change the outcome in Kafka, and that Trial does not model.
     pub unmodelled: Vec<Found>,
@@ -70,50 +69,46 @@ impl BrokerConfigs {
     }
 }
 
-/// Validates the scenario's broker, topic and client settings for a run in the Kafka release `base`. Settings that are
-/// valid but have no effect in the simulation are added to `findings`.
+/// Validates the scenario's broker, topic and client settings for a run in the Kafka release `base`. Valid settings
+/// that Kafka ignores or that Trial refuses are added to `findings`.
 ///
 /// # Errors
 /// The first setting that is unknown or has an invalid value.
 pub fn check(scenario: &Scenario, names: &Names, base: &Era, findings: &mut Findings) -> Result<(), Found> {
-    let mut check = Check { base, findings };
+    let mut check = Check { base, has_quorum: has_quorum(scenario, base), findings };
     let cluster = Path::default().key("cluster");
     let (mut configs, mut defaults) = (BrokerConfigs::default(), None);
-    let (mut of_one_directory, mut has_several_directories) = (Vec::new(), false);
+    let start = Start { scenario, names, era: base };
+    let place_for = |broker: &str, name: &str| {
+        let is_own = scenario.cluster.brokers.0.get(broker).is_some_and(|own| own.get(name).is_some());
+        if is_own { cluster.key("brokers").key(broker) } else { cluster.key("settings") }
+    };
+    let mut has_protocol_version = false;
     for broker in &names.brokers {
         let era = of_node(scenario, base, &broker.name);
-        let of_all = cluster.key("settings");
-        let own = cluster.key("brokers").key(&broker.name);
-        let shared = &scenario.cluster.settings;
-        check.note_unused(ConfigKind::Broker, &era, shared.names());
-        check.note_unused(
-            ConfigKind::Broker,
-            &era,
-            scenario.cluster.brokers.0.get(&broker.name).unwrap_or(shared).names(),
-        );
+        let place = |name: &str| place_for(&broker.name, name);
         let config = configs.of(scenario, &era, &broker.name, BrokerId(broker.id));
-        let place = |name: &str| {
-            let is_own =
-                scenario.cluster.brokers.0.get(&broker.name).is_some_and(|own| own.get(name).is_some());
-            if is_own { &own } else { &of_all }
-        };
         let config =
-            config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, place(&error.name)))?;
-        if names.with_machine.contains(&broker.name) {
-            for (name, value) in all_of_broker(scenario, &broker.name) {
-                super::threads::check_value(&name, &value)
-                    .map_err(|problem| (place(&name).key(&name), problem))?;
+            config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &place(&error.name)))?;
+        let given = all_of_broker(scenario, &broker.name);
+        check.classify(ConfigKind::Broker, &era, &given, &|name| place(name).key(name));
+        for (name, problem) in refusals::of_broker(scenario, &broker.name, &config) {
+            check.refuse(place(&name).key(&name), problem);
+        }
+        has_protocol_version |= given.iter().any(|(name, _)| name == PROTOCOL_VERSION);
+        for (name, value) in &given {
+            if let Err(problem) = threads::check_value(name, value)
+                && threads::may_be_simulated(scenario, names, &broker.name)
+            {
+                return Err((place(name).key(name), problem));
             }
         }
-        if !config.log_dirs.are_several() {
-            let given = all_of_broker(scenario, &broker.name).into_iter().map(|(name, _)| name);
-            of_one_directory.extend(given.filter(|name| LogDirsConfig::SETTINGS.contains(&name.as_str())));
-        }
-        has_several_directories |= config.log_dirs.are_several();
         defaults.get_or_insert((era, config.topic_defaults));
     }
-    if !has_several_directories {
-        check.findings.unused.extend(of_one_directory);
+    if has_protocol_version
+        && let Some((broker, problem)) = refusals::of_protocol_versions(start, &Deployments::default())
+    {
+        check.refuse(place_for(broker, PROTOCOL_VERSION).key(PROTOCOL_VERSION), problem);
     }
     for name in names.controllers.iter().filter(|_| has_quorum(scenario, base)) {
         let era = of_node(scenario, base, name);
@@ -121,19 +116,19 @@ pub fn check(scenario: &Scenario, names: &Names, base: &Era, findings: &mut Find
         let config = configs.of(scenario, &era, name, id);
         let entries = scenario.cluster.controller_settings.0.iter().enumerate();
         let entries: Vec<_> = entries.filter(|(_, entry)| entry.applies_to(name)).collect();
-        config.map_err(|error| {
-            let own = entries.iter().rfind(|(_, entry)| entry.settings.get(&error.name).is_some());
-            let place = own.map_or(cluster.key("settings"), |(index, _)| controller_entry(scenario, *index));
-            check.found(ConfigKind::Broker, &era, &error, &place)
-        })?;
+        let place = |name: &str| {
+            let own = entries.iter().rfind(|(_, entry)| entry.settings.get(name).is_some());
+            own.map_or(cluster.key("settings"), |(index, _)| controller_entry(scenario, *index))
+        };
+        config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &place(&error.name)))?;
+        check.classify(ConfigKind::Broker, &era, &all_of_broker(scenario, name), &|name| {
+            place(name).key(name)
+        });
         let own = entries.iter().flat_map(|(_, entry)| entry.settings.names());
-        let (missing, present): (Vec<_>, Vec<_>) =
-            own.partition(|name| config::is_missing_from(ConfigKind::Broker, &era, name));
-        check.note_unused(ConfigKind::Broker, &era, present.into_iter());
-        check.findings.unused.extend(missing.iter().map(|name| format!("{name} (not in Kafka {era})")));
+        let missing = own.filter(|name| config::is_missing_from(ConfigKind::Broker, &era, name));
+        check.findings.unused.extend(missing.map(str::to_owned));
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
-    let start = Start { scenario, names, era: base };
     let mut topics = SettingsCheck { check, era, defaults, start, deployments: Deployments::default() };
     for (topic, spec) in &scenario.cluster.topics.0 {
         topics.settings(&pairs(&spec.settings), &cluster.key("topics").key(topic))?;
@@ -157,9 +152,26 @@ pub fn check(scenario: &Scenario, names: &Names, base: &Era, findings: &mut Find
         };
         result.map_err(|error| check.found(kind, &era, &error, place(&error.name)))?;
         left_out(&client.spec.settings).map_err(|(name, problem)| (place(name).key(name), problem))?;
-        check.note_unused(kind, &era, client.spec.settings.names());
+        // The client of a Rust test has its settings in the step that creates it.
+        if !names.own_clients.contains(&client.name) {
+            check.classify(kind, &era, &settings, &|name| place(name).key(name));
+        }
     }
     Ok(())
+}
+
+fn config_kind(client: &NewClient) -> ConfigKind {
+    if client.kind == OwnKind::Producer { ConfigKind::Producer } else { ConfigKind::Consumer }
+}
+
+/// Removes the settings that Java's client does not know and ignores, such as `schema.registry.url`, from a client that
+/// a Rust test creates. An evident typo stays, so that [`check_own_client`] reports it.
+pub fn remove_foreign_settings(client: &mut NewClient) {
+    let kind = config_kind(client);
+    client
+        .settings
+        .0
+        .retain(|(name, _)| !config::is_foreign(kind, name) || slips::setting(kind, name).is_some());
 }
 
 /// Checks the settings of a client that a Rust test creates.
@@ -170,13 +182,14 @@ pub fn check_own_client(
     client: &NewClient,
 ) -> Result<(), Problem> {
     client.check_for_kind(name)?;
-    let era = of_node(scenario, base, name);
-    let kind = if client.kind == OwnKind::Producer { ConfigKind::Producer } else { ConfigKind::Consumer };
-    super::given::check(kind, &era, &pairs(&client.settings)).map_err(|error| {
-        let check = Check { base, findings: &mut Findings::default() };
-        check.found(kind, &era, &error, &Path::default()).1
-    })?;
-    left_out(&client.settings).map_err(|(_, problem)| problem)
+    let (kind, era, settings) = (config_kind(client), of_node(scenario, base, name), pairs(&client.settings));
+    let mut findings = Findings::default();
+    let mut check = Check { base, has_quorum: has_quorum(scenario, base), findings: &mut findings };
+    super::given::check(kind, &era, &settings)
+        .map_err(|error| check.found(kind, &era, &error, &Path::default()).1)?;
+    left_out(&client.settings).map_err(|(_, problem)| problem)?;
+    check.classify(kind, &era, &settings, &|_| Path::default());
+    findings.unmodelled.into_iter().next().map_or(Ok(()), |(_, problem)| Err(problem))
 }
 
 /// Client settings that enable a protocol which Trial does not implement. Each tuple is (setting name, unsupported
@@ -197,39 +210,52 @@ fn left_out(settings: &Table<Setting>) -> Result<(), (&'static str, Problem)> {
     Ok(())
 }
 
-/// Describes the broker settings that have no effect in this Kafka release: ZooKeeper settings if the run uses KRaft,
-/// and KRaft settings if it uses ZooKeeper.
-pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
+/// Returns the names of the broker settings that Kafka ignores in this release: ZooKeeper settings if the run uses
+/// KRaft, and KRaft settings if it uses ZooKeeper. Those that are harmless in their own mode are left out.
+pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> BTreeSet<String> {
     let all = names.brokers.iter().flat_map(|broker| all_of_broker(scenario, &broker.name));
-    let is_ignored = |name: &str| {
+    let is_ignored = |name: &str, value: &str| {
         config::is_of_other_control_plane(name, has_quorum(scenario, era))
-            && config::has_an_effect(ConfigKind::Broker, name)
+            && matches!(
+                config::class_of(ConfigKind::Broker, era, name, value),
+                Some(SettingClass::Modelled | SettingClass::Refused(_))
+            )
     };
-    let others = all.filter(|(name, _)| is_of_others(scenario, era, name) || is_ignored(name));
-    others.map(|(name, _)| with_counterpart(&name, era, has_quorum(scenario, era))).collect()
-}
-
-/// Describes a ZooKeeper setting that a KRaft run ignores, or a KRaft setting that a ZooKeeper run ignores. The
-/// description also names the equivalent setting that the run would use, if there is one.
-fn with_counterpart(ignored_setting: &str, era: &Era, has_quorum: bool) -> String {
-    let control_plane = if has_quorum { "KRaft" } else { "ZooKeeper" };
-    match config::counterpart(ignored_setting) {
-        Some(equivalent) if !equivalent.is_empty() => format!(
-            "{ignored_setting} (ignored by Kafka {era} in {control_plane} mode; its equivalent is {equivalent})"
-        ),
-        _ => format!("{ignored_setting} (ignored by Kafka {era} in {control_plane} mode)"),
-    }
+    let others = all.filter(|(name, value)| is_of_others(scenario, era, name) || is_ignored(name, value));
+    others.map(|(name, _)| name).collect_btree_set()
 }
 
 struct Check<'a> {
     base: &'a Era,
+    has_quorum: bool,
     findings: &'a mut Findings,
 }
 
 impl Check<'_> {
-    fn note_unused<'a>(&mut self, kind: ConfigKind, era: &Era, names: impl Iterator<Item = &'a str>) {
-        for name in names.filter(|name| config::has_no_effect(kind, era, name)) {
-            self.findings.unused.insert(name.to_owned());
+    /// Records an error for each of these valid settings that Trial refuses. `place` returns the path of a setting.
+    fn classify(
+        &mut self,
+        kind: ConfigKind,
+        era: &Era,
+        settings: &[(String, String)],
+        place: &dyn Fn(&str) -> Path,
+    ) {
+        for (name, value) in settings {
+            if let Some(problem) = refusals::of_setting(kind, era, self.has_quorum, (name, value)) {
+                self.refuse(place(name), problem);
+            }
+        }
+    }
+
+    /// Records the error for a refused setting, unless another node or release has already caused it.
+    fn refuse(&mut self, path: Path, problem: Problem) {
+        if self
+            .findings
+            .unmodelled
+            .iter()
+            .all(|(known, of_known)| *known != path || of_known.what != problem.what)
+        {
+            self.findings.unmodelled.push((path, problem));
         }
     }
 
@@ -298,36 +324,59 @@ impl SettingsCheck<'_> {
             })?;
         let given = change.settings.0.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?)));
         left_out(&Table(given.collect())).map_err(|(name, problem)| (settings.key(name), problem))?;
-        self.check.note_unused(self.start.config_kind(node), &deployed.era, change.settings.names());
-        let ignored =
-            deployed.ignored.iter().map(|name| format!("{name} (removed in Kafka {})", deployed.era));
-        self.check.findings.unused.extend(ignored);
-        let Start { scenario, names, era } = self.start;
-        if change.release.is_some() && names.client(node).is_none() && !has_quorum(scenario, era) {
-            self.check.findings.unused.insert(PROTOCOL_VERSION.to_owned());
+        // In a new release, a setting that the node has had before may be refused, such as its old protocol version.
+        let is_changed = |name: &str| change.settings.get(name).is_some();
+        let place = |name: &str| if is_changed(name) { settings.key(name) } else { path.key("release") };
+        let mut in_question = deployed.settings;
+        in_question.retain(|(name, _)| change.release.is_some() || is_changed(name));
+        let kind = self.start.config_kind(node);
+        self.check.classify(kind, &deployed.era, &in_question, &place);
+        if kind == ConfigKind::Broker
+            && (change.release.is_some() || is_changed(PROTOCOL_VERSION))
+            && let Some((_, problem)) = refusals::of_protocol_versions(self.start, &self.deployments)
+        {
+            self.check.refuse(place(PROTOCOL_VERSION), problem);
         }
+        self.check.findings.unused.extend(deployed.ignored);
         Ok(())
     }
 
     /// Validates the settings of one topic.
     pub fn settings(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
-        let SettingsCheck { check, era, defaults, .. } = self;
-        let result = defaults.with(era, settings);
-        result.map_err(|error| check.found(ConfigKind::Topic, era, &error, path))?;
-        check.note_unused(ConfigKind::Topic, era, settings.iter().map(|(name, _)| name.as_str()));
+        self.of_rejected_topic(settings, path)?;
+        self.check.classify(ConfigKind::Topic, &self.era, settings, &|name| path.key(name));
         Ok(())
+    }
+
+    /// Validates the settings of a topic that Kafka will not create, so that Trial need not model them.
+    pub fn of_rejected_topic(&self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
+        let result = self.defaults.with(&self.era, settings);
+        result.map(drop).map_err(|error| self.check.found(ConfigKind::Topic, &self.era, &error, path))
     }
 
     /// Validates dynamic broker settings.
     pub fn of_brokers(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
-        let SettingsCheck { check, era, .. } = self;
-        let result = BrokerConfig::new(era, BrokerId(0), settings);
-        result.map(drop).map_err(|error| check.found(ConfigKind::Broker, era, &error, path))
+        let result = BrokerConfig::new(&self.era, BrokerId(0), settings);
+        result.map_err(|error| self.check.found(ConfigKind::Broker, &self.era, &error, path))?;
+        // Kafka rejects the change of a setting that needs a restart.
+        let is_applied = |name: &str| config::reconfiguration(name) != config::Reconfiguration::Refused;
+        let applied = Vec::from_iter(settings.iter().filter(|(name, _)| is_applied(name)).cloned());
+        self.check.classify(ConfigKind::Broker, &self.era, &applied, &|name| path.key(name));
+        Ok(())
     }
 
-    /// Validates the topic and broker settings that these scenario steps set.
+    /// Validates the settings that these scenario steps set.
     pub fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
-        steps.iter().enumerate().try_for_each(|(index, step)| step.settings(self, &path.index(index)))
+        steps.iter().enumerate().try_for_each(|(index, step)| self.step(step, &path.index(index)))
+    }
+
+    fn step(&mut self, step: &Step, path: &Path) -> Result<(), Found> {
+        if let Step::Call(call) = step.bare()
+            && let Some((path, problem)) = refusals::of_call(call, self.start, &path.key("call"))
+        {
+            self.check.refuse(path, problem);
+        }
+        step.settings(self, path)
     }
 }
 
@@ -337,8 +386,8 @@ pub(super) struct LaterSettings {
     era: Era,
     defaults: TopicConfig,
     deployments: Deployments,
-    /// The settings in the steps that have no effect in the simulation.
-    pub findings: Findings,
+    /// The settings that Kafka ignores since a step has changed the release of a node.
+    pub unused: BTreeSet<String>,
 }
 
 impl LaterSettings {
@@ -348,20 +397,24 @@ impl LaterSettings {
         let era = of_node(ready.scenario(), &ready.eras[0], &broker.name);
         let config = BrokerConfigs::default().of(ready.scenario(), &era, &broker.name, BrokerId(broker.id));
         let defaults = config.expect("the scenario is valid").topic_defaults;
-        LaterSettings { era, defaults, deployments: Deployments::default(), findings: Findings::default() }
+        LaterSettings { era, defaults, deployments: Deployments::default(), unused: BTreeSet::new() }
     }
 
-    /// Validates the settings that a step sets.
+    /// Validates the settings that a step sets. A setting that Trial refuses is an error.
     pub fn check(&mut self, step: &Step, start: Start<'_>, path: &Path) -> Result<(), Found> {
+        let mut findings = Findings::default();
+        let has_quorum = has_quorum(start.scenario, start.era);
         let mut check = SettingsCheck {
-            check: Check { base: start.era, findings: &mut self.findings },
+            check: Check { base: start.era, has_quorum, findings: &mut findings },
             era: self.era.clone(),
             defaults: self.defaults.clone(),
             start,
             deployments: std::mem::take(&mut self.deployments),
         };
-        let result = step.settings(&mut check, path);
+        let result = check.step(step, path);
         self.deployments = check.deployments;
-        result
+        self.unused.extend(findings.unused);
+        result?;
+        findings.unmodelled.into_iter().next().map_or(Ok(()), Err)
     }
 }

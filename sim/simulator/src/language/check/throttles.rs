@@ -5,6 +5,7 @@
 
 use super::broker_settings::all_of_broker;
 use super::eras::of_node;
+use super::notes::UnusedSetting;
 use super::valid::ValidScenario;
 use crate::language::grammar::step::{Step, bare_steps};
 use crate::language::grammar::words::{Role, Setting};
@@ -15,28 +16,19 @@ use kafka::ids::BrokerId;
 const WINDOW_SETTINGS: [&str; 2] = ["replication.quota.window.num", "replication.quota.window.size.seconds"];
 
 impl ValidScenario {
-    /// Returns a message for each throttle setting that has no effect in the given Kafka releases (`eras`).
-    pub(super) fn unused_throttles(&self, eras: &[Era]) -> Vec<String> {
+    /// Returns each throttle setting that has no effect.
+    pub(super) fn unused_throttles(&self) -> Vec<UnusedSetting> {
         let steps = bare_steps(&self.scenario().steps);
         let uses_tool = steps.iter().any(|step| matches!(step, Step::Throttle(_)));
-        let (mut notes, mut has_rate) = (Vec::new(), uses_tool);
+        let (mut unused, mut has_rate) = (Vec::new(), uses_tool);
         for side in ThrottleSide::ALL {
             let (rate, replicas) = (side.rate_setting(), side.replicas_setting());
             if self.is_static_setting(rate) {
-                notes.push(format!(
-                    "{rate} has no effect: Kafka ignores it in a broker's static settings; set it with `set_broker`"
-                ));
+                let reason = "Kafka ignores it in a broker's static settings; set it with `set_broker`";
+                unused.push(UnusedSetting::new(rate, reason));
             }
             let rated = brokers_with_rate(&steps, rate);
             has_rate |= !rated.is_empty();
-            if rated.contains(&None) {
-                notes.extend(eras.iter().find(|era| self.ignores_default_rate(era)).map(|era| {
-                    format!(
-                        "{rate} for all brokers has no effect in Kafka {era}: before 3.9, only a rate for one `broker` \
-                         is applied"
-                    )
-                }));
-            }
             let lists = self.replica_lists(&steps, replicas);
             let is_listed = |role: &Option<&Role>| {
                 // A reference such as `leader of orders-0` can mean any broker, and so can the cluster-wide default.
@@ -48,18 +40,30 @@ impl ValidScenario {
                 continue;
             }
             if !rated.is_empty() {
-                notes.push(format!(
-                    "{rate} has no effect: no topic's {replicas} lists a broker that has this rate"
-                ));
+                let reason = format!("no topic's {replicas} lists a broker that has this rate");
+                unused.push(UnusedSetting::new(rate, reason));
             } else if !lists.is_empty() {
-                notes.push(format!("{replicas} has no effect: no `set_broker` step sets {rate}"));
+                unused.push(UnusedSetting::new(replicas, format!("no `set_broker` step sets {rate}")));
             }
         }
         let windows = WINDOW_SETTINGS.into_iter().filter(|name| !has_rate && self.is_static_setting(name));
-        notes.extend(
-            windows.map(|name| format!("{name} has no effect: the scenario sets no replication throttle")),
+        unused.extend(
+            windows.map(|name| UnusedSetting::new(name, "the scenario sets no replication throttle")),
         );
-        notes
+        unused
+    }
+
+    /// Returns a note for each rate that a step sets for all brokers, if one of these releases ignores such a rate.
+    pub(super) fn ignored_default_rates(&self, eras: &[Era]) -> Vec<String> {
+        let Some(era) = eras.iter().find(|era| self.ignores_default_rate(era)) else { return Vec::new() };
+        let steps = bare_steps(&self.scenario().steps);
+        let rates = ThrottleSide::ALL.into_iter().map(|side| side.rate_setting());
+        let note = |rate: &str| {
+            format!(
+                "{rate} for all brokers has no effect in Kafka {era}: before 3.9, only a rate for one `broker` is applied"
+            )
+        };
+        rates.filter(|rate| brokers_with_rate(&steps, rate).contains(&None)).map(note).collect()
     }
 
     /// Returns whether any broker has this setting at start-up.

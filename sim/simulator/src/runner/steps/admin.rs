@@ -109,8 +109,8 @@ impl Act<SetBroker> for verb::SetBroker {
             Some(role) => Some(run.observed().broker_id(run.who(role)?)?),
         };
         let is_unlimited = |role| run.who(role).is_some_and(|node| run.world.machine_spec(node).is_none());
-        if set.broker.as_ref().is_some_and(is_unlimited) && set.settings.names().all(ThreadConfig::is_dynamic)
-        {
+        let is_pool = |name: &str| ThreadConfig::POOLS.contains(&name);
+        if set.broker.as_ref().is_some_and(is_unlimited) && set.settings.names().all(is_pool) {
             return Some(UNLIMITED.to_owned());
         }
         let known = broker_settings(run, whose)?;
@@ -133,6 +133,12 @@ impl Act<SetBroker> for verb::SetBroker {
         let brokers = broker.as_ref().map_or("all brokers", |(_, called)| called.as_str());
         let text = format!("set {changes} on {brokers}");
         let broker = broker.map(|(of, _)| of);
+        if set.settings.names().any(|name| ThreadConfig::CONNECTION_LIMITS.contains(&name)) {
+            let all = Vec::from_iter(run.world.nodes.broker_nodes().map(|(_, node)| node));
+            for node in all.into_iter().filter(|node| broker.is_none_or(|(_, named)| named == *node)) {
+                run.world.prepare_connection_limits(node);
+            }
+        }
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
         // With ZooKeeper, the simulated tool writes the settings directly. Kafka's tool sends them to a broker, which
         // validates them first. That broker's validation is therefore called here.

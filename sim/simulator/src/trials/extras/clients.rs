@@ -10,7 +10,7 @@ use crate::trials::profile::Profile;
 use crate::trials::shape::{CONSUMER, millis, set};
 use crate::trials::steps::consumption;
 use kafka::command::StartAt;
-use kafka::config::{ConfigKind, default_of, has_an_effect};
+use kafka::config::{ConfigKind, SettingClass, class_of, default_of, has_an_effect};
 
 /// Less common client settings to randomize, each with the values to choose from. No value makes a client wait longer
 /// than the recovery period at the end of a trial.
@@ -131,5 +131,20 @@ pub(super) fn seek_by_time(plan: &mut Draft<'_>, random: &Random) -> Option<()> 
     let start = StartAt::Ago(millis(random.of(&[0, 500, 3_000, 60_000])));
     let from = Many(vec![Partition(plan.partition(random).0)]);
     plan.at(plan.moment(random), consumption(CONSUMER, from, start));
+    Some(())
+}
+
+/// Gives all producers one of the partitioners that come with Kafka and that ignore keys.
+pub(super) fn use_partitioner_class(plan: &mut Draft<'_>, random: &Random) -> Option<()> {
+    const SETTING: &str = "partitioner.class";
+    let name = random.of(&["RoundRobinPartitioner", "UniformStickyPartitioner"]);
+    let class = format!("org.apache.kafka.clients.producer.{name}");
+    require(plan.profile != Profile::Share)?;
+    require(class_of(ConfigKind::Producer, plan.era, SETTING, &class) == Some(SettingClass::Modelled))?;
+    for (client, spec) in &mut plan.cluster.clients.0 {
+        if ClientKind::of(client) == Some(ClientKind::Producer) {
+            set(&mut spec.settings, SETTING, &class);
+        }
+    }
     Some(())
 }

@@ -11,7 +11,6 @@ use crate::trials::profile::Profile;
 use crate::trials::random_faults::fault::Fault;
 use crate::trials::shape::{broker_role, millis};
 use crate::trials::steps::{WAIT, broker_setting, feature_change, has_leader, is_down, once, wipes_disk};
-use kafka::config::{ConfigKind, has_an_effect};
 use kafka::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
 use kafka::metadata::version::MetadataVersion;
 
@@ -91,12 +90,11 @@ pub(super) fn make_quorum_dynamic(plan: &mut Draft<'_>, random: &Random) -> Opti
 }
 
 /// Broker settings, each with a value that takes effect within the few seconds and records of a trial.
-const SETTINGS: [(&str, u32); 20] = [
+const SETTINGS: [(&str, u32); 19] = [
     ("controller.quorum.append.linger.ms", 0),
     ("controller.quorum.fetch.snapshot.max.bytes", 500),
     ("group.consumer.regex.refresh.interval.ms", 10_000),
     ("group.coordinator.append.linger.ms", 50),
-    ("log.cleaner.io.max.bytes.per.second", 5_000),
     ("log.cleaner.threads", 2),
     ("log.flush.interval.ms", 500),
     ("log.flush.scheduler.interval.ms", 1_000),
@@ -119,10 +117,7 @@ pub(super) fn vary_settings(plan: &mut Draft<'_>, random: &Random) -> Option<()>
     // Kafka notices the damage to that topic only in the active segment, and some of these settings roll it.
     require(plan.cluster.topics.get(CORRUPTED_TOPIC).is_none() && !plan.era.has_zookeeper())?;
     for (name, value) in SETTINGS {
-        if has_an_effect(ConfigKind::Broker, name)
-            && plan.cluster.settings.get(name).is_none()
-            && random.one_in(2)
-        {
+        if plan.cluster.settings.get(name).is_none() && random.one_in(2) {
             plan.set_if_known(name, value);
         }
     }

@@ -59,6 +59,7 @@ const EXTRAS: &[(Extra, u64)] = &[
     (lasting::hanging_group_leader, 16),
     (lasting::very_late_batch, 8),
     (cluster::vary_settings, 3),
+    (clients::use_partitioner_class, 12),
 ];
 
 /// Adds extras to two plans in three. Each extra has its own stream, so that it does not depend on the others.

@@ -111,8 +111,7 @@ fn thread_settings_need_a_machine() {
     let without = notes(&[]);
     assert!(without.contains("no effect from control.plane.listener.name, num.io.threads: "), "{without}");
     assert!(without.contains("{\"machines\": {"), "{without}");
-    let with = notes(&[machines(json!({}))]);
-    assert!(with.starts_with("no effect from background.threads: ") && !with.contains("machines"), "{with}");
+    assert_eq!(notes(&[machines(json!({}))]), "");
 
     let many = json!({ "num.io.threads": 5000 });
     assert!(validated("2.8", &many, &[]).is_ok());

@@ -1,9 +1,11 @@
-//! Checks that the simulator ignores no Kafka setting silently. Every setting that `trial help settings` lists must
+//! Checks that the simulator ignores no Kafka setting silently. Every modelled setting must
 //! either change a run, or cause a warning that it has no effect. Both ZooKeeper and KRaft are tested.
 //!
 //! `settings/rows.tsv` has a row for each broker, producer and consumer setting. The row gives the value to test, and
 //! names the scenario in `settings/scenarios.json` to run. Each topic setting is instead compared with the broker
 //! setting that is its default.
+
+mod classes;
 
 use kafka::config::TopicConfig;
 use kafka::config::{ConfigKind, Definition, Reconfiguration, default_of, has_an_effect, reconfiguration};

@@ -92,7 +92,7 @@ impl Verb<SetBroker> for verb::SetBroker {
             _ => !names.with_machine.is_empty(),
         };
         for (name, value) in set.settings.0.iter().filter(|(name, _)| ThreadConfig::is_dynamic(name)) {
-            if !has_machine {
+            if !has_machine && ThreadConfig::POOLS.contains(&name.as_str()) {
                 let problem = Problem::new(format!("a change of `{name}` has no effect: {UNLIMITED}"));
                 return Err((path.key("settings").name(name), problem.help(MACHINES)));
             }

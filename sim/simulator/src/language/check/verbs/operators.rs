@@ -83,7 +83,10 @@ impl Verb<CreateTopic> for verb::CreateTopic {
     }
 
     fn settings(create: &CreateTopic, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
-        topics.settings(&pairs(&create.spec.settings), path)
+        match create.refused.as_ref().and_then(|refused| refused.text(&topics.era)) {
+            Some(_) => topics.of_rejected_topic(&pairs(&create.spec.settings), path),
+            None => topics.settings(&pairs(&create.spec.settings), path),
+        }
     }
 }
 

@@ -136,3 +136,16 @@ fn the_consumer_protocol_refuses_an_empty_group_id() {
         assert_eq!(refused.kind(), ErrorKind::Config);
     });
 }
+
+/// ConsumerConfig ignores the settings that it does not know, which plugins such as deserializers read.
+#[test]
+fn a_client_ignores_foreign_settings_but_not_typos_or_what_trial_refuses() {
+    kraft().era("4.4").check(|cluster| {
+        let kafka = cluster.kafka();
+        let create = |name: &str, value: &str| kafka.consumer("g").set(name, value).create().map(drop);
+        create("schema.registry.url", "http://registry:8081").unwrap();
+        for (name, value) in [("max.poll.record", "1"), ("check.crcs", "false")] {
+            assert_eq!(create(name, value).unwrap_err().kind(), ErrorKind::Config, "{name}");
+        }
+    });
+}
