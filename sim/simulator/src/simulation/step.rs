@@ -107,6 +107,9 @@ impl World {
         scheduler.cause = cause;
         match pending {
             Pending::Packet { connection, direction, packet } => {
+                if matches!(packet, crate::engine::packet::Packet::Syn) {
+                    self.before_connection_attempt(connection);
+                }
                 let inbound = Inbound { connection, direction, packet, cause };
                 match self.kernel.has_described_machines {
                     true => self.packet_arrives(inbound),
