@@ -26,26 +26,8 @@ use kafka::note::Note;
 use kafka::time::{Micros, Time};
 
 /// Returns the timeout of a node's attempt to open a connection. The node may cancel the attempt earlier.
-///
-/// A real Kafka client before 2.7 waits two minutes for an unreachable bootstrap broker, but a simulated client waits
-/// only 10 s. A client picks its first `bootstrap.servers` entry at random. With the full two minutes, the result of
-/// starting a client while a broker is down would therefore depend on the seed.
 fn connect_timeout(slot: &NodeSlot) -> Micros {
-    if slot.process.is_client() && !has_shortened_timeout(slot) {
-        SYSTEM_CONNECT_TIMEOUT
-    } else {
-        CONNECTION_SETUP_TIMEOUT
-    }
-}
-
-/// Returns whether a node is a client that gives up a connection attempt sooner than Kafka's would.
-fn has_shortened_timeout(slot: &NodeSlot) -> bool {
-    let is_bootstrapping = match &*slot.process {
-        Process::Producer(producer) => producer.is_bootstrapping(),
-        Process::Consumer(consumer) => consumer.is_bootstrapping(),
-        _ => false,
-    };
-    is_bootstrapping && !slot.era.rules.setup_timeout.is_own()
+    if slot.process.is_client() { SYSTEM_CONNECT_TIMEOUT } else { CONNECTION_SETUP_TIMEOUT }
 }
 
 impl World {

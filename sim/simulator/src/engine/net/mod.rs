@@ -48,10 +48,9 @@ use rules::{MessageRules, Verdict};
 pub(crate) use ends::Arrival;
 pub use ends::{Loss, Replied};
 
-/// The simulator's connect timeout for brokers and tools of all releases, and for the bootstrap connection of clients
-/// before Kafka 2.7. The value is the default of `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real
-/// releases before 2.7 waited for the operating system's timeout, up to 127 s on Linux, unless a request timed out
-/// first.
+/// The simulator's connect timeout for brokers and tools of all releases. The value is the default of
+/// `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real releases before 2.7 waited for the operating
+/// system's timeout, up to 127 s on Linux, unless a request timed out first.
 pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
 
 /// The operating system's connect timeout, used for producers and consumers. From Kafka 2.7 on, clients have their own
