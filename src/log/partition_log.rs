@@ -154,6 +154,9 @@ pub(super) struct Lifecycle {
     /// The random number that determines the active segment's roll jitter (`segment.jitter.ms`), as (base offset of the
     /// segment for which it was chosen, number).
     pub jitter: Option<(Offset, u64)>,
+    /// The value of `segment.index.bytes` with which a segment was created, if that setting has changed while it was
+    /// the active one, as (base offset of the segment, size of its indexes).
+    pub index_bytes: Option<(Offset, u64)>,
     /// The deleted segments whose `.deleted` files still exist, as (time at which the files will be removed, base
     /// offset).
     pub deleted: Vec<(Time, Offset)>,
@@ -263,6 +266,21 @@ impl PartitionLog {
         if *self.config != *config {
             self.config = Arc::new(config.clone());
         }
+    }
+
+    /// Applies a change of the topic's config to a log that is in use. The indexes of the active segment keep their
+    /// size.
+    pub fn change_config(&mut self, config: &TopicConfig) {
+        if config.segment_index_bytes != self.config.segment_index_bytes {
+            self.lifecycle.index_bytes = Some((self.active.base, self.active_index_bytes()));
+        }
+        self.set_config(config);
+    }
+
+    /// Returns the size at which each index of the active segment is full.
+    pub(super) fn active_index_bytes(&self) -> u64 {
+        let own = self.lifecycle.index_bytes.filter(|(base, _)| *base == self.active.base);
+        own.map_or(self.config.segment_index_bytes, |(_, bytes)| bytes)
     }
 
     /// Returns the log start offset: the offset of the first record that may be read.

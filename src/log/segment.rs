@@ -221,15 +221,22 @@ impl Segment {
     }
 
     /// Returns whether the segment must be rolled before the append that `added` describes. Its maximum age is
-    /// reduced by `jitter` milliseconds.
-    pub(super) fn must_roll(&self, added: &Added, config: &TopicConfig, jitter: u64, now: Time) -> bool {
+    /// reduced by `jitter` milliseconds, and each of its indexes has room for `index_bytes`.
+    pub(super) fn must_roll(
+        &self,
+        added: &Added,
+        config: &TopicConfig,
+        index_bytes: u64,
+        jitter: u64,
+        now: Time,
+    ) -> bool {
         let max_age = config.max_segment_age().millis() as i64 - jitter as i64;
         // Kafka's size check is `size > segment.bytes - messagesSize`. It is written as an addition here, because
         // subtracting unsigned numbers could underflow.
         self.size + added.size > config.segment_bytes
             || (self.size > 0 && self.age(added.largest_timestamp.timestamp, now) > max_age)
-            || self.offset_index.is_full(config.segment_index_bytes)
-            || self.time_index.is_full(config.segment_index_bytes)
+            || self.offset_index.is_full(index_bytes)
+            || self.time_index.is_full(index_bytes)
             || LogCheck::OffsetOverflow.decides(!self.fits(added.last_offset))
     }
 
@@ -240,6 +247,7 @@ impl Segment {
         &self,
         added: &Added,
         config: &TopicConfig,
+        index_bytes: u64,
         jitter: u64,
         now: Time,
     ) -> RollReason {
@@ -251,7 +259,7 @@ impl Segment {
             let setting = if limit < config.segment_ms { "max.compaction.lag.ms" } else { "segment.ms" };
             RollReason::Age { setting, limit, jitter: Micros::from_millis(jitter as i64) }
         } else if self.fits(added.last_offset) {
-            RollReason::FullIndex(config.segment_index_bytes)
+            RollReason::FullIndex(index_bytes)
         } else {
             RollReason::OffsetOverflow
         }

@@ -309,7 +309,12 @@ impl ReplicaManager {
     pub fn set_topic_config(&mut self, topic: Topic, config: &TopicConfig, env: &mut Env<'_>) {
         self.cleaner.has_compacted_logs |= config.cleanup.compact;
         for tp in self.partitions.keys_of(topic).collect::<Vec<_>>() {
-            self.partition_mut(tp).expect("the key is in the map").log.set_config(config);
+            let partition = self.partition_mut(tp).expect("the key is in the map");
+            // Kafka opens a log with its topic's config, which this broker learns only before the first role.
+            match partition.role_is_given() {
+                true => partition.log.change_config(config),
+                false => partition.log.set_config(config),
+            }
             env.mark(tp);
         }
     }

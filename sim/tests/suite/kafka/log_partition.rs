@@ -229,6 +229,22 @@ fn a_segment_rolls_when_an_index_is_full() {
 }
 
 #[test]
+fn a_new_index_size_applies_from_the_next_segment_on() {
+    let mut disk = disk();
+    let with = |segment_index_bytes| kafka::config::TopicConfig {
+        index_interval_bytes: 0,
+        segment_index_bytes,
+        ..config()
+    };
+    let mut log = new_log("2.8.1", &with(60), &mut disk);
+    log.change_config(&with(36));
+    for number in 0..9 {
+        append(&mut log, batch(1, "a", 1000 + number), 0, &mut disk);
+    }
+    assert_eq!(log.segments().map(|segment| segment.base.0).collect::<Vec<_>>(), [0, 5, 8]);
+}
+
+#[test]
 fn truncation_removes_whole_batches_with_their_index_entries_and_epochs() {
     for at in 0..=31 {
         let mut disk = disk();
