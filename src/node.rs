@@ -293,6 +293,9 @@ pub enum Purpose {
     FetchSession,
     /// Random numbers for the time that a voter of the metadata quorum waits before it starts an election.
     Election,
+    /// Random numbers for choosing the member that stays in an ISR whose members have all failed at once. Each is 0 in
+    /// a run with seed 0.
+    LastIsrMember,
 }
 
 /// The random number generator that a node may use while it handles an event.

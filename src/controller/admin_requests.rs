@@ -16,7 +16,6 @@ use super::{KafkaController, PartitionStep, PendingResponse, Step};
 use crate::admin::tool::listed;
 use crate::collections::Collect;
 use crate::command::{OperatorError, refuse};
-use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{BrokerId, TopicPartition};

@@ -26,11 +26,11 @@ use super::{
     failover,
 };
 use crate::collections::{Collect, SortedMap};
-use crate::common::is_internal;
 use crate::common::znode::BROKER_IDS;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
 use crate::messages::{Request, Response};
+use crate::node::Purpose;
 use crate::note::{ControllerNote, Note};
 use crate::rules::controller::metadata_after_failure::Damage;
 use crate::zookeeper::session::Outcome;
@@ -94,7 +94,7 @@ impl KafkaController {
             BrokerStep::Started(brokers) => self.on_broker_startup(brokers, w),
             BrokerStep::ResumeFor(brokers) => self.resume_for(&brokers),
             BrokerStep::Failed(brokers) => self.on_broker_failure(brokers, w),
-            BrokerStep::BecomeOffline(replicas, failed) => self.replicas_become_offline(replicas, &failed),
+            BrokerStep::BecomeOffline(replicas, failed) => self.replicas_become_offline(replicas, &failed, w),
             BrokerStep::SendMetadataAfterFailure(damage, waiting) => {
                 self.send_metadata_after_failure(damage, &waiting)
             }
@@ -202,7 +202,26 @@ impl KafkaController {
         self.next(vec![Step::Brokers(BrokerStep::BecomeOffline(replicas, brokers))]);
     }
 
-    fn replicas_become_offline(&mut self, replicas: Vec<PartitionAndReplica>, failed: &[BrokerId]) {
+    /// Returns the failed broker whose replicas leave their ISRs last, if that is not the one with the highest id.
+    ///
+    /// The order decides which member stays in an ISR that has only failed members. Kafka takes it from a hash table,
+    /// so it differs between builds.
+    fn last_to_leave(&self, failed: &[BrokerId], w: &mut Work<'_, '_>) -> Option<BrokerId> {
+        let is_dead = |isr: &[BrokerId]| isr.len() > 1 && isr.iter().all(|member| failed.contains(member));
+        if failed.len() < 2 || !self.context.leadership.iter().any(|(_, held)| is_dead(&held.state.isr)) {
+            return None;
+        }
+        let highest = failed.iter().max();
+        let drawn = w.env.entropy.draw(Purpose::LastIsrMember) % failed.len() as u64;
+        failed.iter().filter(|broker| Some(*broker) != highest).nth((drawn as usize).checked_sub(1)?).copied()
+    }
+
+    fn replicas_become_offline(
+        &mut self,
+        replicas: Vec<PartitionAndReplica>,
+        failed: &[BrokerId],
+        w: &mut Work<'_, '_>,
+    ) {
         let context = &self.context;
         let to_delete = |topic: Topic| context.is_queued_for_deletion(topic);
         let (undeletable, others): (Vec<_>, Vec<_>) =
@@ -227,11 +246,16 @@ impl KafkaController {
             replicas_lost: !others.is_empty(),
             any_elected: false,
         };
+        let last = self.last_to_leave(failed, w);
+        let (later, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| Some(it.replica) == last);
         let mut steps = vec![
             Step::Partitions(PartitionStep::Change(leaderless, PartitionState::OfflinePartition, None)),
             Step::Partitions(PartitionStep::TriggerOnline(None)),
             Step::Replicas(ReplicaStep::Change(others, ReplicaState::OfflineReplica)),
         ];
+        if !later.is_empty() {
+            steps.push(Step::Replicas(ReplicaStep::Change(later, ReplicaState::OfflineReplica)));
+        }
         if !undeletable.is_empty() {
             steps.push(Step::Deletion(DeletionStep::Fail(undeletable)));
         }

@@ -88,11 +88,6 @@ impl ReplicaMoves {
         self.all.get(&tp).map(|moving| &moving.future)
     }
 
-    /// Returns the log directory to which a replica is moving.
-    pub fn target(&self, tp: TopicPartition) -> Option<usize> {
-        self.all.get(&tp).map(|moving| moving.to)
-    }
-
     /// Returns all future logs.
     pub(super) fn future_logs(&self) -> impl Iterator<Item = &PartitionLog> {
         self.all.values().map(|moving| &moving.future)

@@ -10,7 +10,6 @@ use crate::broker::replica::partition::{Partition, PartitionRole};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::TopicConfig;
 use crate::disk::DiskError;
-use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, TopicId, TopicPartition};
 use crate::log::partition_log::LogError;

@@ -28,6 +28,7 @@ pub mod replica_placement;
 pub mod request_checks;
 pub mod rules_decide;
 pub mod safety_checks;
+pub mod seed_choices;
 pub mod share_groups;
 pub mod throttles;
 pub mod vectors;

@@ -10,7 +10,6 @@ use super::KRaftControl;
 use super::lifecycle::Phase;
 use crate::broker::data_plane::DataPlane;
 use crate::collections::SortedMap;
-use crate::era::Release;
 use crate::ids::{BrokerEpoch, DirectoryId, TopicId, TopicPartition};
 use crate::log::meta_properties;
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};

@@ -54,6 +54,8 @@ pub struct Entropy {
     pub key: [u32; 8],
     /// The bits that are inverted in the random values of identifiers, such as topic ids. Usually there are none.
     identifier_mask: u64,
+    /// Whether the seed is 0.
+    is_calm: bool,
     cache: Vec<Line>,
 }
 
@@ -75,7 +77,12 @@ pub const WORD_BITS: u32 = 13;
 
 impl Clone for Entropy {
     fn clone(&self) -> Self {
-        Entropy { key: self.key, identifier_mask: self.identifier_mask, cache: Vec::new() }
+        Entropy {
+            key: self.key,
+            identifier_mask: self.identifier_mask,
+            is_calm: self.is_calm,
+            cache: Vec::new(),
+        }
     }
 }
 
@@ -84,7 +91,7 @@ impl Entropy {
     pub fn new(seed: u64) -> Entropy {
         let bytes = ChaCha8Rng::seed_from_u64(seed).get_seed();
         let key = std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[index]));
-        Entropy { key, identifier_mask: 0, cache: Vec::new() }
+        Entropy { key, identifier_mask: 0, is_calm: seed == 0, cache: Vec::new() }
     }
 
     /// Selects other random identifiers for each `variant`, and leaves all other random values as they are.
@@ -117,6 +124,7 @@ impl Entropy {
         let value = self.ordinal(Domain::Node, purpose as u8, node, life, ordinal);
         match purpose {
             Purpose::Identifier | Purpose::FetchSession => value ^ self.identifier_mask,
+            Purpose::LastIsrMember if self.is_calm => 0,
             _ => value,
         }
     }
