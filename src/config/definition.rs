@@ -322,6 +322,11 @@ impl Definition {
         self.types.at(release).copied().unwrap_or(ValueType::Text)
     }
 
+    /// Returns whether the setting has the type `PASSWORD` in some release.
+    pub(super) fn is_password(&self) -> bool {
+        self.type_column.contains("PASSWORD")
+    }
+
     /// Returns the type that DescribeConfigs reports for the setting in a release that has it.
     pub(super) fn config_type_in(&self, release: Release) -> ConfigType {
         match self.type_in(release) {

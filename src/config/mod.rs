@@ -35,6 +35,7 @@ mod prefixed;
 mod producer;
 mod quorum;
 mod quota;
+mod secret;
 mod security;
 mod share;
 mod threads;
@@ -68,6 +69,7 @@ pub use prefixed::is_passed_on;
 pub use producer::ProducerConfig;
 pub use quorum::QuorumTimeouts;
 pub use quota::{QuotaConfig, QuotaWindow};
+pub use secret::{HIDDEN, is_secret};
 pub use security::{ClientCertificates, SecurityConfig};
 pub(crate) use share::ShareReset;
 pub use share::{ShareConfig, ShareGroupConfig};
@@ -204,20 +206,6 @@ pub fn has_an_effect(kind: ConfigKind, name: &str) -> bool {
         ConfigKind::Producer => producer::EFFECTIVE.contains(&name),
         ConfigKind::Consumer => consumer::effective().any(|effective| effective == name),
     }
-}
-
-/// Returns whether the value of a setting is a password or a key, in any release and with any prefix.
-pub fn is_secret(name: &str) -> bool {
-    const ENDINGS: &[&str] = &[
-        ".password",
-        ".passphrase",
-        ".secret",
-        ".jaas.config",
-        ".keystore.key",
-        ".secret.key",
-        ".master.key",
-    ];
-    ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
 #[cfg(test)]

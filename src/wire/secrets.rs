@@ -5,11 +5,11 @@
 //! | SaslAuthenticate                              | the server gets the token, and no frame remains             |
 //! | AlterUserScramCredentials                     | the server keeps the keys, and their number replaces them   |
 //! | RenewDelegationToken, ExpireDelegationToken   | the HMAC is removed                                         |
-//! | CreateTopics, AlterConfigs and its successor  | the value of each setting of the type `PASSWORD` is hidden  |
+//! | CreateTopics, AlterConfigs and its successor  | the value of each secret setting is hidden                  |
 //!
 //! Of such a request that cannot be read, only the header remains.
 
-use crate::config::is_secret;
+use crate::config::{HIDDEN, is_secret};
 use crate::era::RELEASES;
 use crate::messages::ApiKey;
 use crate::messages::api_error::ApiError;
@@ -20,9 +20,6 @@ use crate::wire::schema;
 use crate::wire::value::{Struct, Value};
 use bytes::{BufMut, Bytes};
 use std::sync::Arc;
-
-/// The value that replaces that of a secret setting, as in Kafka's logs.
-pub const HIDDEN: &str = "[hidden]";
 
 const WITH_SECRETS: [ApiKey; 8] = [
     ApiKey::SaslHandshake,
@@ -113,7 +110,10 @@ fn header_bytes(header: &Header) -> Vec<u8> {
 fn remove_secrets(fields: &mut Struct, keep: &mut dyn FnMut(&[u8], &[u8]) -> u64) -> bool {
     let number =
         fields.find("SaltedPassword").map(|_| keep(&fields.bytes("Salt"), &fields.bytes("SaltedPassword")));
-    let is_secret_setting = matches!(fields.find("Name"), Some(Value::Str(name)) if is_secret(name));
+    let is_secret_setting = matches!(
+        (fields.find("Name"), fields.find("Value")),
+        (Some(Value::Str(name)), Some(Value::Str(value))) if is_secret(name, value)
+    );
     let mut has_secrets = false;
     for (name, value) in &mut fields.0 {
         *value = match (*name, &mut *value, number) {

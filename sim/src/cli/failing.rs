@@ -20,7 +20,7 @@ use std::path::Path;
 #[derive(Args, Debug)]
 pub struct Failing {
     /// A failing scenario or session file, or the arguments of a `trial replay` command that `trial explore` printed.
-    #[arg(required = true, value_name = "FILE|WORDS")]
+    #[arg(required = true, value_name = "FILE|WORDS", value_parser = line_reading::argument)]
     pub what: Vec<String>,
     /// The release and seed of the run.
     #[command(flatten)]

@@ -56,6 +56,7 @@ mod why;
 
 use crate::cli::outcome::CommandOutcome;
 use args::{Arguments, Command};
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches};
 use out::Out;
 use simulator::base::layout::fit_into;
@@ -72,7 +73,7 @@ pub fn main() -> ExitCode {
         overview::parser().try_get_matches().and_then(|matches| Arguments::from_arg_matches(&matches));
     let arguments = parsed.unwrap_or_else(|error| {
         test::on_invalid_arguments(&error);
-        error.exit()
+        without_secrets(error).exit()
     });
     let mut out = Out::new(arguments.color);
     if std::io::stdout().is_terminal()
@@ -133,6 +134,19 @@ pub fn main() -> ExitCode {
         Ok(CommandOutcome::Differs) => ExitCode::from(1),
         Err(problem) => bad_input(&out, &problem),
     }
+}
+
+/// Hides the secret in an argument that an error quotes, such as `--set ssl.key.password:WORD`.
+fn without_secrets(mut error: clap::Error) -> clap::Error {
+    for kind in [ContextKind::InvalidArg, ContextKind::InvalidValue] {
+        let Some(ContextValue::String(argument)) = error.get(kind) else { continue };
+        let hidden = crate::input::secrets::without_secrets(argument);
+        if hidden != *argument {
+            error.insert(kind, ContextValue::String(hidden));
+            error.remove(ContextKind::Suggested);
+        }
+    }
+    error
 }
 
 /// Returns the highest level of detail at which a command will print the events of a run.

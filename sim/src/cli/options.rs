@@ -6,6 +6,7 @@ use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Args, ValueEnum};
 use kafka::rules::{Rules, plain_name};
 use simulator::language::check::eras::{can_run, read_override as rule};
+use simulator::language::check::given;
 pub use simulator::language::check::given::read as setting;
 use simulator::language::grammar::words::Span;
 use simulator::trials::part::Part;
@@ -177,6 +178,7 @@ static RULES: LazyLock<Vec<String>> = LazyLock::new(|| {
 pub fn settings(text: &str) -> Result<(String, Vec<String>), String> {
     const EXPECTED: &str = "expected SETTING=V1,V2,..., as in min.insync.replicas=1,2";
     let (name, values) = text.split_once('=').ok_or(EXPECTED)?;
+    let (_, values) = given::of(name.trim(), values);
     let values: Vec<String> = values.split(',').map(|value| value.trim().to_owned()).collect();
     if name.trim().is_empty() || values.iter().any(String::is_empty) {
         return Err(EXPECTED.to_owned());

@@ -56,7 +56,7 @@ Exit codes: 0 no property is violated, 1 a property is violated or an expected f
 input, such as a line for which this version of Trial generates a different plan.")]
 pub struct ReplayArguments {
     /// A scenario file, a session file, or the arguments of a `trial replay` command that `trial explore` printed.
-    #[arg(required = true, value_name = "WORDS|FILE")]
+    #[arg(required = true, value_name = "WORDS|FILE", value_parser = line_reading::argument)]
     pub what: Vec<String>,
     /// Run the same plan with a different random seed. Changing the `seed=` argument instead would generate a different
     /// plan.

@@ -4,7 +4,7 @@ use super::options::{Settings, Which};
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::security::{SecurityOptions, command_words};
-use super::served::{ClusterOptions, DATE_IN_REAL_TIME, without_secret};
+use super::served::{ClusterOptions, DATE_IN_REAL_TIME};
 use crate::formats::numbers;
 use crate::formats::shell::quoted;
 use crate::gateway::Listen;
@@ -319,7 +319,7 @@ impl ServeArguments {
         words.extend(self.file.iter().map(|file| quoted(&file.to_string_lossy())));
         words.push(format!("--era {}", setup.era.release));
         words.extend(self.brokers.map(|brokers| format!("--brokers {brokers}")));
-        for (name, value) in self.settings.set.iter().map(without_secret) {
+        for (name, value) in &self.settings.set {
             words.push(format!("--set {}", quoted(&format!("{name}={value}"))));
         }
         words.extend(self.record_id.iter().map(|id| format!("--record-id {}", quoted(&id.to_string()))));

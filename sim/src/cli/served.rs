@@ -1,7 +1,6 @@
 //! The cluster of `trial serve` and `trial test`: from a file and options to the set-up of a session.
 
 use super::out::Out;
-use crate::gateway::authentication::without_secret_settings;
 use crate::harness::plan::{Setup, strictness_of};
 use crate::input::parse::{parse, with_defaults_of_serve};
 use kafka::era::Era;
@@ -45,7 +44,6 @@ impl ClusterOptions<'_> {
                 .map_err(|problem| problem.help("to run a command, put `--` before it"))?,
             None => default_scenario(self.brokers.unwrap_or(3)),
         };
-        let scenario = Source::of(&scenario.name, &without_secret_settings(&scenario.text));
         parse(with_defaults_of_serve(scenario, asked.as_ref()))
     }
 
@@ -59,7 +57,7 @@ impl ClusterOptions<'_> {
         let setup = Setup {
             scenario,
             era,
-            set: lowered.into_iter().chain(self.set.iter().map(without_secret)).collect(),
+            set: lowered.into_iter().chain(self.set.iter().cloned()).collect(),
             seed: 0,
             start_millis: 0,
             addresses: BTreeMap::new(),
@@ -79,14 +77,6 @@ impl ClusterOptions<'_> {
         out.notes(&ready);
         Ok((setup, ready))
     }
-}
-
-/// Hides the value of a setting that is a password or a key. No such setting has an effect.
-pub fn without_secret((name, value): &Given) -> Given {
-    (
-        name.clone(),
-        if kafka::config::is_secret(name) { kafka::wire::secrets::HIDDEN.to_owned() } else { value.clone() },
-    )
 }
 
 /// Returns a warning if the cluster has too few brokers to create a topic with its default replication factor.

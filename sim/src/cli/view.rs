@@ -42,7 +42,7 @@ Exit codes: 0 the output is written (even if the run has violations), 2 bad inpu
 pub struct ViewArguments {
     /// What to show: a scenario file, a built-in scenario's name, a session file, or a recording of a real cluster. You
     /// can also give the arguments of a `trial replay era=…` line from `trial explore`.
-    #[arg(required = true, value_name = "FILE|WORDS")]
+    #[arg(required = true, value_name = "FILE|WORDS", value_parser = line_reading::argument)]
     pub what: Vec<String>,
     /// The release and seed of the run.
     #[command(flatten)]

@@ -3,7 +3,7 @@
 
 use super::structure::check_flat;
 use kafka::collections::SortedSet;
-use simulator::language::check::given::Given;
+use simulator::language::check::given::{self, Given};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
 use std::fmt;
@@ -97,10 +97,10 @@ pub fn read(path: &Path) -> Result<Vec<Property>, Problem> {
     parse(&source)
 }
 
-/// Reads a properties file in which every entry must be a setting.
+/// Reads a properties file in which every entry must be a setting, and hides its secrets.
 pub fn read_settings(path: &Path) -> Result<Vec<Given>, Problem> {
     let setting = |property: Property| match property.has_plain_name() {
-        true => Ok((property.name, property.value)),
+        true => Ok(given::of(&property.name, &property.value)),
         false => Err(property.place.problem("this line is not a setting").help("expected NAME=VALUE")),
     };
     read(path)?.into_iter().map(setting).collect()

@@ -1,100 +1,12 @@
-//! Recognizes passwords, keys and tokens in variables and commands.
+//! Finds the passwords, keys and tokens within variables and commands. [`is_secret`] decides which names have one.
 
+use kafka::config::is_secret;
 use regex_lite::Regex;
+use std::ops::Range;
 use std::sync::LazyLock;
 
-/// A variable has a secret if its name contains one of these, as `PGPASSWORD` and `DB_PASSWORD_PROD` do.
-const SECRET_PARTS: [&str; 13] = [
-    "PASSWORD",
-    "PASSCODE",
-    "PASSWD",
-    "PASSPHRASE",
-    "SECRET",
-    "TOKEN",
-    "CREDENTIAL",
-    "APIKEY",
-    "API_KEY",
-    "ACCESSKEY",
-    "ACCESS_KEY",
-    "PRIVATEKEY",
-    "PRIVATE_KEY",
-];
-
-/// The same for whole words of a name. `BYPASS` and `AUTHOR` only contain them.
-const SECRET_WORDS: [&str; 4] = ["PASS", "PWD", "PW", "AUTH"];
-
-/// The words that names without a secret have too, such as `SHARD_KEY`. They count only if the value is long.
-const DOUBTFUL_WORDS: [&str; 11] =
-    ["KEY", "KEYS", "DSN", "SALT", "PEPPER", "JWT", "BEARER", "AUTHORIZATION", "HMAC", "WEBHOOK", "JAAS"];
+/// The length from which the user of a URL is taken for a key.
 const LONG_VALUE: usize = 8;
-
-/// The words before `KEY` in names that mean the key of a record or a row.
-const KINDS_OF_KEY: [&str; 8] =
-    ["PARTITION", "SHARD", "ROUTING", "MESSAGE", "RECORD", "PRIMARY", "SORT", "CACHE"];
-
-/// The last words of names whose value only describes a secret, such as `PASSWORD_FILE` and `TOKEN_TTL`.
-const DESCRIPTIONS: [&str; 21] = [
-    "TOPIC",
-    "GROUP",
-    "FIELD",
-    "COLUMN",
-    "MODE",
-    "FORMAT",
-    "PREFIX",
-    "FILE",
-    "PATH",
-    "DIR",
-    "LOCATION",
-    "TTL",
-    "TIMEOUT",
-    "SECONDS",
-    "MS",
-    "LENGTH",
-    "TYPE",
-    "MECHANISM",
-    "SERIALIZER",
-    "DESERIALIZER",
-    "CONVERTER",
-];
-
-/// Returns the words of a name in capitals, however they are joined, as in `api.key`, `api-key` and `apiKey`.
-fn words_of(name: &str) -> Vec<String> {
-    let mut separated = String::new();
-    for character in name.chars() {
-        if character.is_uppercase() && separated.ends_with(char::is_lowercase) {
-            separated.push('_');
-        }
-        separated.push(character);
-    }
-    let words = separated.split(|character: char| !character.is_alphabetic());
-    words.filter(|word| !word.is_empty()).map(str::to_uppercase).collect()
-}
-
-pub fn is_secret(name: &str, value: &str) -> bool {
-    // A name such as REQUIRE_AUTH or USE_TOKEN is that of a switch.
-    let is_switch = ["", "0", "1", "true", "false", "yes", "no", "none"]
-        .iter()
-        .any(|word| value.eq_ignore_ascii_case(word));
-    let words = words_of(name);
-    let is_description = words.last().is_some_and(|last| DESCRIPTIONS.contains(&last.as_str()));
-    // The shell keeps its working directory in PWD.
-    if is_switch || is_description || name == "PWD" {
-        return false;
-    }
-    // `--max-tokens 100` is a limit.
-    if value.len() < LONG_VALUE && words.iter().any(|word| word == "TOKENS") {
-        return false;
-    }
-    let is_of_record = words.windows(2).any(|pair| KINDS_OF_KEY.contains(&&*pair[0]) && pair[1] == "KEY");
-    // `DBPASS` and `SIGNINGKEY` have no separator.
-    let has_suffix =
-        words.iter().any(|word| word.ends_with("KEY") || word.ends_with("PASS") && word != "BYPASS");
-    let has_word = |known: &[&str]| words.iter().any(|word| known.contains(&word.as_str()));
-    let joined = words.join("_");
-    SECRET_PARTS.iter().any(|part| joined.contains(part))
-        || has_word(&SECRET_WORDS)
-        || (has_word(&DOUBTFUL_WORDS) || has_suffix) && !is_of_record && value.len() >= LONG_VALUE
-}
 
 /// Returns the secrets in a variable.
 pub fn secrets_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
@@ -109,8 +21,8 @@ pub fn secrets_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
     secrets
 }
 
-/// Returns the secrets that a command has as `NAME=value`, `--name=value` or `--name value`.
-pub fn secrets_in_command(text: &str) -> Vec<&str> {
+/// Returns the name and the place of each value that a command has as `NAME=value`, `--name=value` or `--name value`.
+pub fn assignments_in(text: &str) -> Vec<(&str, Range<usize>)> {
     static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
         let name = r"(?:([\w.-]+)=|--([\w.-]+) +)";
         let value = r#"(?:"([^"$]*)"|'([^']*)'|([^\s"';&|$-][^\s"';&|]*))"#;
@@ -118,20 +30,26 @@ pub fn secrets_in_command(text: &str) -> Vec<&str> {
     });
     static PLACEHOLDER: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"\{\w+\}").expect("the pattern is valid"));
-    let mut secrets = Vec::from_iter(passwords_in(text));
+    let mut all = Vec::new();
     for found in ASSIGNMENT.captures_iter(text) {
-        let mut parts = found.iter().skip(1).flatten().map(|part| part.as_str());
+        let mut parts = found.iter().skip(1).flatten();
         let (name, value) = parts.next().zip(parts.next()).expect("an assignment has a name and a value");
         // Trial replaces a placeholder such as `{id}`.
-        if !PLACEHOLDER.is_match(value) {
-            secrets.extend(secrets_in(name, value));
+        if !PLACEHOLDER.is_match(value.as_str()) {
+            all.push((name.as_str(), value.range()));
             // An option such as `--env` has an assignment as its value.
-            if let Some((name, value)) = value.split_once('=') {
-                secrets.extend(secrets_in(name, value));
+            if let Some((name, inner)) = value.as_str().split_once('=') {
+                all.push((name, value.end() - inner.len()..value.end()));
             }
         }
     }
-    secrets
+    all
+}
+
+/// Returns the secrets in the options and assignments of a command.
+pub fn secrets_in_command(text: &str) -> Vec<&str> {
+    let assigned = assignments_in(text).into_iter().flat_map(|(name, value)| secrets_in(name, &text[value]));
+    passwords_in(text).chain(assigned).collect()
 }
 
 /// Returns the passwords in a command or a connection string, such as `host=db password=x` or `app:x@tcp(db)/shop`.
@@ -182,31 +100,6 @@ mod tests {
             assert_eq!(Vec::from_iter(passwords_in(text)), ["x1"], "{text}");
         }
         assert_eq!(passwords_in("PWD=/a mysql --password=$DB_PASS").count(), 0);
-    }
-
-    #[test]
-    fn a_word_anywhere_in_a_name_shows_a_secret() {
-        let names = "PGPASSWORD DB_PASS MYSQL_PWD spring.datasource.password AWS_SECRET_ACCESS_KEY STRIPE_KEY \
-            JWT_PRIVATE_KEY DB_PASSWORD_PROD SENTRY_DSN stripeKeyLive PASS2 TOKEN_FOR_BILLING JWTKey DBPASS";
-        for name in names.split(' ') {
-            assert!(is_secret(name, "long-enough"), "{name}");
-        }
-        let others = [
-            ("PWD", "/a"),
-            ("PASSWORD_FILE", "/a"),
-            ("SHARD_KEY", "id"),
-            ("USE_TOKEN", "true"),
-            ("TOKEN_TTL", "3600"),
-            ("KEY_SERIALIZER", "StringSerializer"),
-            ("partition-key", "customer_id"),
-            ("max-tokens", "100"),
-            ("auth", "none"),
-            ("AUTH_TOPIC", "orders"),
-            ("AUTHOR", "the-billing-team"),
-        ];
-        for (name, value) in others {
-            assert!(!is_secret(name, value), "{name}");
-        }
     }
 
     #[test]

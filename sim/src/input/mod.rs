@@ -4,6 +4,7 @@
 //! without optimization.
 //!
 //! - [`parse`] turns a file's text into a scenario, and [`step_list`] does so for steps that are sent to a server.
+//! - [`secrets`] hides the passwords in a text before it is parsed.
 //! - [`spelling`] accepts comments and common alternative spellings.
 //! - [`mistakes`] and [`suggestions`] make errors readable.
 //! - [`edit`] removes or renames nodes, topics and partitions in a scenario's steps.
@@ -16,6 +17,7 @@ pub mod edit;
 pub mod mistakes;
 pub mod parse;
 pub mod schema;
+pub mod secrets;
 pub mod spelling;
 pub mod step_list;
 pub mod suggestions;

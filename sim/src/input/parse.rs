@@ -1,12 +1,13 @@
 //! Parses text into a [`Scenario`], and turns serde's errors into readable messages.
 //!
-//! 1. Comments are removed. An empty file gets its own error, and an older file is brought to the current format.
+//! 1. Secrets are hidden, and comments are removed. An empty file gets its own error, and an older file is brought to
+//!    the current format.
 //! 2. serde_json deserializes the text, and `serde_path_to_error` records the path of an error. If parsing fails, it is
 //!    retried with alternative spellings normalized.
 //! 3. serde's message is split into the error, a suggested name and the expected values, and its position is marked.
 //! 4. The parsed scenario is validated as a whole ([`simulator::language::check::validate`]).
 
-use super::{mistakes, spelling, suggestions};
+use super::{mistakes, secrets, spelling, suggestions};
 use crate::migration::scenario::StoredScenario;
 use simulator::language::check::order;
 use simulator::language::grammar::file::Scenario;
@@ -34,6 +35,7 @@ pub fn parse_with_default_format(
     source: Arc<Source>,
     default_format: Option<u64>,
 ) -> Result<Parsed, Problem> {
+    let source = secrets::source_without_secrets(source);
     let text = spelling::without_comments(&source.text);
     if let Some(start) = spelling::unclosed_comment(&source.text, &text) {
         return Err(Problem::new("this comment is never closed")

@@ -1,6 +1,7 @@
 //! Parses steps outside a scenario file: those that are sent to `trial serve`, and those of a Rust test.
 
 use super::parse::{not_json, parse};
+use super::secrets::without_secrets;
 use simulator::language::grammar::condition::Condition;
 use simulator::language::grammar::parsed::Parsed;
 use simulator::language::grammar::step::Step;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 
 /// Parses a list of steps as the steps of a scenario file that begins with [`BEFORE`].
 pub fn parse_list(json: &str) -> Result<Parsed, Problem> {
+    let json: &str = &without_secrets(json);
     serde_json::from_str::<serde::de::IgnoredAny>(json)
         .map_err(|error| not_json(&Source::of("steps", json), &error))?;
     if !json.trim_start().starts_with('[') {

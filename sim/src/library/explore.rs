@@ -11,7 +11,7 @@ use simulator::causes::case::Case;
 use simulator::causes::executor::Executor;
 use simulator::causes::failure::Failure;
 use simulator::language::check::eras::{self, Override};
-use simulator::language::check::given::Given;
+use simulator::language::check::given::{self, Given};
 use simulator::language::syntax::problem::Problem;
 use simulator::trials::base_cluster::BaseCluster;
 use simulator::trials::search::{FIRST_SEED, Summary};
@@ -89,7 +89,7 @@ impl ExploreCheck {
     /// Gives a setting the same value in every generated scenario, instead of a random one. Examples of names:
     /// `min.insync.replicas`, `acks`, `broker-1.log.flush.interval.messages`.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
-        self.settings.push((setting.to_owned(), value.to_owned()));
+        self.settings.push(given::of(setting, value));
         self
     }
 

@@ -9,7 +9,7 @@ use kafka::era::Era;
 use simulator::base::layout::harmless;
 use simulator::causes::failure::Failure;
 use simulator::language::check::eras::{self, Override};
-use simulator::language::check::given::Given;
+use simulator::language::check::given::{self, Given};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::file::{Scenario, Verdict};
 use simulator::language::grammar::words::Table;
@@ -74,7 +74,7 @@ impl ScenarioCheck {
     /// `broker-1.log.flush.interval.messages`. The file's expected results then do not apply, and the run must violate
     /// no property.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
-        self.settings.push((setting.to_owned(), value.to_owned()));
+        self.settings.push(given::of(setting, value));
         self
     }
 

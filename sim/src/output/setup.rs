@@ -92,13 +92,7 @@ pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
 }
 
 fn settings(table: &Table<Setting>) -> Vec<String> {
-    table
-        .0
-        .iter()
-        .map(|(name, Setting(value))| {
-            format!("{name}={}", if kafka::config::is_secret(name) { "[hidden]" } else { value })
-        })
-        .collect()
+    table.0.iter().map(|(name, Setting(value))| format!("{name}={value}")).collect()
 }
 
 /// Returns the phrases that describe a topic in the heading of a run's output: its partition count, its replication

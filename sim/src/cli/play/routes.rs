@@ -3,6 +3,7 @@
 use super::work::{Lines, Workers};
 use crate::commands::playground::files;
 use crate::gateway::control::Access;
+use crate::input::secrets::without_secrets;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Either, Full, Limited};
 use hyper::body::Incoming;
@@ -34,7 +35,7 @@ impl GivenFile {
     fn json(&self) -> Value {
         let edited = self.path.is_file().then(|| Source::read(&self.path));
         match edited.unwrap_or_else(|| Ok(Arc::clone(&self.source))) {
-            Ok(source) => json!({ "name": source.name, "text": source.text }),
+            Ok(source) => json!({ "name": source.name, "text": without_secrets(&source.text) }),
             Err(problem) => json!({ "error": problem.what }),
         }
     }

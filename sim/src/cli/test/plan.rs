@@ -2,7 +2,7 @@
 
 use super::arguments::TestArguments;
 use crate::cli::out::Out;
-use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME, without_secret};
+use crate::cli::served::{ClusterOptions, DATE_IN_REAL_TIME};
 use crate::gateway::Listen;
 use crate::gateway::authentication::Security;
 use crate::harness::plan::system::System;
@@ -180,8 +180,8 @@ fn with_settings(parsed: &Parsed, settings: &[Given]) -> Parsed {
         return parsed.clone();
     }
     let mut scenario = Scenario::clone(&parsed.scenario);
-    for (name, value) in missing.map(without_secret) {
-        scenario.cluster.settings.put(&name, Setting(value));
+    for (name, value) in missing {
+        scenario.cluster.settings.put(name, Setting(value.clone()));
     }
     Parsed::of(&parsed.source.name, scenario)
 }

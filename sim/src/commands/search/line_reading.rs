@@ -1,7 +1,7 @@
 //! Reads a replay line, and generates the plan that it stands for.
 
 use simulator::language::check::eras::{self, Override};
-use simulator::language::check::given::Given;
+use simulator::language::check::given::{self, Given};
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::{Problem, list};
 use simulator::trials::base_cluster::BaseCluster;
@@ -29,6 +29,18 @@ pub struct Asked {
     pub version: Option<String>,
     /// The scenario hash (`plan=`), if the replay line has one. The regenerated scenario must have this hash.
     pub plan: Option<u64>,
+}
+
+/// Reads an argument that is a file name or a part of a replay line, and hides the secrets of its `set=` words.
+///
+/// # Errors
+/// Never. The type is that of a parser of arguments.
+pub fn argument(text: &str) -> Result<String, std::convert::Infallible> {
+    let without_secret = |word: &str| match word.strip_prefix("set=").and_then(|rest| rest.split_once('=')) {
+        Some((name, value)) => format!("set={name}={}", given::of(name, value).1),
+        None => word.to_owned(),
+    };
+    Ok(Vec::from_iter(text.split(' ').map(without_secret)).join(" "))
 }
 
 /// Returns whether the arguments of `trial replay` are `KEY=VALUE` pairs rather than a file name.
@@ -88,7 +100,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 let Some((name, value)) = value.split_once('=') else {
                     return Err(Problem::new(format!("`{word}` has no value; expected set=SETTING=VALUE")));
                 };
-                set.push((name.to_owned(), unescape_word(value)));
+                set.push(given::of(name, &unescape_word(value)));
                 false
             }
             "fails" => check_properties(&[value.to_owned()]).map(|()| false)?,

@@ -1,9 +1,8 @@
 //! Removes passwords from text that is recorded or shown.
 
 use crate::formats::secrets::url_passwords;
-use kafka::config::is_secret;
-use kafka::wire::secrets::HIDDEN;
-use regex_lite::{Captures, Regex};
+use kafka::config::HIDDEN;
+use regex_lite::Regex;
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
@@ -130,16 +129,6 @@ pub(super) fn without_secrets<'a>(text: &'a str, secrets: &[Secret]) -> Cow<'a, 
     (hidden + &text[copied..]).into()
 }
 
-/// Replaces the value of each setting that is a password or a key, in the JSON text of a scenario or of steps.
-pub(crate) fn without_secret_settings(json: &str) -> Cow<'_, str> {
-    static SETTING: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r#"("([\w.-]+)"\s*:\s*)(?:"(?:\\.|[^"\\])*"|[-\d.]+)"#).expect("the pattern is valid")
-    });
-    SETTING.replace_all(json, |setting: &Captures<'_>| {
-        if is_secret(&setting[2]) { format!("{}\"{HIDDEN}\"", &setting[1]) } else { setting[0].to_owned() }
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -188,13 +177,5 @@ mod tests {
         for text in ["http://host:80/users/a@b", "amqp://app:$PASSWORD@host", "ssh://git@host"] {
             assert_eq!(without_secrets(text, &[]), text);
         }
-    }
-
-    #[test]
-    fn only_secret_settings_are_hidden() {
-        let json = r#"{"sasl.jaas.config": "a \"b\";", "ssl.key.password":1234, "retention.ms": "5"}"#;
-        let expected =
-            r#"{"sasl.jaas.config": "[hidden]", "ssl.key.password":"[hidden]", "retention.ms": "5"}"#;
-        assert_eq!(without_secret_settings(json), expected);
     }
 }

@@ -26,7 +26,6 @@ mod users;
 
 pub(crate) use der::Validity;
 pub(crate) use gate::{Checked, Gate};
-pub(crate) use hiding::without_secret_settings;
 pub(super) use listener::Listener;
 pub(crate) use logins::{Login, Protocol};
 pub(crate) use users::Users;

@@ -11,7 +11,6 @@ use super::clients::{Clients, Connection};
 use super::memory_limit::{MemoryLimit, Pressure};
 use super::options::{Event, Options, Reached, Stopped};
 use super::pace::{Lag, Pace};
-use crate::gateway::authentication::without_secret_settings;
 use crate::gateway::control::{Answer, Call, Caller};
 use crate::gateway::system_ports::{Notice, Passing};
 use crate::gateway::{Gateway, Message};
@@ -24,6 +23,7 @@ use crate::harness::run_history::{ClusterHistory, Ending, Fault, has_fault};
 use crate::harness::schedules::{Injector, Opportunity, Service, steps};
 use crate::harness::system::{Driver, Proceeded, Scope, Status};
 use crate::host::{Clock, ConnectionId, Signal, Stop};
+use crate::input::secrets::without_secrets;
 use hyper::StatusCode;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::time::{Micros, Time, Timestamp};
@@ -480,7 +480,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
     fn on_call(&mut self, call: Call, caller: Caller) {
         match call {
             Call::Steps(json) => {
-                let id = self.post(Steps::Written(without_secret_settings(&json).into_owned()));
+                let id = self.post(Steps::Written(without_secrets(&json)));
                 self.callers.insert(id, caller);
             }
             Call::Report(json) => {

@@ -150,7 +150,7 @@ impl ReadSystem {
             if name == PARTITIONS_SETTING {
                 self.usual_partitions = Some(partitions_in(node.yaml)?);
             }
-            self.settings.push((name.clone(), value.0.clone()));
+            self.settings.push(given::of(name, &value.0));
         }
         let error = era.and_then(|era| given::check(ConfigKind::Broker, era, &self.settings).err());
         error.map_or(Ok(()), |error| Err(all.at(&error.name).problem(&error)))

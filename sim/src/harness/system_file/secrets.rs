@@ -1,9 +1,10 @@
 //! Finds the passwords, keys and tokens that the programs of a run are given, so that they can be hidden in what those
 //! programs print.
 
-use crate::formats::secrets::{is_secret, secrets_in, secrets_in_command};
+use crate::formats::secrets::{secrets_in, secrets_in_command};
 use crate::harness::plan::system::{Form, System, extended};
 use kafka::collections::SortedSet;
+use kafka::config::is_secret;
 
 /// Returns the secrets in the commands of a system, in its variables, and in those that it `inherits` from Trial.
 pub fn secrets_of(system: &System, inherits: &[(String, String)]) -> SortedSet<String> {

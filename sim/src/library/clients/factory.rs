@@ -5,7 +5,7 @@ use super::handle::{Client, timeout};
 use super::process::Process;
 use super::{Admin, Consumer, Producer, ShareConsumer};
 use kafka::time::Time;
-use simulator::language::check::given::of_all_clients;
+use simulator::language::check::given::{self, of_all_clients};
 use simulator::language::grammar::step::calls::{NewClient, OwnKind};
 use simulator::language::grammar::step::share::REFUSED_SETTINGS;
 use simulator::language::grammar::words::{Setting, Table};
@@ -134,7 +134,7 @@ pub struct ClientBuilder<C> {
 impl<C> ClientBuilder<C> {
     /// Changes a setting of Kafka's Java client, such as `enable.auto.commit` or `transactional.id`.
     pub fn set(mut self, setting: &str, value: impl Display) -> Self {
-        self.description.settings.put(setting, Setting(value.to_string()));
+        self.description.settings.put(setting, Setting(given::of(setting, &value.to_string()).1));
         self
     }
 

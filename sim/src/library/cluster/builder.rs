@@ -5,6 +5,7 @@ use super::runs::{Stopped, run_seeds};
 use super::setup::Setup;
 use crate::library::aftermath::{Aftermath, Failed, failure_files};
 use serde_json::{Map, Value, json};
+use simulator::language::check::given;
 use std::fmt::Display;
 use std::ops::Range;
 use std::panic::{Location, resume_unwind};
@@ -73,7 +74,7 @@ impl ClusterCheck {
     /// `orders.retention.ms` or `producer-1.acks`, it changes one topic, broker or client. The clients that the test's
     /// own code creates start with the settings that have no prefix. The names are those of the option `--set`.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
-        self.setup.settings.push((setting.to_owned(), value.to_owned()));
+        self.setup.settings.push(given::of(setting, value));
         self
     }
 

@@ -5,6 +5,7 @@ use super::names::Node;
 use super::own_code::ProcessFault;
 use super::state::{State, valid};
 use super::steps::one;
+use simulator::language::check::given;
 use simulator::language::grammar::step::{
     Cut, Link, LogDirFault, LogDirStep, Messages, PATIENCE, PowerOff, RestartWith, Step, SurvivesWord,
 };
@@ -127,8 +128,10 @@ impl Cluster<'_> {
     #[track_caller]
     pub fn start_with(&mut self, node: impl Display, release: Option<&str>, settings: &[(&str, &str)]) {
         let name = node.to_string();
-        let settings =
-            settings.iter().map(|(name, value)| ((*name).to_owned(), Some(Setting((*value).to_owned()))));
+        let settings = settings
+            .iter()
+            .map(|(name, value)| given::of(name, value))
+            .map(|(name, value)| (name, Some(Setting(value))));
         let release = release.map(str::to_owned);
         self.execute(Step::RestartWith(RestartWith {
             node: role(&name),

@@ -35,7 +35,16 @@ pub(crate) const CLASSIC_ONLY: [&str; 3] =
 /// A `--set` argument: the text before the `=` and the text after it.
 pub type Given = (String, String);
 
-/// Parses an argument of the form `SETTING=VALUE`.
+/// Returns a setting as Trial keeps it, which is with [`config::HIDDEN`] in place of a secret. Every setting that a
+/// user gives outside a scenario's text passes through here.
+pub fn of(name: &str, value: &str) -> Given {
+    // The name of a client, as in `auth-service.threads`, makes no secret of Trial's own keys.
+    let is_of_trial = is_own(name) || name.split_once('.').is_some_and(|(_, key)| is_own(key));
+    let is_hidden = !is_of_trial && config::is_secret(name, value);
+    (name.to_owned(), if is_hidden { config::HIDDEN } else { value }.to_owned())
+}
+
+/// Parses an argument of the form `SETTING=VALUE`, and hides a secret.
 ///
 /// # Errors
 /// A message with the expected form, if the text has no `=` or no setting name.
@@ -43,7 +52,7 @@ pub fn read(text: &str) -> Result<Given, String> {
     const EXPECTED: &str = "expected SETTING=VALUE, as in min.insync.replicas=1";
     match text.split_once('=').map(|(name, value)| (name.trim(), value.trim())) {
         None | Some(("", _)) => Err(EXPECTED.to_owned()),
-        Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
+        Some((name, value)) => Ok(of(name, value)),
     }
 }
 

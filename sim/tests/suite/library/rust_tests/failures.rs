@@ -271,3 +271,26 @@ fn a_failure_points_at_the_line_of_the_test_and_its_command_repeats_the_seed() {
     assert_eq!(seeds(&[("TRIAL_SEEDS", "7..9")]), "7 8");
     assert_eq!(seeds(&[("MADSIM_TEST_SEED", "30"), ("MADSIM_TEST_NUM", "2")]), "30 31");
 }
+
+#[test]
+fn neither_the_report_nor_the_saved_file_has_a_secret() {
+    let check = orders()
+        .set("ssl.keystore.password", "hunter-a")
+        .client("producer-2", &[("ssl.key.password", "hunter-b")])
+        .with(r#"{"settings": {"delegation.token.secret.key": "hunter-c"}}"#);
+    let (finding, _folder) = failure(check.shrink(0), |cluster| {
+        let builder =
+            cluster.kafka().producer().set("sasl.jaas.config", r#"Module required password="hunter-d";"#);
+        assert!(!format!("{builder:?}").contains("hunter-"));
+        let _producer = builder.create().unwrap();
+        cluster.kill("broker-2");
+        cluster.start_with("broker-2", None, &[("ssl.key.password", "hunter-e")]);
+        cluster.kill("broker-1");
+        cluster
+            .step(r#"{"restart_with": {"node": "broker-1", "settings": {"ssl.key.password": "hunter-f"}}}"#);
+        panic!("stop here");
+    });
+    let all = format!("{finding}{finding:?}{}", std::fs::read_to_string(&finding.files[0]).unwrap());
+    assert!(all.contains("stop here") && all.contains("[hidden]") && !all.contains("hunter-"), "{all}");
+    assert_replays(&finding);
+}
