@@ -20,7 +20,8 @@ Run `docker compose build` first. If Docker or Podman answers, or the project ha
 from its image. Otherwise the services and the databases run on this machine, and a note names what they lack there. \
 Trial's own cluster and registry replace Kafka, ZooKeeper and the Schema Registry.
 It asks `docker compose config` if that is installed, and starts no container. Each text that you must still replace \
-begins with `<fill in`. The file has the passwords that your Compose files have, and only refers to those in env files.")]
+begins with `<fill in`. The file has no password of a Kafka client. It has the other passwords of your Compose \
+files, and only refers to those in env files.")]
 pub struct InitArguments {
     /// The directory of the project.
     #[arg(default_value = ".")]

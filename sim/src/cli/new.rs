@@ -33,8 +33,9 @@ With your own files:
 The new scenario file is ready to run, and `trial report` takes it. Without --era and files, it simulates Kafka 4.4 \
 with KRaft and 3.9 with ZooKeeper. `trial help steps`, `trial help conditions` and `trial help settings` list what the \
 file can contain.
-From your own files, only the settings that Trial simulates are copied, so no password is. Notes name everything \
-else, and each assumption. Options on the command line take precedence over the files.
+From your own files, the settings that Trial models are copied, so no password is. Notes name the harmless ones, and \
+each assumption. Any other setting is an error. The settings of librdkafka are translated, with its defaults, but the \
+simulated client is Java's. Options on the command line take precedence over the files.
 `trial new` also writes the JSON Schema scenario.schema.json, unless that file exists. Editors use the schema for \
 completion and validation. `trial schema` prints it.")]
 pub struct NewArguments {

@@ -3,7 +3,7 @@
 //! A broker exists if a file describes it, if it is a voter among combined nodes, or if it holds a replica. The brokers
 //! are numbered from 0 in the order of their ids.
 
-use super::import::{Importer, Settings};
+use super::import::{Importer, Settings, is_placeholder};
 use super::notes::{Notes, joined};
 use super::options::Options;
 use super::servers::{DescribedNode, Quorum, Roles, Servers};
@@ -16,6 +16,7 @@ use simulator::language::limits::BROKERS;
 use simulator::language::syntax::problem::Problem;
 
 const RACK: &str = "broker.rack";
+const SELECTOR: &str = "replica.selector.class";
 /// The usual number of brokers, of racks and of controllers.
 pub(super) const USUAL: usize = 3;
 /// The settings whose value a cluster needs at least as many brokers for.
@@ -64,7 +65,14 @@ impl<'a> Brokers<'a> {
         all.resize_with(count, Broker::default);
         let described = all.iter().filter_map(|broker| broker.server);
         let mut each: Vec<Settings> = described
-            .map(|it| importer.simulated(&it.node.properties, ConfigKind::Broker))
+            .map(|it| {
+                let mut properties = it.node.properties.clone();
+                // --racks replaces the rack, so its value need not be known.
+                properties.retain(|own| {
+                    !(options.racks.is_some() && own.name == RACK && is_placeholder(&own.value))
+                });
+                importer.simulated(&properties, ConfigKind::Broker)
+            })
             .collect::<Result<_, _>>()?;
         let racks: Vec<_> =
             each.iter_mut().map(|own| own.remove(RACK).filter(|rack| !rack.is_empty())).collect();
@@ -76,7 +84,7 @@ impl<'a> Brokers<'a> {
         }
         let mut brokers = Brokers { all, shared };
         brokers.note_numbers(&mut importer.notes);
-        brokers.complete_racks(options, input, needs_racks, importer);
+        brokers.complete_racks(options, input, needs_racks, importer)?;
         Ok(brokers)
     }
 
@@ -100,13 +108,14 @@ impl<'a> Brokers<'a> {
     }
 
     /// Generates racks if the options or the incident ask for them, and drops those that are too incomplete to use.
+    /// Those would only decide which brokers get the replicas, unless consumers fetch from their own rack.
     fn complete_racks(
         &mut self,
         options: &Options,
         input: &Input,
         needs_racks: bool,
         importer: &mut Importer,
-    ) {
+    ) -> Result<(), Problem> {
         let described = self.all.iter().filter(|broker| broker.server.is_some()).count();
         let with_rack = self.racks().iter().flatten().count();
         let first = importer.origins.get(RACK).filter(|_| with_rack > 0);
@@ -131,14 +140,20 @@ impl<'a> Brokers<'a> {
         } else if let Some(place) = first.filter(|_| with_rack < self.all.len()) {
             // With ZooKeeper, Kafka's tools refuse to place replicas if only some brokers have a rack.
             let is_kept = importer.uses_kraft && described == self.all.len();
+            let advice = "give each broker's file with its rack, or use --racks";
             if !is_kept {
+                if self.shared.get(SELECTOR).is_some_and(|class| !class.is_empty()) {
+                    let what =
+                        format!("the racks of only some brokers are known, but `{SELECTOR}` depends on them");
+                    return Err(place.problem(what).help(advice));
+                }
                 self.all.iter_mut().for_each(|broker| drop(broker.own.remove(RACK)));
             }
             let effect =
                 if is_kept { "the others are simulated without one" } else { "broker.rack is not copied" };
-            let advice = "give each broker's file with its rack, or use --racks";
             notes.at(place, format!("the racks of only some brokers are known, so {effect}; {advice}"));
         }
+        Ok(())
     }
 }
 

@@ -39,8 +39,7 @@ pub(super) fn add(
         }
     }
     cluster["controller"] = json!("kraft");
-    add_features(cluster, input, servers, importer);
-    Ok(())
+    add_features(cluster, input, servers, importer)
 }
 
 /// Returns the new ids of the brokers that the files make controllers too.
@@ -173,7 +172,12 @@ fn add_undescribed(cluster: &mut Value, servers: &Servers<'_>, brokers: &Brokers
     }
 }
 
-fn add_features(cluster: &mut Value, input: &Input, servers: &Servers<'_>, importer: &mut Importer) {
+fn add_features(
+    cluster: &mut Value,
+    input: &Input,
+    servers: &Servers<'_>,
+    importer: &mut Importer,
+) -> Result<(), Problem> {
     let (era, notes) = (&importer.eras[0], &mut importer.notes);
     let supported = features::supported_by(era.release);
     if let Quorum::Dynamic(_, place) = &servers.quorum {
@@ -189,10 +193,14 @@ fn add_features(cluster: &mut Value, input: &Input, servers: &Servers<'_>, impor
     }
     if let Some((version, place)) = &input.metadata_version {
         let name = MetadataVersion::FEATURE_NAME;
-        match features::parse(name, version).is_some_and(|level| features::allows(&supported, name, level)) {
-            true => cluster["features"][name] = json!(version),
-            false => notes
-                .at(place, format!("metadataVersion is not copied: Trial does not have it for Kafka {era}")),
+        if !features::parse(name, version).is_some_and(|level| features::allows(&supported, name, level)) {
+            let problem =
+                place.problem(format!("Trial cannot simulate this metadataVersion with Kafka {era}"));
+            return Err(
+                problem.help(format!("write `{}`, or give your release with --era", era.release.line()))
+            );
         }
+        cluster["features"][name] = json!(version);
     }
+    Ok(())
 }

@@ -1,13 +1,14 @@
 //! The cluster and the traffic that `trial new` writes, from its options and from the user's own files.
 
 use super::brokers::{Brokers, USUAL};
+use super::clients::{self, Client, INSTANCE_ID};
 use super::cluster_size::{self, ClusterSize};
-use super::import::{Importer, Settings, is_placeholder};
+use super::import::Importer;
 use super::notes::Notes;
 use super::options::{ControlPlane, Options, Template};
 use super::servers::Servers;
 use super::sources::found::Input;
-use super::{controllers, release, sources, topics};
+use super::{controllers, release, topics};
 use crate::formats::budget::Budget;
 use crate::formats::properties::Place;
 use kafka::config::{ConfigKind, default_of};
@@ -18,9 +19,7 @@ use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use serde_json::{Map, Value, json};
 use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
-use std::path::Path;
 
-const INSTANCE_ID: &str = "group.instance.id";
 /// The internal topics, each with the setting for its replicas.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
     (OFFSETS_TOPIC, "offsets.topic.replication.factor"),
@@ -60,7 +59,19 @@ impl Description {
         let servers = Servers::of(&input.nodes, &mut notes)?;
         let (eras, control_plane) = release::choose(options, &servers, &mut notes)?;
         let uses_kraft = control_plane != Some(ControlPlane::Zookeeper);
-        let mut importer = Importer { eras, uses_kraft, notes, origins: BTreeMap::new() };
+        let is_release_assumed =
+            options.era.is_none() && input.nodes.iter().all(|node| node.release.is_none());
+        let mut importer = Importer {
+            is_release_assumed,
+            uses_kraft,
+            is_control_plane_assumed: uses_kraft
+                && options.control_plane.is_none()
+                && matches!(servers.control_plane(), Ok(None))
+                && (eras[0].has_zookeeper() || is_release_assumed),
+            eras,
+            notes,
+            ..Importer::default()
+        };
         let brokers =
             Brokers::of(options, (&input, &servers), incident == Template::RackFailure, &mut importer)?;
         let entries = brokers.all.iter().enumerate().map(|(id, it)| (format!("broker-{id}"), json!(it.own)));
@@ -109,11 +120,10 @@ impl Description {
         importer: &mut Importer,
     ) -> Result<(), Problem> {
         let has_files = !options.server_properties.is_empty() || options.topics.is_some();
-        self.cluster["clients"]["producer-1"] = match &options.producer_properties {
+        let producer = match &options.producer_properties {
             Some(path) => {
-                let properties =
-                    sources::read_client(path, ConfigKind::Producer, budget, &mut importer.notes)?;
-                json!(importer.simulated(&properties, ConfigKind::Producer)?)
+                let client = clients::read((path, ConfigKind::Producer), options, budget, importer)?;
+                self.settings_of(client, ["producer-1".to_owned()])
             }
             None => {
                 if has_files {
@@ -124,6 +134,7 @@ impl Description {
                 json!({ "acks": "all" })
             }
         };
+        self.cluster["clients"]["producer-1"] = producer;
         if self.consumers == 0 {
             let is_needed = matches!(incident, Template::SlowConsumer | Template::ConsumerKilled);
             return match is_needed || options.consumer_properties.is_some() || options.processing.is_some() {
@@ -133,8 +144,12 @@ impl Description {
                 false => Ok(()),
             };
         }
+        let names = Vec::from_iter((1..=self.consumers).map(|number| format!("consumer-{number}")));
         let mut all = match &options.consumer_properties {
-            Some(path) => json!(consumer_settings(path, budget, importer)?),
+            Some(path) => {
+                let client = clients::read((path, ConfigKind::Consumer), options, budget, importer)?;
+                self.settings_of(client, names.clone())
+            }
             None => {
                 if has_files {
                     importer.notes.add(
@@ -162,11 +177,19 @@ impl Description {
         settings.insert("subscribe".to_owned(), json!(self.busy_topics));
         settings.extend(options.processing.map(|span| ("processing".to_owned(), json!(span))));
         let is_static = settings.shift_remove(INSTANCE_ID).is_some();
-        for name in (1..=self.consumers).map(|number| format!("consumer-{number}")) {
+        for name in names {
             self.cluster["clients"][&name] = if is_static { json!({ INSTANCE_ID: name }) } else { json!({}) };
         }
         self.cluster["consumers"] = all;
         Ok(())
+    }
+
+    /// Gives the clients with these names the release of `client`, and returns its settings.
+    fn settings_of(&mut self, client: Client, names: impl IntoIterator<Item = String>) -> Value {
+        if let Some(era) = client.era {
+            names.into_iter().for_each(|name| self.cluster["eras"][name] = json!(era.to_string()));
+        }
+        json!(client.settings)
     }
 
     /// Rewords an error in the generated scenario, which the user never sees, as one about the user's files or options.
@@ -197,14 +220,4 @@ impl Description {
         };
         format!("{}: {size}.", self.eras.iter().map(release).collect::<Vec<_>>().join(" and "))
     }
-}
-
-fn consumer_settings(path: &Path, budget: &Budget, importer: &mut Importer) -> Result<Settings, Problem> {
-    let mut properties = sources::read_client(path, ConfigKind::Consumer, budget, &mut importer.notes)?;
-    properties.retain(|it| !(it.value.is_empty() && matches!(it.name.as_str(), "group.id" | INSTANCE_ID)));
-    // Each consumer gets its own instance id anyway, so a placeholder such as the host name also makes it static.
-    for property in properties.iter_mut().filter(|it| it.name == INSTANCE_ID && is_placeholder(&it.value)) {
-        property.value = "consumer".to_owned();
-    }
-    importer.simulated(&properties, ConfigKind::Consumer)
 }

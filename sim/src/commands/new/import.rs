@@ -1,11 +1,11 @@
 //! Selects the settings that `trial new` copies from the user's files.
 //!
-//! A setting is copied only if Trial simulates it. No such setting is a secret, so no password is ever copied. The
-//! other settings are listed by name, without their values.
+//! A setting that Trial models is copied, and a harmless one is listed by name, without its value. So is one that Kafka
+//! itself ignores. Any other is an error, because the scenario would describe another cluster than the user's.
 
 use super::notes::Notes;
 use crate::formats::properties::{Place, Property};
-use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig};
+use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig, SettingClass};
 use kafka::era::Era;
 use simulator::language::check::eras::can_run;
 use simulator::language::check::given::check;
@@ -25,12 +25,8 @@ const LAYOUT: [&str; 6] = [
     "zookeeper.connect",
 ];
 
-/// Client settings that are never copied, each with the value that the simulation uses anyway, and the reason.
-const SPECIAL: [(&str, &str, &str); 3] = [
-    ("client.id", "", "each simulated client has its own name"),
-    ("transactional.id", "", "the traffic uses no transactions; see `transform` in `trial help steps`"),
-    ("transaction.two.phase.commit.enable", "false", "Trial does not simulate two-phase commit"),
-];
+/// The client settings that are only names, so that any value gives the same outcome.
+const NAMES: [&str; 2] = ["group.id", config::USER_SETTING];
 
 /// The two ends of the placeholders of common template languages. `$NAME` is recognised separately.
 const PLACEHOLDERS: [(&str, &str); 6] =
@@ -59,67 +55,156 @@ pub(super) fn rejected(property: &Property, by: &str, expected: &str) -> Problem
     }
 }
 
+/// Returns the error for a placeholder in a setting whose value matters.
+pub(super) fn unresolved(property: &Property) -> Problem {
+    let what =
+        format!("the value of `{}` is a placeholder, and the outcome depends on it", property.written_name());
+    property.place.problem(what).help("write the value that it has in your cluster, or remove the setting")
+}
+
+fn is_harmless(class: &SettingClass) -> bool {
+    matches!(class, SettingClass::Harmless { .. })
+}
+
+/// Returns whether a setting changes the outcome in the newest release up to `limit` that has it.
+fn matters_up_to(limit: &Era, kind: ConfigKind, Property { name, value, .. }: &Property) -> bool {
+    let definition = Definition::find(kind, name);
+    let mut releases = can_run().filter(|release| !limit.release.is_older_than(*release));
+    let release = releases.rfind(|release| definition.is_some_and(|own| own.default_in(*release).is_some()));
+    release
+        .and_then(|release| config::class_of(kind, &Era::of(release), name, value))
+        .is_some_and(|it| !is_harmless(&it))
+}
+
 /// Copies settings for a scenario, and keeps the notes about them.
+#[derive(Default)]
 pub(super) struct Importer {
     /// The releases of the scenario. A setting is copied only if all of them have it.
     pub eras: Vec<Era>,
+    /// Whether neither the user's files nor an option name the release.
+    pub is_release_assumed: bool,
     pub uses_kraft: bool,
+    /// The same for the control plane.
+    pub is_control_plane_assumed: bool,
+    pub has_real_clients: bool,
     pub notes: Notes,
     /// For each copied setting and each topic, the first line that has it.
     pub origins: BTreeMap<String, Place>,
 }
 
 impl Importer {
-    /// Returns the settings that Trial simulates, and adds notes about the others.
+    /// Returns the settings that Trial models, and adds notes about the others.
+    ///
+    /// # Errors
+    /// If Kafka rejects a value, or if a setting changes the outcome and cannot be copied.
     pub fn simulated(&mut self, properties: &[Property], kind: ConfigKind) -> Result<Settings, Problem> {
-        let mut copied: Vec<Property> =
-            properties.iter().filter(|it| self.is_copied(it, kind)).cloned().collect();
-        let dirs = ["log.dirs", "log.dir"].iter().find_map(|name| copied.iter().find(|it| it.name == *name));
-        if dirs.is_none_or(|dirs| !dirs.value.contains(',')) {
-            for unused in copied.extract_if(.., |it| LogDirsConfig::SETTINGS.contains(&it.name.as_str())) {
+        let dirs =
+            ["log.dirs", "log.dir"].iter().find_map(|name| properties.iter().find(|it| it.name == *name));
+        let has_one_directory =
+            kind == ConfigKind::Broker && dirs.is_none_or(|dirs| !dirs.value.contains(','));
+        let mut copied = Vec::new();
+        for property in properties {
+            if has_one_directory && LogDirsConfig::SETTINGS.contains(&property.name.as_str()) {
                 let remark = "not copied, because they matter only with several log directories";
-                self.notes.list(&unused.place, remark, unused.written_name());
+                self.notes.list(&property.place, remark, property.written_name());
+            } else if self.is_copied(property, kind)? {
+                copied.push(property);
             }
         }
-        while let Some((era, error)) = self.first_error(&copied, kind) {
-            self.drop_or_refuse(&mut copied, (kind, &era), error)?;
+        let settings = Vec::from_iter(copied.iter().map(|it| (it.name.clone(), it.value.clone())));
+        for era in &self.eras {
+            check(kind, era, &settings).map_err(|error| refusal(&copied, kind, era, &error))?;
         }
-        for property in &copied {
+        for property in copied {
             self.origins.entry(property.name.clone()).or_insert_with(|| property.place.clone());
         }
-        Ok(copied.into_iter().map(|property| (property.name, property.value)).collect())
+        Ok(settings.into_iter().collect())
     }
 
     /// Returns whether a setting is to be copied. If it is not used in another way either, adds a note.
-    fn is_copied(&mut self, property: &Property, kind: ConfigKind) -> bool {
+    fn is_copied(&mut self, property: &Property, kind: ConfigKind) -> Result<bool, Problem> {
         let (Property { name, value, place, .. }, written) = (property, property.written_name());
         let is_of_broker = kind == ConfigKind::Broker;
         let remark = if Definition::find(kind, name).is_none() && !config::is_passed_on(kind, name) {
             self.note_unknown(property, kind);
-            return false;
+            return Ok(false);
         } else if is_of_broker && config::is_of_other_control_plane(name, self.uses_kraft) {
-            format!("ignored by Kafka with {}", if self.uses_kraft { "KRaft" } else { "ZooKeeper" })
-        } else if is_of_broker && LAYOUT.contains(&name.as_str()) {
-            return false;
-        } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
-            format!("not in Kafka {era}, and not copied")
-        } else if let Some((_, used, why)) = SPECIAL.iter().find(|(special, ..)| special == name) {
-            if !value.eq_ignore_ascii_case(used) {
-                self.notes.at(place, format!("{name} is not copied: {why}"));
+            let own = if self.uses_kraft { "KRaft" } else { "ZooKeeper" };
+            if self.is_control_plane_assumed && matters_up_to(&self.eras[0], kind, property) {
+                let what = format!(
+                    "Kafka ignores `{written}` with {own}, and your files do not say that you use {own}"
+                );
+                return Err(place.problem(what).help("give your --control-plane"));
             }
-            return false;
-        } else if is_of_broker && config::affects_only_real_clients(name) {
+            format!("ignored by Kafka with {own}")
+        } else if is_of_broker && LAYOUT.contains(&name.as_str()) {
+            return Ok(false);
+        } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
+            self.check_missing(property, kind, era)?;
+            format!("not in Kafka {era}, and not copied")
+        } else if is_of_broker && !self.has_real_clients && config::affects_only_real_clients(name) {
             "not copied, because they affect only the real clients of `trial serve`".to_owned()
-        } else if !config::has_an_effect(kind, name) {
-            "not simulated, and not copied".to_owned()
-        } else if is_placeholder(value) {
-            self.notes.at(place, format!("{written} is not copied, because its value is a placeholder"));
-            return false;
+        } else if name == "transactional.id" && !value.is_empty() {
+            let what = format!(
+                "`{written}` makes the producer transactional, but a new scenario has no transactions"
+            );
+            return Err(place.problem(what).help(
+                "write enable.idempotence=true in its place; for transactions, then add a `transform` step to the new \
+                 file (see `trial help steps`)",
+            ));
+        } else if self.is_modelled(property, kind)? {
+            return Ok(true);
         } else {
-            return true;
+            self.notes.harmless(property);
+            return Ok(false);
         };
         self.notes.list(place, &remark, written);
-        false
+        Ok(false)
+    }
+
+    /// Returns whether a setting that all releases have is modelled, or else harmless.
+    fn is_modelled(&self, property: &Property, kind: ConfigKind) -> Result<bool, Problem> {
+        let Property { name, value, place, .. } = property;
+        // Each simulated client has its own name.
+        let is_own_name = matches!(name.as_str(), "client.id" | "transactional.id");
+        let classes =
+            Vec::from_iter(self.eras.iter().filter_map(|era| config::class_of(kind, era, name, value)));
+        if is_own_name
+            || classes.iter().all(is_harmless)
+            || is_placeholder(value) && NAMES.contains(&name.as_str())
+        {
+            return Ok(false);
+        }
+        if is_placeholder(value) {
+            return Err(unresolved(property));
+        }
+        for class in classes {
+            if let SettingClass::Refused(refusal) = class {
+                let what = format!("Trial cannot simulate `{}`: {}", property.written_name(), refusal.reason);
+                return Err(place.problem(what).help(refusal.instead));
+            }
+        }
+        Ok(true)
+    }
+
+    /// Checks that a setting which `era` lacks is also ignored by the user's own node.
+    fn check_missing(&self, property: &Property, kind: ConfigKind, era: &Era) -> Result<(), Problem> {
+        let newest = Era::of(can_run().next_back().expect("there are releases"));
+        let is_of_client = matches!(kind, ConfigKind::Producer | ConfigKind::Consumer);
+        let is_of_newer_client = is_of_client && !config::is_missing_from(kind, &newest, &property.name);
+        let help = if self.is_release_assumed && matters_up_to(&self.eras[0], kind, property) {
+            "name your release, with --era or in the tag of your image"
+        } else if is_of_newer_client && matters_up_to(&newest, kind, property) {
+            "remove the setting; if your client is newer than your brokers, then add it to the new file, with the \
+             client's release in `cluster.eras`"
+        } else {
+            return Ok(());
+        };
+        let what = format!(
+            "Kafka {era} has no `{}`, which changes the outcome in other releases",
+            property.written_name()
+        );
+        Err(property.place.problem(what).help(help))
     }
 
     fn note_unknown(&mut self, property: &Property, kind: ConfigKind) {
@@ -138,51 +223,29 @@ impl Importer {
         let remark = format!("not {} settings, and not copied", kind.name());
         self.notes.list(place, &remark, &format!("{}{hint}", property.written_name()));
     }
+}
 
-    fn first_error(&self, copied: &[Property], kind: ConfigKind) -> Option<(Era, ConfigError)> {
-        let pairs: Vec<_> = copied.iter().map(|it| (it.name.clone(), it.value.clone())).collect();
-        self.eras.iter().find_map(|era| Some((era.clone(), check(kind, era, &pairs).err()?)))
-    }
-
-    /// Removes a value that Trial does not simulate. Returns an error if it is Kafka that rejects the value.
-    fn drop_or_refuse(
-        &mut self,
-        copied: &mut Vec<Property>,
-        (kind, era): (ConfigKind, &Era),
-        error: ConfigError,
-    ) -> Result<(), Problem> {
-        let index = copied.iter().position(|it| it.name == error.name);
-        let index = index.expect("an error names a setting that was given");
-        match &error.problem {
-            ConfigProblem::NotSimulated { .. } if error.name == "auto.offset.reset" => {
-                // The simulated topics are new, so all their records are within the duration of `by_duration`.
-                copied[index].value = "earliest".to_owned();
-                let note =
-                    "Trial does not simulate auto.offset.reset=by_duration, and uses `earliest` instead";
-                self.notes.at(&copied[index].place, note);
-            }
-            ConfigProblem::NotSimulated { expected, .. } => {
-                let dropped = copied.remove(index);
-                let name = dropped.written_name();
-                self.notes
-                    .at(&dropped.place, format!("{name} is not copied: Trial simulates only {expected}"));
-            }
-            ConfigProblem::BadValue { expected, .. } => {
-                let problem = rejected(&copied[index], &format!("Kafka {era}"), expected);
-                let alone = [(error.name.clone(), copied[index].value.clone())];
-                let is_valid = |era: &Era| check(kind, era, &alone).is_ok();
-                let depends_on_release =
-                    !is_valid(era) && can_run().any(|release| is_valid(&Era::of(release)));
-                return Err(match depends_on_release {
-                    true => problem.help("other releases accept the value; give yours with --era"),
-                    false => problem,
-                });
-            }
-            ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => {
-                return Err(copied[index].place.problem(error.to_string()));
+/// Returns the error for a value that Kafka rejects, or that Trial does not simulate.
+fn refusal(copied: &[&Property], kind: ConfigKind, era: &Era, error: &ConfigError) -> Problem {
+    let property =
+        copied.iter().find(|it| it.name == error.name).expect("an error names a setting that was given");
+    match &error.problem {
+        ConfigProblem::NotSimulated { expected, .. } => {
+            let what = format!("Trial cannot simulate the value of `{}`", property.written_name());
+            property.place.problem(what).help(format!("expected {expected}"))
+        }
+        ConfigProblem::BadValue { expected, .. } => {
+            let problem = rejected(property, &format!("Kafka {era}"), expected);
+            let alone = [(error.name.clone(), property.value.clone())];
+            let is_valid = |era: &Era| check(kind, era, &alone).is_ok();
+            match !is_valid(era) && can_run().any(|release| is_valid(&Era::of(release))) {
+                true => problem.help("other releases accept the value; give yours with --era"),
+                false => problem,
             }
         }
-        Ok(())
+        ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => {
+            property.place.problem(error)
+        }
     }
 }
 

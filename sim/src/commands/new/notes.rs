@@ -1,6 +1,6 @@
 //! The notes in which `trial new` says what it has assumed, and which parts of the user's files it has not used.
 
-use crate::formats::properties::Place;
+use crate::formats::properties::{Place, Property};
 use kafka::collections::{SortedMap, SortedSet};
 use std::fmt::Display;
 use std::sync::Arc;
@@ -32,6 +32,15 @@ impl Notes {
         let (files, names) = self.lists.entry(remark.to_owned()).or_default();
         files.insert(Arc::clone(&place.file));
         names.insert(name.to_owned());
+    }
+
+    /// Adds a setting to the list of those that are left out because no scenario depends on them.
+    pub fn harmless(&mut self, setting: &Property) {
+        self.list(
+            &setting.place,
+            "not copied, because they do not change the outcome",
+            setting.written_name(),
+        );
     }
 
     /// Records that a line allows a loss or an outage that the scenario does not simulate.

@@ -45,12 +45,18 @@ pub struct Options {
     /// file, or Strimzi resources. One broker's file describes all brokers; or repeat the option for each node.
     #[arg(long, value_name = "FILE", help_heading = FILES)]
     pub server_properties: Vec<PathBuf>,
-    /// The properties of your producers.
+    /// The properties of your producers, for Java's client or for librdkafka.
     #[arg(long, value_name = "FILE", help_heading = FILES)]
     pub producer_properties: Option<PathBuf>,
-    /// The properties of your consumers.
+    /// The properties of your consumers, for Java's client or for librdkafka.
     #[arg(long, value_name = "FILE", help_heading = FILES)]
     pub consumer_properties: Option<PathBuf>,
+    /// The client that reads --producer-properties [default: librdkafka if a name or a value is only its own, or java].
+    #[arg(long, value_enum, value_name = "LIBRARY", requires = "producer_properties", help_heading = FILES)]
+    pub producer_library: Option<ClientLibrary>,
+    /// The same for --consumer-properties.
+    #[arg(long, value_enum, value_name = "LIBRARY", requires = "consumer_properties", help_heading = FILES)]
+    pub consumer_library: Option<ClientLibrary>,
     /// The saved output of `kafka-topics.sh --describe`, or Strimzi's `KafkaTopic` resources.
     #[arg(long, value_name = "FILE", help_heading = FILES)]
     pub topics: Option<PathBuf>,
@@ -65,6 +71,15 @@ pub enum ControlPlane {
     Combined,
     /// ZooKeeper, up to Kafka 3.9.
     Zookeeper,
+}
+
+/// The library whose names and defaults a client's file has.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
+pub enum ClientLibrary {
+    /// Kafka's own client.
+    Java,
+    /// librdkafka, and the clients that are built on it, such as Confluent's for Python, Go, .NET and Node.js.
+    Librdkafka,
 }
 
 impl Options {

@@ -67,7 +67,7 @@ pub(super) fn choose(
     Err(place.map_or_else(|| Problem::new(&what), |place| place.problem(&what)).help(help))
 }
 
-/// Returns the oldest release that a node runs.
+/// Returns the release that the nodes run.
 fn of_files(servers: &Servers<'_>, notes: &mut Notes) -> Result<Option<Era>, Problem> {
     let mut all = Vec::new();
     for (name, place) in servers.all.iter().filter_map(|server| server.node.release.as_ref()) {
@@ -81,11 +81,11 @@ fn of_files(servers: &Servers<'_>, notes: &mut Notes) -> Result<Option<Era>, Pro
         all.push((era, place));
     }
     let Some((oldest, _)) = all.iter().min_by_key(|(era, _)| era.release) else { return Ok(None) };
-    for (era, place) in all.iter().filter(|(era, _)| era != oldest) {
-        notes.at(
-            place,
-            format!("this node runs Kafka {era}, but is simulated with {oldest}, as the oldest node is"),
-        );
+    if let Some((era, place)) = all.iter().find(|(era, _)| era != oldest) {
+        let problem = place.problem(format!("this node runs Kafka {era}, but another one runs {oldest}"));
+        return Err(problem.help(
+            "choose one release with --era; to mix releases, then edit `cluster.eras` in the new file",
+        ));
     }
     Ok(Some(oldest.clone()))
 }

@@ -257,3 +257,40 @@ fn new_reads_the_clients_of_spring_and_refuses_helm_values() {
     );
     new(&files, "--server-properties values.yaml").1.says(2, &["values.yaml:1", "nested YAML"]);
 }
+
+const WITH_LOGINS: &str = r#"
+services:
+  kafka:
+    image: apache/kafka:3.9.0
+    environment: { KAFKA_NODE_ID: 1, KAFKA_PROCESS_ROLES: 'broker,controller', KAFKA_SSL_KEY_PASSWORD: hunter-a }
+  app:
+    build: .
+    command: [python, app.py, --sasl-password, hunter-b, -X, ssl.key.password=hunter-c]
+    environment:
+      KAFKA_BOOTSTRAP_SERVERS: kafka:9092
+      KAFKA_SASL_PASSWORD: hunter-d
+      LOGIN: a.PlainLoginModule required password="hunter-e";
+      OPTIONS: -Xmx1g -Dbasic.auth.user.info=shop:hunter-f
+"#;
+
+#[test]
+fn a_draft_has_no_password_of_kafkas_nodes_and_clients() {
+    let draft =
+        draft_of(&[("compose.yaml", WITH_LOGINS), ("Dockerfile", "FROM python:3\nCOPY . ."), ("app.py", "")]);
+    assert!(!draft.contains("hunter-"), "{draft}");
+    assert_has(&draft, &["<fill in: the value of KAFKA_SASL_PASSWORD>", "-Xmx1g"]);
+}
+
+#[test]
+fn a_broker_setting_that_a_system_cannot_have_is_refused() {
+    for setting in ["KAFKA_REMOTE_LOG_STORAGE_SYSTEM_ENABLE: 'true'", "KAFKA_DEFAULT_REPLICATION_FACTOR: 4"] {
+        let folder = tempfile::tempdir().unwrap();
+        write(
+            folder.path(),
+            &[("compose.yaml", &WITH_LOGINS.replace("KAFKA_SSL_KEY_PASSWORD: hunter-a", setting))],
+        );
+        let (code, printed) = trial(folder.path(), &["init"]);
+        assert!(code == 2 && printed.contains("compose.yaml:5: "), "{printed}");
+        assert!(!folder.path().join("system.yaml").exists());
+    }
+}

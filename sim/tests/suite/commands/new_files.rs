@@ -269,12 +269,12 @@ fn a_topic_whose_name_ends_in_a_number_is_not_a_partition() {
 
 #[test]
 fn a_limit_of_trial_is_not_blamed_on_kafka() {
-    let client =
-        "auto.offset.reset=by_duration:PT1H\npartition.assignment.strategy=a.B\ngroup.instance.id=${HOST}";
-    let server = "offsets.topic.num.partitions=1\nnum.replica.fetchers=300\nmin.insync.replicas={{ isr }}";
-    let (folder, ran) = new(&[("s1", server), ("c", client)], "--consumer-properties c");
-    ran.says(0, &["c:1: Trial does not simulate", "c:2: partition", "s1:2: num.replica", "s1:3: min.insync"]);
-    assert_eq!(cluster(&folder)["consumers"]["auto.offset.reset"], "earliest");
+    let client = "auto.offset.reset=by_duration:PT1H";
+    new(&[("c", client)], "--consumer-properties c").1.says(2, &["c:1: Trial cannot simulate", "`earliest`"]);
+    let files =
+        [("s1", "offsets.topic.num.partitions=1"), ("c", "group.id=${GROUP}\ngroup.instance.id=${HOST}")];
+    let (folder, ran) = new(&files, "--consumer-properties c");
+    ran.says(0, &["do not change the outcome: group.id"]);
     assert_eq!(cluster(&folder)["clients"]["consumer-2"]["group.instance.id"], "consumer-2");
     let steps =
         json!([{ "set_broker": { "settings": { "replica.alter.log.dirs.io.max.bytes.per.second": 1 } } }]);
@@ -288,4 +288,47 @@ fn a_limit_of_trial_is_not_blamed_on_kafka() {
         .says(2, &["t:1", "yours with --era"]);
     new(&[("s1", "min.insync.replicas=2 # two")], "").1.says(2, &["s1:1", "a comment after a value"]);
     new(&[("s1", "min.insync.replicas=\"2\"")], "").1.says(2, &["s1:1", "the quotes"]);
+}
+
+#[test]
+fn a_setting_that_changes_the_outcome_is_never_dropped_or_replaced() {
+    let refuses = |file: (&str, &str), options: &str, parts: [&str; 2]| {
+        let (folder, ran) = new(&[file], options);
+        ran.says(2, &parts);
+        assert_eq!(folder.read("x.json"), None);
+    };
+    for (line, options, help) in [
+        ("remote.log.storage.system.enable=true", "", "tiered storage"),
+        ("num.replica.fetchers=300", "", "expected"),
+        ("min.insync.replicas={{ isr }}", "", "is a placeholder"),
+        ("log.message.format.version=0.10.2", "--era 2.8", "message format"),
+        ("log.message.format.version=0.10.2", "", "with --era"),
+        ("zookeeper.session.timeout.ms=6000", "--era 3.5", "--control-plane"),
+        (
+            "broker.rack=a\nreplica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+            "",
+            "--racks",
+        ),
+    ] {
+        refuses(("s1", &format!("num.partitions=1\n{line}")), options, ["s1:2: ", help]);
+    }
+    refuses(("t", &topic("a", "0", "remote.storage.enable=true")), "--topics t", ["t:1: ", "tiered storage"]);
+    for (text, options, help) in [
+        ("transactional.id=pay", "--producer-properties c", "`transform`"),
+        ("delivery.timeout.ms=40000", "--producer-properties c --era 2.0", "`cluster.eras`"),
+        ("partition.assignment.strategy=a.B", "--consumer-properties c", "RangeAssignor"),
+        ("spring.kafka.listener.ack-mode=record", "--consumer-properties c", "write `batch`"),
+        ("spring.kafka.listener.concurrency=3", "--consumer-properties c", "--consumers"),
+    ] {
+        refuses(("c", text), options, ["c:1: ", help]);
+    }
+}
+
+#[test]
+fn a_setting_that_kafka_ignores_or_that_is_harmless_is_left_out() {
+    let server = "process.roles=broker\nzookeeper.session.timeout.ms=6000\nremote.log.storage.system.enable=false\n\
+        log.dirs=${DATA}\nlisteners=${LISTENERS}\nport=9092\nbroker.rack=${RACK}\nnum.partitions=2";
+    let (folder, ran) = new(&[("s1", server)], "--racks 3");
+    ran.says(0, &["outcome: listeners, remote.log.storage.system.enable", "ignored by Kafka with KRaft"]);
+    assert_eq!(cluster(&folder)["settings"], json!({ "num.partitions": 2 }));
 }

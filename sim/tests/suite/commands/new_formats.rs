@@ -21,7 +21,7 @@ services:
     environment:
       - KAFKA_NODE_ID=2
       - KAFKA_REPLICA_LAG_TIME_MAX_MS=20000
-      - KAFKA_LOG_RETENTION_HOURS
+      - KAFKA_LISTENERS
   controller:
     image: confluentinc/cp-kafka:${TAG}
     environment: { KAFKA_NODE_ID: 9, KAFKA_PROCESS_ROLES: controller, KAFKA_BROKER_SESSION_TIMEOUT_MS: 7000 }
@@ -108,10 +108,7 @@ fn a_compose_file_gives_its_kafka_services_and_their_release() {
     let files =
         [("s1", COMPOSE), (".env", "TAG=7.7.1"), ("common.env", "KAFKA_REPLICA_LAG_TIME_MAX_MS=10000")];
     let (folder, ran) = new(&files, "");
-    ran.says(
-        0,
-        &["Kafka 3.7.2 with KRaft: 2 brokers", "servers: setup, ui", "by default: spare", "s1:19: KAFKA_LOG"],
-    );
+    ran.says(0, &["Kafka 3.7.2 with KRaft: 2 brokers", "servers: setup, ui", "by default: spare"]);
     let cluster = cluster(&folder);
     assert_eq!(
         cluster["settings"],
@@ -122,6 +119,14 @@ fn a_compose_file_gives_its_kafka_services_and_their_release() {
     assert_eq!(cluster["controllers"], 1);
     assert_eq!(cluster["controller_settings"], json!({ "broker.session.timeout.ms": 7000 }));
     assert!(!format!("{cluster}{}", ran.errors).contains("hunter2"));
+    let unset = COMPOSE.replace("KAFKA_LISTENERS", "KAFKA_LOG_RETENTION_HOURS");
+    new(&[("s1", &unset), files[1], files[2]], "")
+        .1
+        .says(2, &["s1:19: the value of `KAFKA_LOG_RETENTION_HOURS`"]);
+    let mixed = COMPOSE.replacen("${TAG}", "7.6.0", 1);
+    new(&[("s1", &mixed), files[1], files[2]], "")
+        .1
+        .says(2, &["this node runs Kafka 3.7.2", "`cluster.eras`"]);
     new(&files[..2], "").1.says(2, &["s1:10: common.env: there is no such file"]);
 }
 
@@ -202,9 +207,22 @@ fn variables_that_bitnamis_image_ignores_for_a_mounted_file_are_refused() {
 }
 
 #[test]
+fn the_overrides_of_a_command_are_read_and_a_mounted_file_is_refused() {
+    let compose = "services:\n  kafka:\n    image: quay.io/strimzi/kafka:0.45.0-kafka-3.9.0\n    \
+        environment: { KAFKA_NUM_PARTITIONS: 2, HOURS: 48 }\n    command: [sh, -c, 'bin/kafka-server-start.sh \
+        config/server.properties --override num.partitions=4 --override log.retention.hours=$${HOURS}']";
+    let (folder, ran) = new(&[("s1", compose)], "");
+    ran.says(0, &[]);
+    let settings = &cluster(&folder)["settings"];
+    assert_eq!([&settings["num.partitions"], &settings["log.retention.hours"]], [4, 48]);
+    let mounted = format!("{compose}\n    volumes: [./own:/opt/kafka/config/server.properties]");
+    new(&[("s1", &mounted)], "").1.says(2, &["s1:6: the settings in this volume are not read"]);
+}
+
+#[test]
 fn the_file_keeps_the_notes_for_the_report() {
-    let (folder, ran) = new(&[("s1", "num.partitions=2\nmin.insync.replicas=${MIN_ISR}")], "");
-    ran.says(0, &["min.insync.replicas"]);
+    let (folder, ran) = new(&[("s1", "num.partitions=2\nlisteners=${LISTENERS}")], "");
+    ran.says(0, &["listeners"]);
     assert!(folder.read("x.json").expect("the file exists").contains("\"Note: s1"));
 }
 

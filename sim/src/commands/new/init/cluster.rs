@@ -8,18 +8,18 @@ use super::topics;
 use super::words::is_host_name;
 use crate::commands::new::compose::Service;
 use crate::commands::new::import::{Importer, Settings};
-use crate::commands::new::notes::{Notes, joined};
+use crate::commands::new::notes::joined;
 use crate::formats::budget::Budget;
 use crate::formats::properties::Property;
-use kafka::config::ConfigKind;
+use kafka::config::{ConfigKind, has_an_effect};
 use kafka::era::Era;
 use simulator::language::check::eras;
+use simulator::language::syntax::problem::Problem;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// The number of Trial's brokers, and the most partitions of a topic in a system file.
+/// The number of Trial's brokers.
 const BROKERS: usize = 3;
-const MOST_PARTITIONS: u64 = 100;
 
 const PARTITIONS_SETTING: &str = "num.partitions";
 
@@ -30,7 +30,7 @@ const OF_NODE: [&str; 9] = [
     "zookeeper.",
     "broker.rack",
     "log.dir",
-    "inter.broker.",
+    "inter.broker.listener",
     "jmx",
     "log4j",
     "cluster.id",
@@ -68,7 +68,7 @@ fn is_broker(member: &Member) -> bool {
 }
 
 /// Returns the settings of the first of `count` brokers that Trial's cluster can have.
-fn import(member: &mut Member, count: usize, era: Era) -> Settings {
+fn import(member: &mut Member, count: usize, era: Option<Era>) -> Result<Settings, Problem> {
     let mut settings = settings_of(member).to_vec();
     let uses_kraft = !settings.iter().any(|own| own.name == "zookeeper.connect");
     let has_protocol = |own: &Property| {
@@ -83,24 +83,55 @@ fn import(member: &mut Member, count: usize, era: Era) -> Settings {
     // `topics` reads KAFKA_CREATE_TOPICS.
     settings
         .retain(|own| !has_any(own, &OF_NODE) && !has_any(own, &OF_SECURITY) && own.name != "create.topics");
-    let fits =
-        |own: &Property| count >= BROKERS && own.value.parse().is_ok_and(|value: usize| value <= BROKERS);
+    let is_too_high = |own: &&Property| {
+        has_any(own, &OF_REPLICATION) && own.value.parse().is_ok_and(|value: usize| value > BROKERS)
+    };
+    if let Some(factor) = settings.iter().find(is_too_high) {
+        let what = format!(
+            "`{}` needs more than the {BROKERS} brokers of a system's cluster",
+            factor.written_name()
+        );
+        return Err(factor.place.problem(what).help(format!("write at most {BROKERS}")));
+    }
     let of_replication =
-        Vec::from_iter(settings.extract_if(.., |own| has_any(own, &OF_REPLICATION) && !fits(own)));
+        Vec::from_iter(settings.extract_if(.., |own| has_any(own, &OF_REPLICATION) && count < BROKERS));
     let written = joined(of_replication.iter().filter(|own| own.variable.is_some()).map(|own| &own.name));
     if !written.is_empty() {
         member.note(&format!(
             "these settings are not carried over, because Trial's cluster has {BROKERS} brokers: {written}"
         ));
     }
-    let mut importer =
-        Importer { eras: vec![era], uses_kraft, notes: Notes::default(), origins: BTreeMap::new() };
+    let newest = || Era::of(eras::can_run().next_back().expect("there are releases"));
+    let mut importer = Importer {
+        is_release_assumed: era.is_none(),
+        eras: vec![era.unwrap_or_else(newest)],
+        uses_kraft,
+        has_real_clients: true,
+        ..Importer::default()
+    };
     let imported = importer.simulated(&settings, ConfigKind::Broker);
     member.notes.append(importer.notes);
-    imported.unwrap_or_else(|problem| {
-        member.note(&format!("its settings are not carried over: {}", problem.what));
-        Settings::new()
-    })
+    imported
+}
+
+/// Checks that the brokers agree on the settings that Trial's cluster gets, because all its brokers have the same.
+fn check_equal(brokers: &[&Member]) -> Result<(), Problem> {
+    let is_carried_over = |own: &&Property| {
+        let is_of_node = has_any(own, &OF_NODE) || has_any(own, &OF_SECURITY) || own.name.ends_with(".id");
+        has_an_effect(ConfigKind::Broker, &own.name) && !is_of_node
+    };
+    for setting in brokers.iter().flat_map(|member| settings_of(member)).filter(is_carried_over) {
+        let is_same = |own: &Property| own.name == setting.name && own.value == setting.value;
+        if let Some(other) = brokers.iter().find(|member| !settings_of(member).iter().any(is_same)) {
+            let what =
+                format!("the broker {} does not have this value of `{}`", other.name, setting.written_name());
+            return Err(setting
+                .place
+                .problem(what)
+                .help("give all brokers the same value, as a system's cluster has"));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the hosts and ports that a broker advertises.
@@ -153,17 +184,11 @@ impl Cluster {
         }
     }
 
-    fn add_settings(&mut self, members: &mut [Member]) {
+    fn add_settings(&mut self, members: &mut [Member]) -> Result<(), Problem> {
         let brokers = Vec::from_iter(members.iter().filter(|member| is_broker(member)));
         let count = brokers.iter().map(|member| usize::from(member.container.replicas)).sum();
-        let comparable = |member: &&Member| {
-            let own = settings_of(member)
-                .iter()
-                .filter(|own| !has_any(own, &OF_NODE) && !own.name.ends_with(".id"));
-            BTreeMap::from_iter(own.map(|own| (own.name.clone(), own.value.clone())))
-        };
-        let are_equal = BTreeSet::from_iter(brokers.iter().map(comparable)).len() <= 1;
-        let Some(first) = members.iter_mut().find(|member| is_broker(member)) else { return };
+        check_equal(&brokers)?;
+        let Some(first) = members.iter_mut().find(|member| is_broker(member)) else { return Ok(()) };
         self.era = Service::release_of(first.base_image());
         if self.era.is_none() {
             first.note(
@@ -176,34 +201,22 @@ impl Cluster {
                  add `registry: { registry: 8081 }` to `with`, and give your services http://registry:8081",
             );
         }
-        if !are_equal {
-            first.note("all brokers get its settings, although the other ones have different settings");
-        }
-        let newest = || Era::of(eras::can_run().next_back().expect("there are releases"));
-        let era = self.era.as_deref().and_then(|release| eras::read(release).ok()).unwrap_or_else(newest);
-        self.settings = import(first, count, era);
+        let era = self.era.as_deref().and_then(|release| eras::read(release).ok());
+        self.settings = import(first, count, era)?;
         // Kafka's default is 1, and Trial's for the topics that it creates is 3.
-        let usual = self.settings.entry(PARTITIONS_SETTING.to_owned()).or_insert_with(|| "1".to_owned());
-        if !usual.parse().is_ok_and(|count: u64| count <= MOST_PARTITIONS) {
-            *usual = MOST_PARTITIONS.to_string();
-            first.note(&format!("a topic can have only {MOST_PARTITIONS} partitions here"));
-        }
+        self.settings.entry(PARTITIONS_SETTING.to_owned()).or_insert_with(|| "1".to_owned());
+        Ok(())
     }
 }
 
-pub(super) fn of(members: &mut [Member], budget: &Budget) -> Cluster {
+pub(super) fn of(members: &mut [Member], budget: &Budget) -> Result<Cluster, Problem> {
     let mut cluster = Cluster::default();
     cluster.add_addresses(members);
-    cluster.add_settings(members);
+    cluster.add_settings(members)?;
     let usual = cluster.settings.get(PARTITIONS_SETTING).and_then(|count| count.parse().ok()).unwrap_or(1);
     for (topic, partitions) in topics::created(members, budget) {
-        let wanted = partitions.unwrap_or(usual);
-        let count = wanted.clamp(1, MOST_PARTITIONS);
-        if let Some(member) = members.iter_mut().find(|member| count != wanted && member.role.is_of_kafka()) {
-            member.note(&format!("the topic {topic} gets {count} partitions in place of {wanted}"));
-        }
-        cluster.topics.insert(topic, count);
+        cluster.topics.insert(topic, partitions.unwrap_or(usual));
     }
     cluster.known_topics = topics::named(members).into_iter().chain(cluster.topics.keys().cloned()).collect();
-    cluster
+    Ok(cluster)
 }

@@ -2,6 +2,7 @@
 
 use super::addresses::LOCAL_HOSTS;
 use super::containers::NamedFile;
+use super::logins::{without_logins, words_without_logins};
 use super::members::Member;
 use super::roles::{Role, names_brokers};
 use super::words::{gap, in_comment, relative, scalar};
@@ -181,7 +182,9 @@ impl Entry {
             })
         };
         let written = |text: &str| scalar(&plain(text));
-        let pair = |(name, value): &(String, String)| format!("{}: {}", scalar(name), written(value));
+        let pair = |(name, value): &(String, String)| {
+            format!("{}: {}", scalar(name), written(&without_logins(name, value)))
+        };
         let mut keys = self.keys.clone();
         if is_interpolated {
             let files = self.values.files.iter().map(|path| scalar(&relative(path, home)));
@@ -190,10 +193,11 @@ impl Entry {
         let mut lines = Vec::new();
         for (key, field) in &keys {
             match field {
-                Field::Text(text) => lines.push(format!("{key}: {}", written(text))),
-                Field::List(items) => {
-                    lines.push(format!("{key}: [{}]", joined(items.iter().map(|item| written(item)))))
-                }
+                Field::Text(text) => lines.push(format!("{key}: {}", written(&without_logins("", text)))),
+                Field::List(items) => lines.push(format!(
+                    "{key}: [{}]",
+                    joined(words_without_logins(items).iter().map(|item| written(item)))
+                )),
                 Field::Written(text) => lines.push(format!("{key}: {text}")),
                 Field::Variables(all) if self.is_short => {
                     lines.push(format!("{key}: {{ {} }}", joined(all.iter().map(pair))))
@@ -204,7 +208,11 @@ impl Entry {
                 }
                 Field::Lines(all) => {
                     lines.push(format!("{key}: |"));
-                    lines.extend(plain(&all.join("\n")).split(['\n', '\r']).map(|line| format!("  {line}")));
+                    lines.extend(
+                        plain(&without_logins("", &all.join("\n")))
+                            .split(['\n', '\r'])
+                            .map(|line| format!("  {line}")),
+                    );
                 }
             }
         }
@@ -213,7 +221,9 @@ impl Entry {
         if self.is_short {
             return vec![format!("  {}: {{ {} }}{comment}", self.name, lines.join(", "))];
         }
-        lines.extend(self.remarks.iter().map(|remark| format!("# {}", in_comment(remark))));
+        lines.extend(
+            self.remarks.iter().map(|remark| format!("# {}", in_comment(&without_logins("", remark)))),
+        );
         [format!("  {}:{comment}", self.name)]
             .into_iter()
             .chain(lines.iter().map(|line| format!("    {line}")))

@@ -6,7 +6,7 @@
 //!    members that the test needs, and gives them their order and their ports.
 //! 3. `cluster` describes Kafka, with its `topics`. A member whose image is `available` runs `in_image`. Any other runs
 //!    `on_host`, as one of the `databases` or by its `launch`, for which `paths` finds its files.
-//! 4. Each member becomes an `entry`, and `text` writes the file.
+//! 4. Each member becomes an `entry`, without its `logins` for Kafka, and `text` writes the file.
 
 mod addresses;
 mod available;
@@ -20,6 +20,7 @@ mod in_image;
 mod jvm;
 mod keys;
 mod launch;
+mod logins;
 mod members;
 mod on_host;
 mod paths;
@@ -51,7 +52,7 @@ pub struct Draft {
 }
 
 /// # Errors
-/// If a file cannot be read, or the directory has no project.
+/// If a file cannot be read, the directory has no project, or a setting of its Kafka cannot be carried over.
 pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
     let root = request.root;
     if !root.is_dir() {
@@ -79,7 +80,7 @@ pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
         for_images = Available::find(request, &directories)?.assign(&mut members, compose, request.home);
     }
     selection::arrange(&mut members);
-    let cluster = cluster::of(&mut members, &budget);
+    let cluster = cluster::of(&mut members, &budget)?;
     let mut entries = Vec::new();
     for member in members.iter_mut().filter(|member| member.role.has_entry()) {
         match member.image.clone() {

@@ -7,6 +7,7 @@ use crate::commands::new::compose::{Loader, Project, Secrets, Service, override_
 use crate::commands::new::notes::Notes;
 use crate::formats::budget::Budget;
 use crate::formats::properties::{Property, last_of_each_name};
+use crate::formats::shell::values_of_option;
 use crate::formats::yaml::tree::{Value, Yaml};
 use kafka::collections::SortedSet;
 use simulator::language::check::eras;
@@ -50,7 +51,7 @@ impl Service<'_> {
     ) -> Option<Vec<Property>> {
         let image = image.map(Image::parse);
         let mut own_notes = Notes::default();
-        let mut settings = images::settings(variables, image, &mut own_notes);
+        let mut settings = self.settings(variables, image, &mut own_notes);
         if self.evidence(image, &settings) < Evidence::ServerOfProfile {
             return None;
         }
@@ -59,6 +60,29 @@ impl Service<'_> {
         }
         notes.append(own_notes);
         Some(settings)
+    }
+
+    /// Returns the settings that the service's image makes of its variables, and those of `--override` in its command.
+    fn settings(
+        &self,
+        variables: Vec<Property>,
+        image: Option<Image<'_>>,
+        notes: &mut Notes,
+    ) -> Vec<Property> {
+        let mut overrides = Vec::new();
+        for part in ["entrypoint", "command"].iter().filter_map(|key| self.yaml.get(key)) {
+            let texts = Vec::from_iter(part.items().iter().filter_map(Yaml::text));
+            let text = self.variables.resolved(&texts.join(" ")).replace(['"', '\''], "");
+            let words = Vec::from_iter(text.split_whitespace().map(str::to_owned));
+            for (name, value) in values_of_option(&words, &["--override"]).filter_map(|it| it.split_once('='))
+            {
+                // The container's shell replaces its own variables.
+                let named = value.strip_prefix('$').map(|rest| rest.trim_matches(['$', '{', '}']));
+                let variable = variables.iter().find(|it| Some(it.name.as_str()) == named);
+                overrides.push(Property::new(name, variable.map_or(value, |it| &it.value), &part.place));
+            }
+        }
+        last_of_each_name([images::settings(variables, image, notes), overrides].concat())
     }
 
     /// Returns whether an image has Kafka's server and tools.
@@ -148,10 +172,10 @@ impl Service<'_> {
     /// Names the parts of a server's service that may change its settings, but that are not read.
     ///
     /// # Errors
-    /// If the image ignores the service's variables because of a mounted file.
+    /// If a mounted file has settings of the server.
     pub fn note_unread(&self, notes: &mut Notes) -> Result<(), Problem> {
         if let Some(command) = self.at(&["command"]).or(self.at(&["entrypoint"])) {
-            notes.at(&command.place, "settings that this command passes to Kafka are not read");
+            notes.at(&command.place, "of this command, only the settings of `--override` are read");
         }
         let target = |volume: &Yaml| volume.get("target").unwrap_or(volume).as_setting();
         for volume in self.items("volumes") {
@@ -161,8 +185,14 @@ impl Service<'_> {
                 return Err(problem
                     .help("give the mounted file with --server-properties, instead of the Compose file"));
             }
-            let of_settings = ["server.properties", "/mnt/shared/config", "/bitnami/kafka/config"];
-            if of_settings.iter().any(|name| target(volume).contains(name)) {
+            if ["server.properties", "/mnt/shared/config"].iter().any(|name| target(volume).contains(name)) {
+                let problem = volume.place.problem("the settings in this volume are not read");
+                return Err(problem.help(
+                    "give the mounted file with --server-properties instead of the Compose file, and add the settings \
+                     of the service's variables to it",
+                ));
+            }
+            if target(volume).contains("/bitnami/kafka/config") {
                 notes.at(
                     &volume.place,
                     "the settings in this volume are not read; give them with --server-properties",
@@ -235,7 +265,7 @@ pub(super) fn nodes(document: Yaml, budget: &Budget, notes: &mut Notes) -> Resul
             Property::new("image", &service.variables.resolved(&image.as_setting()), &image.place)
         });
         let image = named.as_ref().map(|image| Image::parse(&image.value));
-        let mut settings = images::settings(variables, image, &mut own_notes);
+        let mut settings = service.settings(variables, image, &mut own_notes);
         let evidence = service.evidence(image, &settings);
         if let Some(image) = image {
             images::add_single_node(&mut settings, image, &own.place, &mut own_notes);

@@ -11,7 +11,9 @@ mod strimzi;
 mod variables;
 
 use super::compose::override_of;
+use super::librdkafka;
 use super::notes::Notes;
+use super::options::{ClientLibrary, Options};
 use super::sources::found::{Input, Node, Origin, is_only_of_brokers};
 use crate::formats::budget::Budget;
 use crate::formats::properties::{self, Place, Property, plain_text};
@@ -115,26 +117,35 @@ pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Prob
     Ok(node)
 }
 
-/// Reads the properties of a producer or a consumer, which may be those of a Spring Boot application.
+/// Reads the properties of a producer or a consumer, which may be those of a Spring Boot application. Also returns the
+/// client's library, if the format of the file decides it.
 pub(super) fn read_client(
     path: &Path,
     kind: ConfigKind,
+    options: &Options,
     budget: &Budget,
     notes: &mut Notes,
-) -> Result<Vec<Property>, Problem> {
+) -> Result<(Vec<Property>, Option<ClientLibrary>), Problem> {
     let source = properties::source(path, "properties")?;
-    let all = match spring::is_spring(&source) {
+    let is_spring = spring::is_spring(&source);
+    let all = match is_spring {
         true => spring_clients::settings(
             &spring::Configuration::read(&[vec![path.to_owned()]], &Values::new(), budget)?,
             kind,
+            options,
             notes,
         )?,
         false => properties::read(path)?,
     };
-    check_understood(&path.display().to_string(), &all, kind).map_err(|problem| {
-        problem.help("expected Java properties with Kafka's names, such as request.timeout.ms=30000, or `spring.kafka`")
-    })?;
-    Ok(all)
+    if !all.iter().any(|it| librdkafka::reads(kind, &it.name)) {
+        check_understood(&path.display().to_string(), &all, kind).map_err(|problem| {
+            problem.help(
+                "expected properties with the names of Java's client or of librdkafka, such as \
+                 request.timeout.ms=30000, or `spring.kafka`",
+            )
+        })?;
+    }
+    Ok((all, is_spring.then_some(ClientLibrary::Java)))
 }
 
 /// Checks that a file has at least one setting of this kind.

@@ -2,6 +2,7 @@
 
 use super::spring::{Configuration, relaxed};
 use crate::commands::new::notes::{Notes, joined};
+use crate::commands::new::options::Options;
 use crate::formats::properties::{Property, last_of_each_name};
 use kafka::config::ConfigKind;
 use simulator::language::syntax::problem::Problem;
@@ -34,6 +35,35 @@ const KEYS: [(&str, &str, Units); 16] = [
     ("transaction-id-prefix", "transactional.id", TEXT),
 ];
 
+/// The keys below `listener` that change the outcome, each with the value that a new scenario has, and what to do
+/// instead of another one.
+const OF_LISTENER: [(&str, &str, &str); 5] = [
+    (
+        "ack-mode",
+        "batch",
+        "write `batch`, which commits after the records of each poll; with `max-poll-records: 1`, after each record",
+    ),
+    ("async-acks", "false", "write `false`"),
+    ("auth-exception-retry-interval", "", "remove the key"),
+    (CONCURRENCY, "1", "give the number of consumers in all instances with --consumers"),
+    ("idle-between-polls", "0", "remove the key, and give the time for a record with --processing"),
+];
+const CONCURRENCY: &str = "concurrency";
+
+/// Checks that the consumers of a new scenario act as a key below `listener` says.
+fn check_listener(key: &str, property: &Property, options: &Options) -> Result<(), Problem> {
+    let Some((key, usual, instead)) = OF_LISTENER.iter().find(|own| relaxed(own.0) == relaxed(key)) else {
+        return Ok(());
+    };
+    if property.value.eq_ignore_ascii_case(usual) || *key == CONCURRENCY && options.consumers.is_some() {
+        return Ok(());
+    }
+    Err(property
+        .place
+        .problem(format!("Trial cannot simulate the value of `{}`", property.name))
+        .help(*instead))
+}
+
 fn in_base_unit(property: &Property, units: Units) -> Result<String, Problem> {
     let text = property.value.to_ascii_lowercase();
     if units.is_empty() || text.contains('$') {
@@ -56,10 +86,11 @@ fn in_base_unit(property: &Property, units: Units) -> Result<String, Problem> {
 }
 
 /// # Errors
-/// If a size or a duration is not understood.
+/// If a size or a duration is not understood, or if the listener containers act otherwise than a scenario's consumers.
 pub(super) fn settings(
     configuration: &Configuration,
     kind: ConfigKind,
+    options: &Options,
     notes: &mut Notes,
 ) -> Result<Vec<Property>, Problem> {
     let client = if kind == ConfigKind::Producer { "producer" } else { "consumer" };
@@ -86,10 +117,13 @@ pub(super) fn settings(
                 value = value.to_ascii_lowercase().replace('-', "_");
             }
             ranked.push((1, renamed(name, value)));
-        } else if own_key.is_some()
-            || property.name.starts_with("spring.kafka.listener.") && client == "consumer"
+        } else if own_key.is_some() {
+            notes.harmless(&property);
+        } else if let Some(key) = property.name.strip_prefix("spring.kafka.listener.")
+            && kind == ConfigKind::Consumer
         {
-            notes.list(&property.place, "not copied, because Trial does not simulate them", &property.name);
+            check_listener(key, &property, options)?;
+            notes.harmless(&property);
         }
     }
     ranked.sort_by_key(|(rank, _)| *rank);
