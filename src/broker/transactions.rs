@@ -19,14 +19,16 @@ use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
 use crate::client::{NetworkClient, Readiness};
 use crate::collections::SortedMap;
-use crate::common::Component;
+use crate::common::{Component, is_internal};
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
-use crate::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use crate::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
+};
 use crate::messages::end_txn::EndTxnRequest;
 use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
@@ -134,17 +136,25 @@ impl DataPlane {
         coordinator.on_init(context.requester(), request, ids, env);
     }
 
-    /// Handles AddPartitionsToTxn. The request fails as a whole if the metadata cache lacks one of its partitions.
+    /// Handles AddPartitionsToTxn. The request fails as a whole if the metadata cache lacks one of its partitions, or
+    /// if a producer names an internal topic.
     pub(super) fn on_add_partitions_to_txn(
         &mut self,
         context: RequestContext,
         request: &AddPartitionsToTxnRequest,
         env: &mut Env<'_>,
     ) {
-        let is_known = |partition: &TopicPartition| self.replicas.metadata.contains(*partition);
-        let refusal = TransactionCheck::AddOfUnknownPartition
-            .decides(!request.partitions.iter().all(is_known))
-            .then(|| refuse_unknown(request, is_known));
+        let is_of_producer = context.version <= LAST_OF_PRODUCERS;
+        let error_of = |partition: &TopicPartition| {
+            if is_of_producer && is_internal(partition.topic.name()) {
+                return Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+            }
+            TransactionCheck::AddOfUnknownPartition
+                .decides(!self.replicas.metadata.contains(*partition))
+                .then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        };
+        let is_refused = request.partitions.iter().any(|partition| error_of(partition).is_some());
+        let refusal = is_refused.then(|| refuse_partitions(request, error_of));
         // Call `with_transactions` even if the request is about to be rejected, because the call also gives the
         // transaction coordinator the current `transaction.version`.
         let coordinator = &mut self.with_transactions().coordinator;
@@ -398,16 +408,14 @@ pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 
     if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }
 
-/// Builds the error response for an AddPartitionsToTxn request that names an unknown partition. The request's known
-/// partitions get OPERATION_NOT_ATTEMPTED, and are not added to the transaction.
-fn refuse_unknown(
+/// Builds the response to an AddPartitionsToTxn request in which some partitions have an error. The others get
+/// OPERATION_NOT_ATTEMPTED, and are not added to the transaction.
+fn refuse_partitions(
     request: &AddPartitionsToTxnRequest,
-    is_known: impl Fn(&TopicPartition) -> bool,
+    error_of: impl Fn(&TopicPartition) -> Option<ErrorCode>,
 ) -> AddPartitionsToTxnResponse {
-    let error = |partition: &TopicPartition| match is_known(partition) {
-        true => ErrorCode::OPERATION_NOT_ATTEMPTED,
-        false => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
-    };
+    let error =
+        |partition: &TopicPartition| error_of(partition).unwrap_or(ErrorCode::OPERATION_NOT_ATTEMPTED);
     let partitions = request.partitions.iter().map(|partition| (*partition, Some(error(partition))));
     AddPartitionsToTxnResponse { partitions: partitions.collect() }
 }
